@@ -1,7 +1,7 @@
 //! The full-screen client.
 //!
 //! * `state`: what the client knows and decides, without terminal, socket or clock; `keys` and `commands`: what people do;
-//!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections;
+//!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections; `history`: older messages;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
 //! * `transfers`: files on their way;
 //! * `encrypted`: what the screen says about keys; `dialog_box`: questions about them;
@@ -25,6 +25,7 @@ mod drafts;
 mod effects;
 mod encrypted;
 mod frames;
+mod history;
 mod keys;
 mod layout;
 mod paragraphs;

@@ -1,7 +1,7 @@
 //! The user's rooms, and how people name them.
 
 use anyhow::Result;
-use client::rest::HttpMethod;
+use client::rest::{HttpMethod, Refusal};
 use protocol::{
     Entry, RoomId, Seq, UserId,
     entry::{Durability, Role, Visibility},
@@ -12,6 +12,9 @@ use crate::{
     exit_status::Failure,
     session::{Items, Profile, Session, encoded},
 };
+
+/// Rooms in a page of the list.
+pub(crate) const PAGE: usize = 100;
 
 /// A room of the user's list.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -104,6 +107,20 @@ pub(crate) async fn joined(session: &Session) -> Result<Vec<Room>> {
     }
 }
 
+/// The rooms with the latest activity and with `text` in their name. From a server of version 0.2.0, all rooms.
+pub(crate) async fn recent(session: &Session, text: &str) -> Result<Items<Room>> {
+    let path = format!("/v1/me/rooms?limit={PAGE}&q={}", encoded(text));
+    match session.call::<Items<Room>>(HttpMethod::GET, &path, None).await {
+        Ok(page) => {
+            Ok(Items { items: page.items.into_iter().map(|room| room.noted(session)).collect(), ..page })
+        }
+        Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 404) => {
+            Ok(Items { items: joined(session).await?, next: None })
+        }
+        Err(error) => Err(error),
+    }
+}
+
 /// The room that somebody means: its id, its name with or without `#`, or `@` and the name of a person.
 pub(crate) async fn find(session: &Session, name: &str) -> Result<RoomId> {
     if let Ok(id) = name.parse() {
@@ -113,7 +130,9 @@ pub(crate) async fn find(session: &Session, name: &str) -> Result<RoomId> {
         return direct(session, person).await;
     }
     let name = name.strip_prefix('#').unwrap_or(name);
-    let rooms = joined(session).await?;
+    // The title of a group conversation joins names with commas.
+    let found = recent(session, name.split(',').next().unwrap_or(name)).await?;
+    let rooms = if found.next.is_some() { joined(session).await? } else { found.items };
     let exact: Vec<&Room> = rooms.iter().filter(|room| room.title() == name).collect();
     let folded = || rooms.iter().filter(|room| room.title().to_lowercase() == name.to_lowercase()).collect();
     match &*(if exact.is_empty() { folded() } else { exact }) {

@@ -1,5 +1,7 @@
 //! The answers to requests, and what else changes the list of rooms.
 
+use std::collections::HashSet;
+
 use client::events::Ending;
 use protocol::{Millis, RoomId, ServerFrame, server::Gap};
 
@@ -11,13 +13,19 @@ impl ChatState {
         self.refresh();
         match answer {
             Answer::Rooms(rooms) => {
-                self.has_rooms = true;
-                self.rooms.retain(|id, _| rooms.iter().any(|room| room.id == *id));
+                (self.has_rooms, self.has_more_rooms) = (true, false);
+                let listed: HashSet<RoomId> = rooms.iter().map(|room| room.id).collect();
+                self.rooms.retain(|id, _| listed.contains(id));
                 self.list(rooms);
                 if let Some(gone) = self.current.filter(|room| !self.rooms.contains_key(room)) {
                     self.lose(gone);
                 }
             }
+            Answer::RecentRooms(rooms) => {
+                (self.has_rooms, self.has_more_rooms) = (true, true);
+                self.list(rooms);
+            }
+            Answer::Messages { id, query, page } => self.messages_arrived(id, query, page),
             Answer::KnownRooms(rooms) if !self.has_rooms => self.list(rooms),
             Answer::KnownRooms(_) => {}
             Answer::Room(room) => {
@@ -57,6 +65,11 @@ impl ChatState {
             if let Some(known) = self.rooms.get(&room.id).filter(|known| !known.is_ephemeral()) {
                 room.read_seq = room.read_seq.max(known.read_seq);
                 room.is_mark_unconfirmed = known.is_mark_unconfirmed;
+            }
+            if self.announced_rooms.remove(&room.id)
+                && (room.mentions > 0 || room.is_conversation() && room.unread > 0)
+            {
+                self.tell(format!("New message: {}", room.title()));
             }
             self.meet_room(&room);
             self.rooms.insert(room.id, room);

@@ -197,7 +197,7 @@ impl Effects {
         while self.requests.try_join_next().is_some() {}
         let (session, answers) = (Arc::clone(&self.session), self.answers.clone());
         self.requests.spawn(async move {
-            let is_for_rooms = request == Request::Rooms;
+            let is_for_rooms = matches!(request, Request::Rooms | Request::AllRooms);
             // Names are loaded again at the next connection.
             let is_quiet = matches!(request, Request::Members(_) | Request::Profiles(_));
             let answer = match answer(&session, request).await {
@@ -218,7 +218,7 @@ fn start_client(session: &Session) -> Result<(Client, PathBuf)> {
     files.sort_by_key(|(queue, _)| !queue.exists());
     let mut refused = None;
     for (queue, drafts) in files {
-        match session.client().queue_file(queue).start() {
+        match session.client().paged_room_list().queue_file(queue).start() {
             Ok(client) => return Ok((client, drafts)),
             Err(error) => refused = Some(error),
         }
@@ -229,11 +229,17 @@ fn start_client(session: &Session) -> Result<(Client, PathBuf)> {
 async fn answer(session: &Session, request: Request) -> Result<Answer> {
     Ok(match request {
         Request::Rooms => {
-            let rooms = rooms::joined(session).await?;
+            let Items { items: rooms, next } = rooms::recent(session, "").await?;
             // Only a start without a connection needs it.
             let _ = replace_file(&session.account().rooms_file(), &rooms);
-            Answer::Rooms(rooms)
+            if next.is_some() { Answer::RecentRooms(rooms) } else { Answer::Rooms(rooms) }
         }
+        Request::AllRooms => Answer::Rooms(rooms::joined(session).await?),
+        Request::Messages { id, room, query } => Answer::Messages {
+            id,
+            query,
+            page: session.call(HttpMethod::GET, &query.path(room), None).await.ok(),
+        },
         Request::Profiles(users) => Answer::People(session.profiles(&users).await?.into_values().collect()),
         Request::Members(room) => {
             let path = format!("/v1/rooms/{room}/members?limit=100");

@@ -12,7 +12,7 @@ use protocol::{
 use serde_json::Value;
 
 use super::state::{ChatState, Output, Request};
-use crate::log::text_of;
+use crate::{log::text_of, rooms};
 
 /// Somebody who is typing is shown for so long.
 const TYPING: Millis = 5_000;
@@ -22,8 +22,9 @@ impl ChatState {
         match frame {
             ServerFrame::Welcome(welcome) => {
                 self.server_offset = welcome.server_time.wrapping_sub(now);
-                self.is_online = true;
-                if !self.has_rooms {
+                (self.is_online, self.pages_log) = (true, false);
+                // With more than a page of rooms, the server does not name their heads.
+                if !self.has_rooms || self.rooms.len() >= rooms::PAGE {
                     self.out(Output::Request(Request::Rooms));
                 }
                 if self.status != protocol::client::PresenceStatus::Online {
@@ -181,6 +182,9 @@ impl ChatState {
     /// News of a room that is not open.
     fn head(&mut self, head: &Head) {
         let Some(room) = self.rooms.get_mut(&head.room) else {
+            if self.has_more_rooms {
+                self.announced_rooms.insert(head.room);
+            }
             // The user has joined it on another device, or was invited. One request is enough for all such rooms.
             if std::mem::take(&mut self.has_rooms) {
                 self.out(Output::Request(Request::Rooms));
@@ -201,7 +205,7 @@ impl ChatState {
         }
     }
 
-    fn tell(&mut self, text: String) {
+    pub(crate) fn tell(&mut self, text: String) {
         if self.status != protocol::client::PresenceStatus::Dnd {
             self.out(Output::Notify(text));
         }

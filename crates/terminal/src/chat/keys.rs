@@ -43,6 +43,7 @@ impl ChatState {
         match key.code {
             KeyCode::Char('q') if has_control => return self.end(Next::Quit, now),
             KeyCode::Char('k') if has_control => {
+                self.load_all_rooms();
                 self.switcher = if self.switcher.is_some() { None } else { Some(Switcher::default()) };
                 return;
             }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use client::{messages::ShownMessage, record::Outcome};
+use client::{messages::ShownMessage, record::Outcome, timeline::Timeline};
 use protocol::{Millis, RoomId, Seq, entry::Mask, markup};
 use ratatui::{
     layout::Rect,
@@ -87,6 +87,12 @@ impl Layout {
         self.rows.len().saturating_sub(self.scroll + self.height) < NEAR
     }
 
+    /// Whether a message after this entry is above the screen.
+    pub(crate) fn has_above(&self, after: Seq) -> bool {
+        let above = &self.rows[..self.rows.len().saturating_sub(self.scroll + self.height)];
+        matches!(above.iter().rev().find_map(|row| row.key), Some(MessageKey::Stored(seq)) if seq > after)
+    }
+
     pub(crate) fn room_at(&self, column: u16, row: u16) -> Option<RoomId> {
         let found = self.rooms.iter().find(|(line, _)| *line == row && column < self.rooms_width);
         found.map(|(_, room)| *room)
@@ -161,16 +167,17 @@ impl ChatState {
     }
 
     fn rows(&self, width: usize) -> Vec<Row> {
-        let (shown, replies) = (self.shown(), self.replies());
+        let (loaded, replies) =
+            (self.loaded(), self.current_timeline().map(Timeline::thread_sizes).unwrap_or_default());
         let by_seq: HashMap<Seq, &ShownMessage> =
-            shown.iter().filter_map(|message| Some((message.seq?, message))).collect();
+            loaded.iter().filter_map(|message| Some((message.seq?, message))).collect();
         let mut rows = Vec::new();
         let mut day = String::new();
         let mut has_mark = false;
         let mut key_lines = self.key_lines().into_iter().peekable();
         let key_row =
             |(_, text): (Seq, String)| Row { line: rule(&inline(&text), width, Color::DarkGray), key: None };
-        for message in &shown {
+        for message in loaded.iter().filter(|message| self.is_shown(message)) {
             while let Some(line) = key_lines.next_if(|(at, _)| message.seq.is_none_or(|seq| *at < seq)) {
                 rows.push(key_row(line));
             }
@@ -200,7 +207,7 @@ impl ChatState {
         &self,
         message: &ShownMessage,
         quote: Option<Option<&ShownMessage>>,
-        replies: Option<usize>,
+        replies: Option<u64>,
         width: usize,
     ) -> Vec<Line<'static>> {
         let dim = Style::new().fg(Color::DarkGray);

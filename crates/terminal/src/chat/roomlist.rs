@@ -8,9 +8,6 @@ use super::{
 };
 use crate::{chat::Next, rooms::Room};
 
-/// Most lines of the list.
-const MOST: usize = 12;
-
 /// The list that Ctrl K opens.
 #[derive(Debug, Default)]
 pub(crate) struct Switcher {
@@ -56,6 +53,13 @@ impl ChatState {
         listed.iter().find(is_joined).or(listed.first()).copied()
     }
 
+    /// Loads the rest of the list when the user begins to look for a room.
+    pub(crate) fn load_all_rooms(&mut self) {
+        if std::mem::take(&mut self.has_more_rooms) {
+            self.out(Output::Request(Request::AllRooms));
+        }
+    }
+
     /// Opens the room that is so many lines further in the list.
     pub(crate) fn open_neighbour(&mut self, by: isize) {
         let rooms = self.listed();
@@ -67,6 +71,7 @@ impl ChatState {
 
     /// Opens the next room with unread messages; first those that mention the user.
     pub(crate) fn open_unread(&mut self) {
+        self.load_all_rooms();
         let rooms = self.listed();
         let at = rooms.iter().position(|room| Some(*room) == self.current).unwrap_or_default();
         let after = rooms.iter().cycle().skip(at + 1).take(rooms.len().saturating_sub(1));
@@ -92,7 +97,7 @@ impl ChatState {
         });
         let others = self.accounts.iter().filter(|label| **label != self.label);
         let accounts = others.map(|label| (format!("as {label}"), Destination::Account(label.clone())));
-        rooms.chain(people).chain(accounts).filter(|(text, _)| matches(text)).take(MOST).collect()
+        rooms.chain(people).chain(accounts).filter(|(text, _)| matches(text)).collect()
     }
 
     pub(crate) fn go_to(&mut self, destination: Destination, now: Millis) {

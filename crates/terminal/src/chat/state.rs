@@ -13,7 +13,9 @@ use crossterm::event::Event as TerminalEvent;
 use protocol::{
     Body, ClientFrame, ErrorCode, Kind, Millis, RoomId, Seq, UserId,
     client::{PresenceStatus, Read, RequestId, Status, Watch},
+    timeline::{TimelinePage, TimelineQuery},
 };
+use serde::Deserialize;
 
 use super::{
     Next,
@@ -28,8 +30,6 @@ use crate::{dialog::Prompt, encryption::Task, rooms::Room, session::Profile};
 
 /// Requests of the application begin here; the client uses lower numbers.
 const FIRST_REQUEST: RequestId = 1 << 40;
-/// Entries of a page when people scroll back.
-const PAGE: u32 = 50;
 /// Loaded entries of a room at which the oldest are forgotten, and those that stay.
 const ENTRIES: (usize, usize) = (2_000, 500);
 /// Shortest time between two read marks: a busy room needs no more.
@@ -55,6 +55,14 @@ pub(crate) enum Input {
 #[derive(Debug)]
 pub(crate) enum Answer {
     Rooms(Vec<Room>),
+    /// The rooms with the latest activity, of a user who has more.
+    RecentRooms(Vec<Room>),
+    /// The page is `None` if the server has not sent it.
+    Messages {
+        id: RequestId,
+        query: TimelineQuery,
+        page: Option<Box<MessagePage>>,
+    },
     /// The rooms of the last time: people can write in them before there is a connection.
     KnownRooms(Vec<Room>),
     /// A room to open.
@@ -72,6 +80,13 @@ pub(crate) enum Answer {
     },
     /// The rooms can't be loaded now.
     NoRooms(String),
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct MessagePage {
+    #[serde(flatten)]
+    pub(crate) messages: TimelinePage,
+    pub(crate) users: Vec<Profile>,
 }
 
 /// Something to do.
@@ -98,7 +113,14 @@ pub(crate) enum Output {
 /// A request that is answered by [`Answer`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Request {
+    /// The first page of the list.
     Rooms,
+    AllRooms,
+    Messages {
+        id: RequestId,
+        room: RoomId,
+        query: TimelineQuery,
+    },
     Profiles(Vec<UserId>),
     Members(RoomId),
     Join(String),
@@ -125,6 +147,10 @@ pub(crate) struct ChatState {
     pub(crate) accounts: Vec<String>,
     pub(crate) rooms: BTreeMap<RoomId, Room>,
     pub(crate) has_rooms: bool,
+    /// The user has rooms that are not loaded, or not up to date.
+    pub(crate) has_more_rooms: bool,
+    /// Rooms with news that were not loaded when it came.
+    pub(crate) announced_rooms: HashSet<RoomId>,
     pub(crate) current: Option<RoomId>,
     /// The first message of the open thread.
     pub(crate) thread: Option<Seq>,
@@ -167,8 +193,10 @@ pub(crate) struct ChatState {
     used_at: Millis,
     pub(crate) has_focus: bool,
     notice: Option<(String, Millis)>,
-    page: Option<RequestId>,
-    last_request: RequestId,
+    pub(crate) page: Option<RequestId>,
+    /// A page of messages has failed on this connection, as it does with a server of version 0.2.0.
+    pub(crate) pages_log: bool,
+    pub(crate) last_request: RequestId,
     read_at: Millis,
     rooms_asked_at: Millis,
     is_changed: bool,
@@ -258,33 +286,35 @@ impl ChatState {
         self.timelines.entry(room).or_insert_with(|| Timeline::new(room))
     }
 
-    /// The messages of the screen: those of the room, or those of the thread.
-    pub(crate) fn shown(&self) -> Vec<ShownMessage> {
+    /// All loaded messages of the current room, also those that are only quoted.
+    pub(crate) fn loaded(&self) -> Vec<ShownMessage> {
         let Some(room) = self.current else { return Vec::new() };
         let empty = Timeline::new(room);
         let pending: Vec<PendingMessage> =
             self.pending.iter().filter(|one| one.room == room).cloned().collect();
         let mut all = messages::messages(self.timelines.get(&room).unwrap_or(&empty), &pending, self.me);
         all.retain(|one| !is_hidden(self.state_of(one)));
-        match self.thread {
-            Some(root) => all
-                .retain(|one| one.seq == Some(root) || one.thread.is_some_and(|thread| thread.root == root)),
-            None => all.retain(|one| one.thread.is_none_or(|thread| thread.also_in_room)),
-        }
         all
     }
 
-    /// How many replies the threads of the current room have.
-    pub(crate) fn replies(&self) -> HashMap<Seq, usize> {
-        let mut replies = HashMap::new();
-        let timeline = self.current.and_then(|room| self.timelines.get(&room));
-        for entry in timeline.iter().flat_map(|timeline| timeline.entries()) {
-            let Some(body) = &entry.body else { continue };
-            if let Some(thread) = protocol::threads::ThreadReply::of(&entry.kind, entry.target, body) {
-                *replies.entry(thread.root).or_default() += 1;
+    /// Whether a loaded message belongs on the screen of the room, or of the open thread.
+    pub(crate) fn is_shown(&self, one: &ShownMessage) -> bool {
+        let first = self.current_timeline().map_or(0, |timeline| timeline.complete_from(self.thread));
+        let is_in_range = one.seq.is_none_or(|seq| seq >= first);
+        match self.thread {
+            Some(root) => {
+                one.seq == Some(root) || is_in_range && one.thread.is_some_and(|thread| thread.root == root)
             }
+            None => is_in_range && one.thread.is_none_or(|thread| thread.also_in_room),
         }
-        replies
+    }
+
+    pub(crate) fn shown(&self) -> Vec<ShownMessage> {
+        self.loaded().into_iter().filter(|one| self.is_shown(one)).collect()
+    }
+
+    pub(crate) fn current_timeline(&self) -> Option<&Timeline> {
+        self.timelines.get(&self.current?)
     }
 
     /// The message with this key, as it is shown.
@@ -366,29 +396,6 @@ impl ChatState {
         }
     }
 
-    /// Requests older messages if the screen is near the first loaded one. Call it after drawing.
-    pub(crate) fn load_older(&mut self) -> Vec<Output> {
-        if !self.is_online || self.page.is_some() || !self.layout.is_near_top() {
-            return Vec::new();
-        }
-        let Some(room) =
-            self.current.filter(|room| self.timelines.contains_key(room) && !self.hides_many(*room))
-        else {
-            return Vec::new();
-        };
-        let id = self.last_request + 1;
-        let Some(request) = self.timeline(room).older(id, PAGE) else { return Vec::new() };
-        (self.page, self.last_request) = (Some(id), id);
-        vec![Output::Frame(request)]
-    }
-
-    /// A page or a refusal has arrived.
-    pub(crate) fn page_ended(&mut self, id: Option<RequestId>) {
-        if id.is_some() && self.page == id {
-            self.page = None;
-        }
-    }
-
     /// Loads the names of those who are not known yet.
     pub(crate) fn meet(&mut self, users: impl IntoIterator<Item = UserId>) {
         let people = &self.people;
@@ -411,8 +418,8 @@ impl ChatState {
 
     /// Asks for the presence of those with whom the user has a direct room.
     pub(crate) fn watch_people(&mut self) {
-        let mut users: Vec<UserId> =
-            self.rooms.values().filter_map(|room| Some(room.peer.as_ref()?.id)).collect();
+        let newest_first = self.sections().into_iter().flat_map(|(_, rooms)| rooms);
+        let mut users: Vec<UserId> = newest_first.filter_map(|room| Some(room.peer.as_ref()?.id)).collect();
         users.truncate(protocol::limits::WATCHED_USERS);
         if !users.is_empty() && self.is_online {
             self.out(Output::Frame(ClientFrame::Watch(Watch { users })));

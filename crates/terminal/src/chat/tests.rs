@@ -1,6 +1,7 @@
 //! The client on a screen of 80×24, with a server that is written by hand.
 
 mod encrypted;
+mod pages;
 mod read_marks;
 
 use client::{Event, pending::PendingMessage, record::Outcome};
@@ -290,6 +291,7 @@ fn older_messages_load_while_scrolling_and_the_screen_stays_where_it_is() {
     let all = |seqs: std::ops::RangeInclusive<Seq>| {
         seqs.map(|seq| message(seq, BOB, &format!("number {seq}."))).collect::<Vec<_>>()
     };
+    screen.state.pages_log = true;
     screen.entries(all(101..=150));
     screen.lines();
     assert!(screen.state.load_older().is_empty(), "the screen is at the newest messages");

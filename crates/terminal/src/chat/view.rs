@@ -24,6 +24,8 @@ use crate::{rooms::Room, text::inline};
 const ROOMS: (u16, u16) = (22, 60);
 /// Most lines of what is being written that are shown.
 const COMPOSER: usize = 6;
+/// Destinations that the switcher shows at once.
+const SWITCHER_LINES: usize = 12;
 /// Columns of a dialog.
 const DIALOG: u16 = 76;
 const DIM: Style = Style::new().fg(Color::DarkGray);
@@ -153,6 +155,11 @@ fn below(state: &ChatState, now: Millis, width: usize) -> Line<'static> {
     let text = match *names {
         [] if state.progress().is_some() => state.progress().unwrap_or_default(),
         [] if state.layout.scroll > 0 => "↓ newer messages: Esc".to_owned(),
+        [] if state.thread.is_none()
+            && state.unread_after.is_some_and(|after| state.layout.has_above(after)) =>
+        {
+            "↑ new messages begin further up: Page ↑".to_owned()
+        }
         [] => String::new(),
         [one] => format!("{one} is typing …"),
         [one, two] => format!("{one} and {two} are typing …"),
@@ -231,6 +238,7 @@ fn composer_lines(state: &ChatState, width: usize) -> (Vec<Line<'static>>, (usiz
 fn draw_rooms(frame: &mut Frame<'_>, state: &mut ChatState, area: Rect) {
     let width = usize::from(area.width.saturating_sub(2));
     let mut lines = vec![(own_line(state, width), None)];
+    lines.extend(state.has_more_rooms.then(|| (Line::styled("All rooms: Ctrl K", DIM), None)));
     for (name, rooms) in state.sections() {
         lines.push((Line::styled(name, DIM), None));
         for room in rooms {
@@ -323,10 +331,14 @@ fn draw_switcher(frame: &mut Frame<'_>, state: &ChatState, area: Rect) {
         inline(switcher.filter.before()).into(),
         Span::styled(" ", Style::new().add_modifier(Modifier::REVERSED)),
     ])];
-    for (index, (text, _)) in state.destinations(switcher.filter.text()).into_iter().enumerate() {
-        let line = Line::from(format!(" {}", shortened(&inline(&text), 46)));
+    let found = state.destinations(switcher.filter.text());
+    let first = (switcher.at + 1).saturating_sub(SWITCHER_LINES);
+    for (index, (text, _)) in found.iter().enumerate().skip(first).take(SWITCHER_LINES) {
+        let line = Line::from(format!(" {}", shortened(&inline(text), 46)));
         lines.push(if index == switcher.at { line.reversed() } else { line });
     }
+    let more = found.len().saturating_sub(first + SWITCHER_LINES);
+    lines.extend((more > 0).then(|| Line::styled(format!(" ↓ {more} more"), DIM)));
     draw_box(frame, area, "Go to", lines, 50);
 }
 

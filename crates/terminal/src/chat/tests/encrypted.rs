@@ -74,6 +74,7 @@ fn a_long_question_takes_no_answer_before_its_end_was_shown() {
 fn a_room_is_loaded_again_when_the_client_has_forgotten_entries() {
     let mut screen = Screen::new();
     screen.entries(vec![message(1, BOB, "one")]);
+    screen.put(Input::Client(Event::Encrypted(ENGINES)));
     screen.put(Input::Client(Event::Missed(1)));
     assert!(matches!(screen.state.load_older()[..], [Output::Frame(ClientFrame::History(_))]));
 }
