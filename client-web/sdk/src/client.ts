@@ -18,7 +18,7 @@ export interface RookeryEvents {
   state: { state: ConnectionState; retryAt?: number; reason?: string };
   session: LiveSession;
   signed_out: { reason: SignedOutReason };
-  /** The list of rooms has changed. */
+  /** The list of rooms, or `roomTotals`, has changed. */
   rooms: ListedRoom[];
   /** The messages of a room as users see them: stored ones, then those that are being sent. */
   messages: { room: Id; messages: readonly Message[] };

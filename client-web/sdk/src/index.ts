@@ -5,12 +5,12 @@
  *
  * - `protocol/`: the frames (`wire`), their validation (`decode`), and the bodies of entries.
  * - `messages/`: received entries. `timeline` is a state machine without side effects, which `timelines` connects to the server.
- *   `fold` applies edits, reactions and deletions, `messages` is what users see, and `entries` is the loop for bots.
+ *   `history` has the `pages` before it. `fold` applies edits, reactions and deletions, `messages` is what users see, and `entries` is the loop for bots.
  * - `sending/`: unacknowledged messages. `outbox` is a state machine, which `sender` connects to the server and to `storage/`.
  * - `files/`: uploads and downloads.
  * - `connection/` and `auth/`: stay connected and signed in.
  * - `rest/`: the REST API and its types.
- * - `rooms/` and `people`: the list of rooms; profiles, presence and typing.
+ * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing.
  * - `runtime/`: what the SDK needs from a browser or from Node (`platform`), events and deadlines.
  * - `client` and `rookery` put the parts together, and `node` is the entry in Node.
  * - `bot`, `backend/`, `encryption/`, `react/` and `signin/` are the other entries, such as `@rookery/sdk/bot`.
@@ -38,6 +38,7 @@ export { isMentioned, mentionsOf, withMentions } from "./protocol/mentions.js";
 export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./protocol/notices.js";
 export { inThread, isOnlyInThread, threadOf } from "./protocol/threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./messages/fold.js";
+export { changesOf, outdatesPage, type TimelineItem, type TimelinePage, type TimelineQuery } from "./messages/pages.js";
 export type { Message, Person, Quote, Reaction } from "./messages/messages.js";
 export type { DataOf, OwnData, WithOwnData } from "./protocol/owndata.js";
 export { Timelines } from "./messages/timelines.js";
@@ -47,12 +48,13 @@ export { Rest } from "./rest/rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
-  RoomNotifications, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
+  RoomFilter, RoomNotifications, RoomPage, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./rest/resources.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./rest/integrations.js";
 export type {
   Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomBotState, RoomCommand,
 } from "./rest/integrations.js";
 export type { ListedRoom } from "./rooms/roomlist.js";
+export type { RoomScope } from "./rooms/roompages.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./runtime/platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

@@ -1,4 +1,5 @@
 /** Profiles, presence and typing of other users. */
+import { Authors } from "./authors.js";
 import type { Connection } from "./connection/connection.js";
 import { defined } from "./runtime/defined.js";
 import { Emitter } from "./runtime/emitter.js";
@@ -40,6 +41,7 @@ export class People extends Emitter<PeopleEvents> {
   /** Watched users whose profiles could not be loaded. */
   #failed = new Set<Id>();
   #refreshes: Refreshes;
+  #authors: Authors;
   #presence = new Map<Id, UserPresence>();
   #watched = new Map<Id, number>();
   #typing = new Map<string, { room: Id; user: Id; timer: unknown }>();
@@ -52,6 +54,7 @@ export class People extends Emitter<PeopleEvents> {
   constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly rest: Rest) {
     super();
     this.#refreshes = new Refreshes(platform, connection);
+    this.#authors = new Authors(platform.clock, connection);
     connection.on("ready", () => this.#watchAll());
     // Without a connection, presence is unknown.
     connection.on("down", () => this.#forgetLive());
@@ -61,7 +64,13 @@ export class People extends Emitter<PeopleEvents> {
   profile(user: Id): Profile | undefined {
     const askedAt = this.#askedAt.get(user);
     if (askedAt === undefined || (this.platform.clock.now() - askedAt >= FRESH_MS && !this.#isAnnounced(user))) this.#wish(user);
+    else if (this.#authors.isNew(user) && !this.#watched.has(user)) this.#wish(user);
     return this.#profiles.get(user);
+  }
+
+  /** Whether a user has written in a room since it was opened. Then `profile` keeps their profile current without `watch`, at a lower cost. */
+  isAuthor(user: Id): boolean {
+    return this.#authors.has(user);
   }
 
   /** Requests a profile now. The event `profiles` follows if it has changed. */
@@ -134,6 +143,7 @@ export class People extends Emitter<PeopleEvents> {
   }
 
   heard(frame: ServerFrame): void {
+    this.#authors.heard(frame);
     if (frame.type === "presence") {
       for (const one of frame.users) if (!isEqual(this.#presence.get(one.user), one)) this.#presence.set(one.user, one);
       this.emit("presence", frame.users);
@@ -156,7 +166,7 @@ export class People extends Emitter<PeopleEvents> {
 
   /** Whether the server announces changes of this user's profile. */
   #isAnnounced(user: Id): boolean {
-    return this.#watched.has(user) && this.#watched.size <= this.#most();
+    return this.#watched.has(user) ? this.#watched.size <= this.#most() : this.#authors.has(user);
   }
 
   #watchAll(): void {
@@ -197,12 +207,15 @@ export class People extends Emitter<PeopleEvents> {
 
   #unwatch(users: Id[]): void {
     const gone: Id[] = [];
+    const told = new Set(this.#first());
     for (const user of users) {
       const left = this.#watched.get(user)! - 1;
       if (left > 0) this.#watched.set(user, left);
       else if (this.#watched.delete(user)) gone.push(user);
     }
     this.#tell("unwatch", gone);
+    // Users beyond the server's limit get the free places.
+    this.#tell("watch", this.#first().filter((user) => !told.has(user)));
   }
 
   #forgetLive(): void {
@@ -240,7 +253,10 @@ export class People extends Emitter<PeopleEvents> {
       this.#askedAt.set(id, now);
     }
     try {
-      this.learn((await this.rest.users(ids)).items);
+      const authors = await this.#authors.request(ids.filter((id) => !this.#watched.has(id)));
+      const others = ids.filter((id) => !authors.some((author) => author.id === id));
+      this.learn(authors);
+      if (others.length) this.learn((await this.rest.users(others)).items);
     } catch {
       // The next call of `profile` requests it again.
       for (const id of ids) this.#askedAt.delete(id);

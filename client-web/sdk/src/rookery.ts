@@ -16,6 +16,7 @@ import { ExternalRooms } from "./rooms/externalrooms.js";
 import { ExternalUser } from "./auth/externaluser.js";
 import { Files } from "./files/files.js";
 import type { Message, Person } from "./messages/messages.js";
+import type { TimelinePage, TimelineQuery } from "./messages/pages.js";
 import type { DataOf } from "./protocol/owndata.js";
 import { People } from "./people.js";
 import { copyOf, isFailed, type Draft, type Pending } from "./sending/pending.js";
@@ -24,9 +25,10 @@ import { PlainRooms } from "./sending/plainrooms.js";
 import { detectPlatform, type Platform } from "./runtime/platform.js";
 import { Requests } from "./connection/requests.js";
 import { isRoomGone, Refusal } from "./protocol/refusal.js";
-import type { MyRoom, OwnProfile, Room } from "./rest/resources.js";
+import type { List, MyRoom, OwnProfile, Room, RoomFilter } from "./rest/resources.js";
 import { Rest } from "./rest/rest.js";
 import type { ListedRoom } from "./rooms/roomlist.js";
+import { RoomPages, type RoomScope } from "./rooms/roompages.js";
 import { Rooms } from "./rooms/rooms.js";
 import { completeEdit } from "./protocol/bodies.js";
 import { knowsEdits, readTarget } from "./sending/edits.js";
@@ -35,7 +37,7 @@ import type { Timeline } from "./messages/timeline.js";
 import { inThread } from "./protocol/threads.js";
 import { Timelines } from "./messages/timelines.js";
 import type { TokenSource } from "./auth/tokens.js";
-import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, Welcome } from "./protocol/wire.js";
+import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, RoomTotals, Seq, ServerFrame, Welcome } from "./protocol/wire.js";
 
 /** Interval between `typing` frames. Other clients stop showing it after five seconds. */
 const TYPING_EVERY_MS = 3_000;
@@ -69,6 +71,8 @@ export interface RookeryOptions {
    * Asks before each connection which server of a cluster to use. The page's `connect-src` has to allow all of them.
    */
   spread?: boolean;
+  /** Which rooms the list has by itself. Default: `all`. With the others, starting takes no longer for a user with thousands of rooms. */
+  rooms?: RoomScope;
   /** For encrypted rooms: `() => import("@rookery/sdk/encryption")`. Called when the client meets the first one. */
   encryption?: () => Promise<EncryptionModule>;
   /** Where the keys of encrypted rooms are kept. Node needs the path of a folder; browsers use IndexedDB by default. */
@@ -87,8 +91,8 @@ const ending = (code: ErrorCode, reason?: string): Refusal => new Refusal(code, 
 
 /** Whether a frame or an answer has an encrypted room, or entries of one. */
 function showsEncryption(value: unknown): boolean {
-  const { encrypted, kind, body, entries, items = entries } = Object(value) as Partial<Room & Entry & Record<"entries" | "items", unknown[]>>;
-  return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption));
+  const { encrypted, kind, body, root, changes, entries = changes, items = entries } = Object(value) as Partial<Room & Entry & Record<"root" | "changes" | "entries" | "items", unknown[]>>;
+  return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption) || (root && showsEncryption(root)));
 }
 
 /** See the top of this file. */
@@ -142,10 +146,11 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const resumable = () => this.#encryption?.then((hooks) => hooks.storedDevices()).catch(() => []);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
+    const { rooms: scope = "all" } = options;
     const url = socketUrl(withOrigin(server));
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
-      latest: true, prepare: () => this.#externalUser?.prepare?.(),
+      latest: scope !== "opened", totals: scope !== "all", prepare: () => this.#externalUser?.prepare?.(),
       receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
@@ -157,7 +162,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     });
     this.people = new People(this.#platform, this.connection, this.rest);
     this.#conversations = new Conversations({
-      timelines: this.timelines, requests: this.#requests, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
+      timelines: this.timelines, people: this.people, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
       person: (user) => this.#person(user), system: (room) => (this.room(room)?.external_id ? this.room(room)!.created_by : undefined),
       // Nothing is made of messages that nobody looks at.
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
@@ -166,7 +171,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     if (this.auth.isExternal) this.#externalUser = new ExternalUser(this.#platform, this.auth, this.connection, (error) => this.#tokenFailed(error));
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
-    this.#rooms = new Rooms(this.#platform, this, this.#requests, (name, event) => this.emit(name, event));
+    this.#rooms = new Rooms(this.#platform, this, this.#requests, new RoomPages(this.rest, scope), (name, event) => this.emit(name, event));
     void this.#hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
   }
 
@@ -296,6 +301,32 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.#rooms.load();
   }
 
+  /** Whether the user may have rooms that `rooms` lacks. Always false without the option `rooms`. */
+  get hasMoreRooms(): boolean {
+    return this.#rooms.hasMore;
+  }
+
+  /** Counts all joined rooms, loaded or not. While `hasMoreRooms`, the server counts them, about a second late. */
+  get roomTotals(): RoomTotals {
+    return this.#rooms.totals;
+  }
+
+  /** Adds the next rooms by latest activity to the list. */
+  loadMoreRooms(): Promise<void> {
+    return this.#rooms.loadMore();
+  }
+
+  /** Adds a page of the rooms that match to the list, and returns it. A server up to 0.2.0 can't filter, and returns all rooms. */
+  findRooms(filter: RoomFilter): Promise<List<MyRoom>> {
+    return this.#rooms.find(filter);
+  }
+
+  /** Adds any number of rooms to the list, unless it has them or they are not the user's. */
+  includeRooms(rooms: readonly Id[]): Promise<void> {
+    return this.#rooms.include(rooms);
+  }
+
+  /** Receives the room's messages until `closeRoom`. Any number of rooms may be open. */
   open(room: Id): void {
     this.#opened.add(room);
     this.timelines.open(room);
@@ -333,6 +364,21 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.#conversations.get(room);
   }
 
+  /** Whether an open room may have messages before those in `messages`. */
+  hasOlderMessages(room: Id): boolean {
+    return this.#conversations.hasOlder(room);
+  }
+
+  /** Adds a page of older messages to `messages`. Returns whether there may be more. */
+  loadOlderMessages(room: Id): Promise<boolean> {
+    return this.#conversations.older(room);
+  }
+
+  /** Reads messages as they are now, anywhere in a room or thread, which need not be open. The result does not follow later changes. */
+  readMessages(room: Id, query: TimelineQuery = {}): Promise<TimelinePage & { messages: Message[] }> {
+    return this.#conversations.page(room, query);
+  }
+
   /** The log of a room, as far as it is loaded. */
   timeline(room: Id): Timeline {
     return this.timelines.get(room);
@@ -348,7 +394,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened, decryptAgain }, room, after, options);
   }
 
-  /** Loads older entries into the timeline. Returns whether there may be more. */
+  /** Loads older entries into the timeline; they may all be edits or reactions. Returns whether there may be more. */
   loadOlder(room: Id): Promise<boolean> {
     return this.timelines.older(room);
   }

@@ -147,6 +147,8 @@ export class FakeServer {
   /** Refused connections report an error and are never closed. */
   refusesLikeNode20 = false;
   heartbeat = 25_000;
+  limits = { ...DEFAULT_LIMITS };
+  knowsAuthors = true;
   rates: Rates | undefined;
   /** The oldest entry that can be read. */
   first = 1;
@@ -213,6 +215,9 @@ export class FakeServer {
         return socket.tell({ type: "closed", id: frame.id, room: frame.room });
       case "send": return this.#send(socket, frame);
       case "history": return this.#history(socket, frame);
+      case "authors":
+        if (!this.knowsAuthors) return socket.tell({ type: "error", id: frame.id, code: "unsupported", message: "" });
+        return socket.tell({ type: "profiles", id: frame.id, users: frame.users.flatMap((user) => this.profiles.get(user) ?? []) });
       case "ping": return this.answersPings ? socket.tell({ type: "pong", ...(frame.id && { id: frame.id }), server_time: 0 }) : undefined;
       case "refresh": return socket.tell({ type: "refreshed", id: frame.id, expires_at: 0 });
     }
@@ -259,7 +264,7 @@ export class FakeServer {
     socket.user = this.user;
     socket.tell({
       type: "welcome", id: frame.id!, version: 1, user: socket.user, device: this.#devices.get(frame.token!)!, session: id("session"),
-      server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: DEFAULT_LIMITS,
+      server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: this.limits,
       ...(this.rates && { rates: this.rates }),
     });
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
@@ -272,6 +277,7 @@ export class FakeServer {
     const missing = { code: "not_found", room: name } as const;
     if (!room) return socket.tell(request ? { type: "error", id: request, message: "", ...missing } : { type: "closed", ...missing });
     if (request && socket.open.has(name)) return socket.tell({ type: "error", id: request, code: "conflict", message: "", room: name });
+    if (request && socket.open.size >= this.limits.open_rooms) return socket.tell({ type: "error", id: request, code: "too_many", message: "", room: name });
     socket.open.add(name);
     const void_ = after !== undefined && (incarnation !== undefined && incarnation !== room.incarnation || after > room.head);
     if (void_) socket.tell({ type: "reset", room: name, head: room.head, incarnation: room.incarnation });

@@ -57,6 +57,8 @@ export interface ConnectionOptions {
   resume(): Record<Id, Resume>;
   /** Asks for `latest` frames, which only a list of rooms needs. */
   latest?: boolean;
+  /** Asks for `totals` frames, for a list that has only some rooms. */
+  totals?: boolean;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
@@ -201,8 +203,8 @@ export class Connection extends Emitter<ConnectionEvents> {
     socket.onopen = () => {
       this.#identified = token;
       const resume = this.options.resume();
-      const { client, latest } = this.options;
-      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }) });
+      const { client, latest, totals } = this.options;
+      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }), ...(totals && { totals }) });
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };

@@ -103,11 +103,12 @@ class Reader {
     while (!this.options.signal?.aborted) {
       if (this.#failure) throw this.#failure;
       if (this.#resetAt !== null) this.#skip("reset", this.#resetAt);
-      timelines.open(this.room);
+      if (!this.#canWaitClosed()) timelines.open(this.room);
       const timeline = timelines.get(this.room);
-      if (timeline.live) this.#position ??= timeline.head;
+      const isCurrent = timeline.live || timelines.isParked(this.room);
+      if (isCurrent) this.#position ??= timeline.head;
       const position = this.#position ?? Infinity;
-      const entry = this.#page.shift() ?? (timeline.live ? timeline.entries[position - timeline.base] : undefined);
+      const entry = this.#page.shift() ?? (isCurrent ? timeline.entries[position - timeline.base] : undefined);
       if (entry?.encryption === "waiting" && !entry.masked) {
         await this.#awaitKey(entry);
         continue;
@@ -117,7 +118,7 @@ class Reader {
         return entry;
       }
       const isOutside = position < timeline.base || (position > timeline.head && !this.#isChecked);
-      await (timeline.live && isOutside ? this.#read(position, timeline) : this.#pause());
+      await (isCurrent && isOutside ? this.#read(position, timeline) : this.#pause());
     }
     return null;
   }
@@ -125,6 +126,13 @@ class Reader {
   stop(): void {
     this.#isStopped = true;
     for (const off of this.#offs) off();
+  }
+
+  /** A room without new entries displaces no other: the list says when its head moves. */
+  #canWaitClosed(): boolean {
+    const { client } = this.sources;
+    const listed = client.room(this.room);
+    return client.timelines.isFull && !!listed?.role && listed.durability === "durable" && listed.head === this.#position;
   }
 
   /** Tries once more to decrypt the next entry. Later ones wait for it. */

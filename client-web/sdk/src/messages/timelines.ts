@@ -5,8 +5,9 @@ import type { Platform } from "../runtime/platform.js";
 import type { Requests } from "../connection/requests.js";
 import { Refusal } from "../protocol/refusal.js";
 import { snapshots } from "../runtime/snapshots.js";
+import { Rotation } from "./rotation.js";
 import { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type TimelineInput, type TimelineOutput } from "./timeline.js";
-import { TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type PageOfLog, type Resume, type Seq, type ServerFrame } from "../protocol/wire.js";
+import { DEFAULT_LIMITS, TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type PageOfLog, type Resume, type Seq, type ServerFrame } from "../protocol/wire.js";
 
 /** Entries of one page when scrolling back. */
 const OLDER_ENTRIES = 50;
@@ -28,7 +29,7 @@ export interface TimelinesEvents {
 export class Timelines extends Emitter<TimelinesEvents> {
   #timelines = new Map<Id, Timeline>();
   #empty = snapshots<Timeline>();
-  #wanted = new Set<Id>();
+  #rotation = new Rotation();
   /** Rooms that the last `identify` has resumed. */
   #resumed = new Set<Id>();
   #opening = new Set<Id>();
@@ -54,31 +55,44 @@ export class Timelines extends Emitter<TimelinesEvents> {
   }
 
   isOpen(room: Id): boolean {
-    return this.#wanted.has(room);
+    return this.#rotation.has(room);
+  }
+
+  /** Whether an open room has given its place on the connection to another one. It is not `live`, and resumes when it has new entries. */
+  isParked(room: Id): boolean {
+    return this.#rotation.isParked(room);
+  }
+
+  /** Whether opening another room parks one. */
+  get isFull(): boolean {
+    return this.#wanted.size + this.#closing.size >= this.#places;
+  }
+
+  /** Resumes a parked room, unless its timeline ends at this head. */
+  followHead(room: Id, head?: Seq): void {
+    if (this.isParked(room) && head !== lastSeq(this.get(room))) this.#enqueue(room);
   }
 
   /** Receives all entries of the room, over all reconnects, until `close`. */
   open(room: Id): void {
-    if (this.#wanted.has(room)) return;
-    this.#wanted.add(room);
-    if (this.#opening.has(room)) this.#reopened.add(room);
-    else if (this.connection.state === "ready") void this.#ask(room);
+    if (!this.isOpen(room)) this.#enqueue(room);
   }
 
   close(room: Id): void {
-    if (!this.#wanted.delete(room)) return;
+    if (!this.#rotation.delete(room)) return;
     this.#put(room, { type: "disconnected" });
     if (this.connection.state === "ready") this.#tellClosed(room);
   }
 
   forget(room: Id): void {
-    this.#wanted.delete(room);
+    this.#rotation.delete(room);
     this.#timelines.delete(room);
+    this.#rotate();
   }
 
   /** Forgets all rooms. */
   clear(): void {
-    this.#wanted.clear();
+    this.#rotation = new Rotation();
     this.#timelines.clear();
   }
 
@@ -104,9 +118,12 @@ export class Timelines extends Emitter<TimelinesEvents> {
 
   heard(frame: ServerFrame): void {
     switch (frame.type) {
+      case "heads":
+        return frame.rooms.forEach(({ room, head }) => this.followHead(room, head));
       case "opened": case "gap": case "reset":
         return this.#put(frame.room, frame);
       case "entries":
+        this.#rotation.used(frame.room);
         // Before the timeline changes, so that an own message leaves `pending` before it appears there.
         this.emit("entries", { room: frame.room, entries: frame.entries, live: true });
         return this.#put(frame.room, frame);
@@ -119,11 +136,50 @@ export class Timelines extends Emitter<TimelinesEvents> {
   #ready(): void {
     for (const room of this.#wanted) if (!this.#resumed.has(room)) void this.#ask(room);
     for (const room of this.#resumed) if (!this.#wanted.has(room)) this.#tellClosed(room);
+    this.#rotate();
+  }
+
+  /** The rooms that should be open on the server. */
+  get #wanted(): ReadonlySet<Id> {
+    return this.#rotation.active;
+  }
+
+  get #places(): number {
+    return (this.connection.welcome?.limits ?? DEFAULT_LIMITS).open_rooms;
+  }
+
+  #enqueue(room: Id): void {
+    this.#rotation.add(room);
+    this.#rotate();
+  }
+
+  #rotate(): void {
+    const isReady = this.connection.state === "ready";
+    const { open, park } = this.#rotation.turn(this.#places, this.#closing.size, (room) => {
+      const timeline = this.get(room);
+      return isReady && timeline.live && lastSeq(timeline) >= timeline.head;
+    });
+    // All of them first: listeners may open rooms, and must find these places taken.
+    for (const room of park) this.#tellClosed(room);
+    for (const room of park) void this.#parked(room);
+    for (const room of open) {
+      if (this.#opening.has(room)) this.#reopened.add(room);
+      else if (isReady) void this.#ask(room);
+    }
+  }
+
+  /** An entry that is added while its room closes may be neither delivered nor announced, so this asks for the head afterwards. */
+  async #parked(room: Id): Promise<void> {
+    this.#put(room, { type: "disconnected" });
+    await this.#closing.get(room);
+    const page = await this.requests.history(room, undefined, 1).catch(() => null);
+    this.followHead(room, page?.head);
   }
 
   #tellClosed(room: Id): void {
     const closing = this.requests.ask((id) => ({ type: "close", id, room })).catch(() => {}).finally(() => {
       if (this.#closing.get(room) === closing) this.#closing.delete(room);
+      this.#rotate();
     });
     this.#closing.set(room, closing);
   }
@@ -166,7 +222,9 @@ export class Timelines extends Emitter<TimelinesEvents> {
   }
 
   #lost(room: Id, code: ErrorCode): void {
-    this.#wanted.delete(room);
+    // The room got its place before `welcome` named a lower limit.
+    if (code === "too_many" && this.#wanted.size + this.#closing.size > this.#places) return this.#enqueue(room);
+    this.#rotation.delete(room);
     this.#put(room, { type: "closed" });
     this.emit("closed", { room, code });
   }
@@ -181,6 +239,8 @@ export class Timelines extends Emitter<TimelinesEvents> {
     this.#timelines.set(room, timeline);
     for (const output of outputs) this.#perform(room, output);
     this.emit("timeline", { room, timeline });
+    // The room may be idle or gone now.
+    if (input.type !== "disconnected") this.#rotate();
   }
 
   #perform(room: Id, output: TimelineOutput): void {

@@ -66,7 +66,7 @@ const historyFrom: Check = (value, path) => {
 /** Frames of the client, by type. */
 export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
   identify: {
-    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag),
+    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag), totals: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count) }))),
   },
   open: { id: count, room: id, after: maybe(count), incarnation: maybe(count) },
@@ -79,6 +79,7 @@ export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
   read: { room: id, seq: count },
   typing: { room: id },
   watch: { users: listOf(id) },
+  authors: { id: count, room: id, users: listOf(id) },
   unwatch: { users: listOf(id) },
   status: { status },
   refresh: { id: count, token: text },
@@ -104,6 +105,8 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
     threads: maybe(listOf(fields({ room: id, root: count, head: maybe(count), read: maybe(count) }))),
   },
   latest: { room: id, entries: listOf(entry) },
+  totals: { rooms: count, unread_rooms: count, unread: count, mentions: count },
+  profiles: { id: count, users: listOf(fields({ id, name: text, display_name: text, colour: text })) },
   ack: { room: id, writer: id, n: count, seq: count, at: count },
   refused: {
     room: id, writer: id, n: count, code: text, message: text, definite: flag, expected: maybe(count),

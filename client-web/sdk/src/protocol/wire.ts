@@ -143,6 +143,10 @@ export type ClientFrame =
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes: boolean }
   /** Asks for `latest`, too. */
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean }
+  /** Asks for `totals` instead of the first `heads`, if the user has more than 100 rooms. */
+  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest?: boolean; totals: boolean }
+  /** Asks for the `profiles` of at most 20 users of an open room. */
+  | { type: "authors"; id: number; room: Id; users: Id[] }
   | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number }
   | { type: "close"; id: number; room: Id }
   | SendFrame
@@ -206,6 +210,9 @@ export interface Heads { type: "heads"; rooms: Head[]; threads?: ThreadHead[] }
  * or after that head. They may overlap earlier entries or leave a gap, and the server may omit the frame.
  */
 export interface Latest { type: "latest"; room: Id; entries: Entry[] }
+/** Sums over all rooms that the user has joined, including muted and archived ones. */
+export interface RoomTotals { rooms: number; unread_rooms: number; unread: number; mentions: number }
+export interface Totals extends RoomTotals { type: "totals" }
 export interface Ack { type: "ack"; room: Id; writer: Id; n: number; seq: Seq; at: Millis }
 export interface Refused {
   type: "refused";
@@ -245,7 +252,9 @@ export interface ErrorFrame {
 
 /** Frames of the server. */
 export type ServerFrame =
-  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed | Latest
+  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed | Latest | Totals
+  /** Each user is a `Profile`. */
+  | { type: "profiles"; id: number; users: { id: Id }[] }
   | { type: "typing"; room: Id; user: Id }
   | { type: "presence"; users: UserPresence[] }
   | { type: "status"; status: PresenceStatus }

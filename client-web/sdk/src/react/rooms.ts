@@ -5,7 +5,6 @@ import type { Message } from "../messages/messages.js";
 import type { DataOf } from "../protocol/owndata.js";
 import type { Rookery } from "../rookery.js";
 import type { ListedRoom } from "../rooms/roomlist.js";
-import { hasOlder } from "../messages/timeline.js";
 import type { Id, Seq } from "../protocol/wire.js";
 import { useRookery } from "./provider.js";
 import { NONE, useSnapshot } from "./snapshot.js";
@@ -81,13 +80,13 @@ export function useMessages(room: string): RoomMessages {
   const rookery = useRookery();
   const id = useOpenRoom(rookery, room);
   const actions = useMemo(() => ({
-    loadOlder: async () => !!id && rookery.loadOlder(id).catch(() => false),
+    loadOlder: async () => !!id && rookery.loadOlderMessages(id).catch(() => false),
     markRead: () => void (id && rookery.markRead(id, rookery.timeline(id).entries.at(-1)?.seq ?? 0)),
   }), [rookery, id]);
   return {
     messages: useSnapshot(rookery, ["messages"], () => (id ? rookery.messages(id) : NONE), NONE),
-    isLive: useSnapshot(rookery, ["timeline"], () => !!id && rookery.timeline(id).live, false),
-    hasOlder: useSnapshot(rookery, ["timeline"], () => !!id && hasOlder(rookery.timeline(id)), false),
+    isLive: useSnapshot(rookery, ["timeline"], () => !!id && (rookery.timeline(id).live || (rookery.timelines.isParked(id) && rookery.connection.state === "ready")), false),
+    hasOlder: useSnapshot(rookery, ["messages"], () => !!id && rookery.hasOlderMessages(id), false),
     ...actions,
   };
 }

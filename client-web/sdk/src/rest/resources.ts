@@ -1,6 +1,6 @@
 /** The JSON objects of the REST API for users, rooms and messages. */
 import type { WithOwnData } from "../protocol/owndata.js";
-import type { Durability, Entry, HistoryAccess, Id, Millis, Role, Seq, Visibility } from "../protocol/wire.js";
+import type { Durability, Entry, HistoryAccess, Id, Millis, Role, RoomTotals, Seq, Visibility } from "../protocol/wire.js";
 
 /** A user's status text. */
 export interface StatusText {
@@ -123,6 +123,31 @@ export interface MyRoom extends Room {
   people?: Profile[];
   /** Who has invited the user, until they join. */
   invited_by?: Profile;
+}
+/** Selects rooms of the user. All given fields have to match. */
+export interface RoomFilter {
+  /** A part of the room's name, or of the names of the other people in a conversation. */
+  q?: string;
+  unread?: true;
+  /** An unread message mentions the user. */
+  mentioned?: true;
+  archived?: boolean;
+  invited?: boolean;
+  /** Direct rooms and group conversations. */
+  direct?: boolean;
+  encrypted?: boolean;
+  /** At most 100. */
+  ids?: readonly Id[];
+  /** The previous page's `next`. */
+  cursor?: string | null | undefined;
+  /** At most 100. */
+  limit?: number;
+}
+/** Rooms by latest activity. The numbers are about all rooms of the user, and are missing with the filter `ids`. */
+export interface RoomPage extends List<MyRoom> {
+  totals?: RoomTotals;
+  invitations?: number;
+  encrypted?: number;
 }
 export interface Member {
   user: Profile;

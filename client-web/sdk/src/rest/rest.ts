@@ -3,15 +3,16 @@ import { dayOffsets } from "./days.js";
 import { checkPage } from "../protocol/decode.js";
 import type { FileInfo, FileLinkList, FilePlace, UploadLimits } from "../files/fileinfo.js";
 import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, outgoingHookRequests } from "./integrations.js";
+import type { TimelinePage, TimelineQuery } from "../messages/pages.js";
 import type { DataOf } from "../protocol/owndata.js";
 import type {
   Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
-  ThreadSummary,
+  ThreadSummary, RoomFilter, RoomPage,
 } from "./resources.js";
 import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Role, Seq } from "../protocol/wire.js";
 
-type Query = Record<string, string | number | undefined | null>;
+type Query = Record<string, string | number | boolean | readonly string[] | undefined | null>;
 
 function query(values: Query): string {
   const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
@@ -94,6 +95,8 @@ export class Rest {
   sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
 
   rooms = (cursor?: string | null, limit = 100) => this.ask<List<MyRoom>>("GET", `/v1/rooms${query({ limit, cursor })}`);
+  /** A page of the user's rooms and invitations, by latest activity. Servers up to 0.2.0 respond with 404. */
+  recentRooms = (filter: RoomFilter = {}) => this.ask<RoomPage>("GET", `/v1/me/rooms${query({ ...filter })}`);
   room = (room: Id) => this.ask<MyRoom>("GET", `/v1/rooms/${room}`);
   /** A room by the id that the product's backend has given it. Refused with `not_found` unless the user is a member. */
   externalRoom = (id: string) => this.ask<MyRoom>("GET", `/v1/external-rooms/${encodeURIComponent(id)}`);
@@ -135,6 +138,14 @@ export class Rest {
     checkPage(page, "page");
     return page;
   }
+  /** A page of messages as they are now, of a room or a thread. Servers of 0.2.0 respond with 404. */
+  async timeline(room: Id, which: TimelineQuery = {}): Promise<TimelinePage> {
+    const page = await this.ask<TimelinePage>("GET", `/v1/rooms/${room}/timeline${query(which as Query)}`);
+    return { ...page, users: page.users.map(withStatus) };
+  }
+  /** A message of a durable room as it was sent, and its newest 200 edits. `older` is the `before` for earlier edits. */
+  versions = (room: Id, seq: Seq, before?: Seq | null) =>
+    this.ask<{ items: Entry[]; older?: Seq | null }>("GET", `/v1/rooms/${room}/entries/${seq}/versions${query({ before })}`);
   /** At most 100 messages as they are now, with their newest edits. Leaves out what the user may not read. */
   messages = (room: Id, seqs: readonly Seq[]) => this.ask<List<Entry>>("GET", `/v1/rooms/${room}/messages?seqs=${seqs.join(",")}`);
   /** How many messages would be unread if the read mark were at `after`. */
@@ -167,6 +178,12 @@ export class Rest {
   followedThreads = () => this.ask<List<FollowedThread>>("GET", "/v1/threads");
   /** The next page. `cursor` is the previous page's `next`. */
   moreFollowedThreads = (cursor: string) => this.ask<List<FollowedThread>>("GET", `/v1/threads${query({ cursor })}`);
+  /**
+   * Only the followed threads with unread replies, those of a room, or one of them. Servers up to 0.2.0 ignore the filter. `truncated`: the
+   * user follows more than the 1,000 that the server lists.
+   */
+  findFollowedThreads = (filter: { unread?: true; room?: Id; root?: Seq; cursor?: string | null | undefined }) =>
+    this.ask<List<FollowedThread> & { truncated?: boolean }>("GET", `/v1/threads${query(filter)}`);
   /**
    * The mentions of the user, and the replies and reactions to their messages, of the last 30 days: newest first. A page may be short, and
    * still have a `next`. Older servers respond with 404.

@@ -23,6 +23,11 @@ export class LatestEntries {
     this.#batches.set(room, { entries: [...before, ...entries].slice(-LATEST_ENTRIES), end: last.seq });
   }
 
+  /** The oldest entry that waits. */
+  first(room: Id): Seq | undefined {
+    return this.#batches.get(room)?.entries[0]?.seq;
+  }
+
   /** Removes and returns the batch of a room. */
   take(room: Id): Batch | undefined {
     const batch = this.#batches.get(room);

@@ -6,7 +6,7 @@ import { isMentioned } from "../protocol/mentions.js";
 import type { MyRoom, Profile, Room } from "../rest/resources.js";
 import { isOnlyInThread } from "../protocol/threads.js";
 import type { Timeline } from "../messages/timeline.js";
-import type { Entry, Head, Id, MembershipChange, PageOfLog, ReadMark, Role, RoomChange, Seq } from "../protocol/wire.js";
+import type { Entry, Head, Id, MembershipChange, PageOfLog, ReadMark, Role, RoomChange, RoomTotals, Seq } from "../protocol/wire.js";
 
 /** A room in the list. */
 export interface ListedRoom extends MyRoom {
@@ -205,6 +205,11 @@ function newer(a: Entry | null, b: Entry | null): Entry | null {
 function change(rooms: RoomMap, id: Id, make: (room: ListedRoom) => Partial<ListedRoom>): RoomMap {
   const room = rooms.get(id);
   return room ? new Map(rooms).set(id, { ...room, ...make(room) }) : rooms;
+}
+
+export function totalsOf(rooms: readonly ListedRoom[]): RoomTotals {
+  const sum = (count: (room: ListedRoom) => number) => rooms.reduce((sum, room) => sum + (room.role ? count(room) : 0), 0);
+  return { rooms: sum(() => 1), unread_rooms: sum(({ unread }) => Math.sign(unread)), unread: sum(({ unread }) => unread), mentions: sum(({ mentions }) => mentions) };
 }
 
 /** Newest first: by the last message, or else by the creation of the room. */

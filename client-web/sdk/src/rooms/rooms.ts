@@ -9,17 +9,18 @@ import type { Clock, Platform } from "../runtime/platform.js";
 import { Refreshes } from "./refreshes.js";
 import { isRoomGone, Refusal } from "../protocol/refusal.js";
 import type { Requests } from "../connection/requests.js";
-import type { MyRoom, Profile, Room } from "../rest/resources.js";
+import type { List, MyRoom, Profile, Room, RoomFilter } from "../rest/resources.js";
 import { withStatus } from "../rest/rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayChangeData, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, unseenIn,
+  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayChangeData, mayHaveRestarted, mayUndoEdit, settingsIn, totalsOf, unreadIn, unseenIn,
   withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
-import { isEqual } from "../runtime/snapshots.js";
+import type { RoomPages } from "./roompages.js";
+import { isEqual, snapshots } from "../runtime/snapshots.js";
 import type { TimelinesEvents } from "../messages/timelines.js";
-import { DEFAULT_LIMITS, RESUME_ROOMS, type Entry, type Head, type Id, type Resume, type Seq, type ServerFrame } from "../protocol/wire.js";
+import { DEFAULT_LIMITS, RESUME_ROOMS, type Entry, type Head, type Id, type Resume, type RoomTotals, type Seq, type ServerFrame, type Totals } from "../protocol/wire.js";
 
 /** Interval between `read` frames, since every new message may move the read mark. */
 const READS_EVERY_MS = 300;
@@ -64,6 +65,9 @@ export class Rooms {
   #searched = new Set<Id>();
   /** The next `heads` is the first of this connection, and reports what has happened before it. */
   #isFirstHeads = false;
+  /** From the last `totals` frame of this connection. */
+  #totals: RoomTotals | undefined;
+  #sameTotals = snapshots<RoomTotals>();
   /** Rooms whose page is in flight. */
   #paging = new Set<Id>();
   #latest = new LatestEntries();
@@ -86,12 +90,16 @@ export class Rooms {
   #loads = new Set<Set<Id>>();
   private readonly clock: Clock;
 
-  constructor(platform: Platform, private readonly client: Client, private readonly requests: Requests, private readonly emit: Emit) {
+  constructor(
+    platform: Platform, private readonly client: Client, private readonly requests: Requests, private readonly pages: RoomPages,
+    private readonly emit: Emit,
+  ) {
     const { connection, timelines, people } = client;
     this.clock = platform.clock;
     this.#refreshes = new Refreshes(platform, connection);
     connection.on("ready", () => {
       this.#isFirstHeads = true;
+      this.#totals = undefined;
       this.#retryReads();
       const unsearched = withoutLine(this.#rooms).filter((room) => !this.#searched.has(room));
       for (const room of unsearched.slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
@@ -113,6 +121,14 @@ export class Rooms {
   /** Newest first. */
   get all(): ListedRoom[] {
     return this.#all;
+  }
+
+  get hasMore(): boolean {
+    return this.pages.next !== null;
+  }
+
+  get totals(): RoomTotals {
+    return this.#sameTotals("", (this.hasMore && (this.#totals ?? this.pages.totals)) || totalsOf(this.all));
   }
 
   get(room: Id): ListedRoom | undefined {
@@ -144,6 +160,8 @@ export class Rooms {
   clear(): void {
     this.#rooms = new Map();
     this.#all = [];
+    this.#totals = undefined;
+    this.pages.clear();
     this.#news.clear();
     this.#changes.clear();
     this.#searched.clear();
@@ -153,30 +171,66 @@ export class Rooms {
   }
 
   async load(): Promise<void> {
-    const loaded = this.#load();
+    const loaded = this.#load(this.pages.list([...this.#rooms.keys()]), true);
     // Only the other user of a direct room comes with a complete profile.
     const peers = loaded.then((items) => items.flatMap(({ peer }) => peer?.id ?? []), () => []);
     this.client.people.expect((this.#loading = peers));
     await loaded.finally(() => this.#loading === peers && (this.#loading = null));
   }
 
-  async #load(): Promise<MyRoom[]> {
+  /** Skips pages whose rooms are all in the list. */
+  async loadMore(): Promise<void> {
+    for (const { size } = this.#rooms; this.hasMore && size === this.#rooms.size; ) {
+      await this.#load(this.pages.page({ cursor: this.pages.next }).then(({ items, next = null }) => {
+        this.pages.next = next;
+        return items;
+      }));
+    }
+  }
+
+  async find(filter: RoomFilter): Promise<List<MyRoom>> {
+    const page = this.pages.page(filter);
+    await this.#load(page.then(({ items }) => items));
+    return page;
+  }
+
+  async include(rooms: readonly Id[]): Promise<void> {
+    const missing = [...new Set(rooms)].filter((room) => !this.#rooms.has(room));
+    if (this.hasMore && missing.length) await this.#load(this.pages.byIds(missing));
+  }
+
+  /** Adds the rooms of a request that has just begun. `replaces`: removes all others. */
+  async #load(request: Promise<MyRoom[]>, replaces = false): Promise<MyRoom[]> {
     const touched = new Set<Id>();
     this.#loads.add(touched);
-    const items = await this.#requestAll().finally(() => this.#loads.delete(touched));
+    const items = await request.finally(() => this.#loads.delete(touched));
+    this.client.people.learn(items.flatMap(othersIn));
     // The response may be older than the moment at which the user joined or left a room.
-    const rooms = new Map([...this.#rooms].filter(([id]) => touched.has(id)));
+    const rooms = new Map([...this.#rooms].filter(([id]) => !replaces || touched.has(id)));
     for (const room of items) {
       const known = this.#rooms.get(room.id);
       if (touched.has(room.id) && (!known || (known.role && !room.role))) continue;
+      if (!replaces && !known) for (const others of this.#loads) others.add(room.id);
       this.#news.begin(room.id, room.head ?? 0);
       this.#uncounted.delete(room.id);
       if (hasNoMessage(room)) this.#searched.add(room.id);
       rooms.set(room.id, listRoom(new Map(known && [[room.id, known]]), this.#withNewerSettings(room)).get(room.id)!);
     }
-    this.#loadedAt = this.#invitationsAt = this.clock.now();
+    const before = this.#all;
     this.#set(rooms);
+    if (replaces) this.#replaced(before);
     return items;
+  }
+
+  /** Follows the heads of a new list. With `totals`, no first `heads` reports what was missed without a connection. */
+  #replaced(before: readonly ListedRoom[]): void {
+    this.#loadedAt = this.#invitationsAt = this.clock.now();
+    const lacksHeads = this.hasMore || this.#totals;
+    for (const { id, head } of before) {
+      const now = this.#rooms.get(id);
+      this.client.timelines.followHead(id, now?.head);
+      if (lacksHeads && now?.role && now.head > head) this.#followList(id);
+    }
   }
 
   /** Loads the list in the background, and retries until that succeeds or the connection is lost. */
@@ -215,18 +269,6 @@ export class Rooms {
       resume.set(room.id, position);
     }
     return Object.fromEntries(resume);
-  }
-
-  async #requestAll(): Promise<MyRoom[]> {
-    const items: MyRoom[] = [];
-    let cursor: string | null | undefined;
-    do {
-      const page = await this.client.rest.rooms(cursor);
-      items.push(...page.items);
-      this.client.people.learn(page.items.flatMap(othersIn));
-      cursor = page.next;
-    } while (cursor);
-    return items;
   }
 
   /** Applies again the changes that arrived while a response was in flight. */
@@ -278,6 +320,7 @@ export class Rooms {
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
       case "latest": return this.#latest.add(frame.room, frame.entries);
       case "heads": return this.#heads(frame.rooms);
+      case "totals": return this.#counted(frame);
       case "reset": return this.#reset(frame.room, frame.head);
       case "read_mark":
         if (frame.seq >= (this.#unconfirmed.get(frame.room) ?? 0)) this.#unconfirmed.delete(frame.room);
@@ -289,6 +332,14 @@ export class Rooms {
           this.#retryTimer = this.clock.setTimeout(() => this.#retryReads(), frame.retry_after_ms);
         }
     }
+  }
+
+  #counted({ type: _, ...totals }: Totals): void {
+    // Something has happened between the list and the connection, which no `heads` reports.
+    if (!this.#totals && !this.#loading && this.pages.scope === "recent" && !isEqual(totals, this.pages.totals)) this.reload();
+    this.#totals = totals;
+    this.#isFirstHeads = false;
+    this.emit("rooms", this.all);
   }
 
   /** The log of a room has restarted. Messages after `seen` are reported as new. */
@@ -350,9 +401,17 @@ export class Rooms {
   #heads(heads: Head[]): void {
     const [before, isFirst] = [this.#rooms, this.#isFirstHeads];
     this.#isFirstHeads = false;
-    this.#set(heads.reduce((rooms, { room }) => this.#withOwnMark(rooms, room), applyHeads(this.#rooms, heads)));
+    // Each room on its own: a frame may name 1,000 rooms, and each step copies its map.
+    const changed = heads.flatMap((head) => {
+      const known = before.get(head.room);
+      return known ? [...this.#withOwnMark(applyHeads(new Map([[known.id, known]]), [head]), known.id)] : [];
+    });
+    if (changed.length) this.#set(new Map([...before, ...changed]));
     for (const { room, head } of heads) {
       const known = before.get(room);
+      if (!known && this.pages.scope === "opened") continue;
+      // The user may have had this room all along, so the entries that the frame announces are news.
+      if (!known && this.hasMore && !isFirst && head) this.#news.begin(room, (this.#latest.first(room) ?? head) - 1);
       // A direct room counts as a common one when both have opened it or written in it. A new connection has just watched everybody.
       if (known?.peer && !(isFirst && head === known.head)) this.client.people.watchAgain(known.peer.id);
       // An invitation has changed or ended, or the user has become a member.
@@ -411,7 +470,7 @@ export class Rooms {
   /** Adds a room that the list lacks, such as one that the user was invited to, or has joined on another device. */
   #learnOf(room: Id): void {
     this.#refreshes.run(`new ${room}`, async () => {
-      const told = await this.#request(room);
+      const told = await (this.hasMore ? this.pages.byId(room) : this.#request(room));
       // The answer to an earlier request may arrive late.
       if (!told?.role && this.#rooms.get(room)?.role) return;
       // The invitation has ended.

@@ -1,0 +1,24 @@
+/** Adds the rooms that match a filter to the SDK's list, in as few pages as the caller needs. */
+import type { Rookery, RoomFilter } from "@rookery/sdk";
+
+/** See the top of this file. It is valid for one connection, which adds the rooms that begin to match. */
+export class RoomQuery {
+  /** Undefined before the first page, and null after the last. */
+  #next: string | null | undefined;
+  #running: Promise<void> | undefined;
+
+  constructor(private readonly rookery: Pick<Rookery, "findRooms" | "hasMoreRooms">, private readonly filter: RoomFilter) {}
+
+  get isComplete(): boolean {
+    return this.#next === null || !this.rookery.hasMoreRooms;
+  }
+
+  /** Loads pages until `isEnough`, or all. Simultaneous calls share their requests. */
+  async load(isEnough = () => false): Promise<void> {
+    while (!this.isComplete && !isEnough()) await (this.#running ??= this.#page().finally(() => (this.#running = undefined)));
+  }
+
+  async #page(): Promise<void> {
+    this.#next = (await this.rookery.findRooms({ ...this.filter, cursor: this.#next })).next ?? null;
+  }
+}
