@@ -25,7 +25,7 @@
   $effect(() => {
     const { badge, serverName } = chat;
     const title = roomName ? `${roomName} · ${serverName}` : serverName;
-    document.title = badge ? `(${badge}) ${title}` : title;
+    document.title = badge ? `(${badge}${chat.isBadgePartial ? "+" : ""}) ${title}` : title;
     // The icon of the installed application.
     void (badge ? navigator.setAppBadge?.(badge) : navigator.clearAppBadge?.())?.catch(() => {});
   });

@@ -26,7 +26,7 @@
   const doing = $derived(chat.statusText(chat.me?.id ?? ""));
 
   /** Opens the next or previous room, or the next or previous unread one. */
-  export const step = (by: 1 | -1, toUnread: boolean): void => (toUnread ? sections.stepToUnread(by) : sections.step(by));
+  export const step = (by: 1 | -1, toUnread: boolean): void => (toUnread ? void sections.stepToUnread(by).catch(chat.tellError) : sections.step(by));
 </script>
 
 <div class="sidebar">

@@ -2,6 +2,7 @@
   import { Refusal, type FoundMessage, type TextPart } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { chat } from "./lib/chat.svelte.js";
+  import { needRooms } from "./lib/rooms/older.svelte.js";
   import { isolated, isRightToLeft } from "./lib/markup/direction.js";
   import { FilterChoices, type FilterChoice } from "./lib/search/filterchoices.svelte.js";
   import { askable, openFilter } from "./lib/search/filters.js";
@@ -39,6 +40,7 @@
   const asked = $derived(isPrivate ? (onDevice?.sendable ?? "") : query);
   const maySendNames = $derived(!isPrivate || (onDevice?.serverUse === "while_typing" && asked === query));
   const hits = $derived(onDevice?.mergedWith(search) ?? search.found);
+  needRooms(() => hits.map(({ room }) => room));
   const hasMore = $derived(search.hasMore || !!onDevice?.hits.hasMore);
   const isAnswered = $derived((asked ? search.answered && !search.failure : !!onDevice?.coverage) && !onDevice?.isLoading);
   /** Half a name is no mistake. */
@@ -160,6 +162,7 @@
           {#if more}<span class="soft tiny">{more}</span>{/if}
         </button>
       {/each}
+      {#if choices.isCut}<p class="soft tiny" aria-hidden="true">{t.typeForMore}</p>{/if}
     </div>
   {/if}
   <div class="found" bind:this={box}>

@@ -22,6 +22,7 @@
   import Inbox from "./inbox/Inbox.svelte";
   import { attachments } from "./lib/files/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
+  import { needImportantRooms } from "./lib/rooms/older.svelte.js";
   import { isShortcut } from "./lib/input/keys.js";
   import { t } from "./lib/settings/language.svelte.js";
   import { resumeLastRoom } from "./lib/navigation/lastroom.svelte.js";
@@ -82,6 +83,9 @@
       router.replace(lastHref);
     }
   });
+
+  needImportantRooms();
+  chat.threads.needMarked();
 
   // The room list shows the presence and the names of the people in conversations.
   const MOST_WATCHED = 250;

@@ -72,7 +72,7 @@ test.skipIf(isFirefox)("an idle page makes no requests, and still shows the new 
 
   await bob.rest.changeRoom(shed, { name: "Barn" });
   await link("Barn").waitFor();
-  expect(sent).not.toContain("/v1/rooms");
+  expect(sent).not.toContain("/v1/me/rooms");
 
   // The notification settings are old by now. The first message refreshes them, and the second does not.
   for (const text of ["Good evening", "Good night"]) {

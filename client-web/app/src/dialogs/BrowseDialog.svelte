@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { needRooms } from "../lib/rooms/older.svelte.js";
   import { isReadable } from "../lib/rooms/conversations.js";
   import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -55,6 +56,8 @@
       failure = error;
     }
   }
+
+  needRooms(() => found.map(({ id }) => id));
 </script>
 
 <Dialog title={t.browseRooms} {onclose} wide>

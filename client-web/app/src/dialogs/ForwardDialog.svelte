@@ -3,6 +3,7 @@
   import { onDestroy } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isActive } from "../lib/people/profiles.js";
+  import { searchRooms } from "../lib/rooms/older.svelte.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { readReason } from "../lib/files/filereasons.js";
   import { fold } from "../lib/search/fold.js";
@@ -22,6 +23,7 @@
   const MOST = 50;
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
   const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const search = searchRooms(() => text);
   const highlighted = new Highlighted(() => found, ({ id }) => id);
 
   /** Closing the dialog cancels the download of files. */
@@ -51,8 +53,9 @@
         <button class="item" type="button" disabled={busy} data-highlighted={highlighted.is(room)} {@attach highlighted.is(room) && inSight}
           onpointermove={() => highlighted.goTo(room)} onfocus={() => highlighted.goTo(room)} onclick={() => choose(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button>
       </li>
-    {:else}<li class="soft">{t.nothingFound}</li>{/each}
+    {:else}{#if !search.isPartial}<li class="soft">{t.nothingFound}</li>{/if}{/each}
   </ul>
+  {#if search.isPartial || found.length === MOST}<p class="soft tiny">{t.typeForMore}</p>{/if}
   {#if busy && line.files.length}<p class="soft" role="status">{words.loadingFiles}</p>{/if}
 </Dialog>
 

@@ -3,6 +3,7 @@
   import { listBadgeOf } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isActive } from "../lib/people/profiles.js";
+  import { loadNamed } from "../lib/rooms/older.svelte.js";
   import { iconOf } from "../lib/rooms/conversations.js";
   import { fold } from "../lib/search/fold.js";
   import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
@@ -44,6 +45,8 @@
   interface Group {
     name: string;
     choices: Choice[];
+    /** There may be more than these. */
+    isCut?: boolean;
   }
 
   const PAUSE_MS = 120;
@@ -54,6 +57,8 @@
   let rooms = $state.raw<RestRoom[]>([]);
   /** The text that the server has answered. */
   let searched = $state("");
+  /** Whether that answer had only some of the user's rooms with this name. */
+  let lacksOwn = $state(false);
   /** Enter came before the answer. */
   let isEntered = false;
   /** The text may be meant for the search in encrypted rooms, so the server receives it only on request. */
@@ -72,7 +77,7 @@
     const own = order.of(unreadFirst).filter((room) => fits(`${chat.title(room)} ${room.peer?.name ?? ""}`));
     const known = new Set(chat.rooms.flatMap((room) => [room.id, room.peer?.id ?? room.id]));
     const here: Group[] = [
-      { name: t.yourRooms, choices: own.slice(0, MOST).map((room) => ({
+      { name: t.yourRooms, isCut: own.length > MOST || (wanted && searched === wanted ? lacksOwn : chat.hasMoreRooms), choices: own.slice(0, MOST).map((room) => ({
         key: room.id, label: chat.title(room), text: chat.title(room), more: room.topic ?? "", unread: chat.unreadOf(room), run: () => router.go(roomHref(room.id)),
         ...(room.peer ? { face: chat.profiles.get(room.peer.id) ?? room.peer } : { icon: iconOf(room), avatar: room.avatar }),
       })) },
@@ -80,10 +85,10 @@
     ];
     // What waits for the server comes last, and so moves nothing.
     const answered: Group[] = !wanted || searched !== wanted ? [] : [
-      { name: t.people, choices: people.filter((one) => !known.has(one.id)).slice(0, MOST).map((one) => ({
+      { name: t.people, isCut: people.length >= MOST - 1, choices: people.filter((one) => !known.has(one.id)).slice(0, MOST).map((one) => ({
         key: one.id, label: t.writeTo(one.display_name), text: one.display_name, more: `@${one.name}`, face: one, run: () => chat.writeTo(one),
       })) },
-      { name: t.publicRooms, choices: rooms.filter((room) => !known.has(room.id)).slice(0, MOST).map((room) => ({
+      { name: t.publicRooms, isCut: rooms.length > MOST, choices: rooms.filter((room) => !known.has(room.id)).slice(0, MOST).map((room) => ({
         key: room.id, label: t.joinNamed(room.name ?? ""), text: room.name ?? t.unnamedRoom, more: [t.members(room.member_count ?? 0), room.topic].filter(Boolean).join(" · "), icon: "hash", avatar: room.avatar, run: () => chat.join(room.id),
       })) },
     ];
@@ -105,6 +110,9 @@
   });
 
   async function search(wanted: string) {
+    const isPartial = await loadNamed(wanted);
+    if (wanted !== text.trim()) return;
+    lacksOwn = isPartial;
     if (chat.isRestricted) return void (searched = wanted);
     const { rest } = chat.rookery;
     const name = wanted.replace(/^@/, "").toLowerCase();
@@ -151,7 +159,7 @@
   <div class="list" id="{id}-list" role="listbox" aria-label={t.findAnything} tabindex="0" {onkeydown}>
     {#each groups as group (group.name)}
       <div role="group" aria-label={group.name}>
-        <p class="group">{group.name}</p>
+        <p class="group">{group.name}{#if group.isCut}{` · ${t.typeForMore}`}{/if}</p>
         {#each group.choices as choice (choice.key)}
           {@const at = choices.indexOf(choice)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->

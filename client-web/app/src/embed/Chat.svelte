@@ -1,11 +1,11 @@
 <script lang="ts">
-  import { Refusal } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isColour } from "../lib/people/colour.js";
   import { language, t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/embed.js";
+  import { awaitRoom } from "./awaitroom.js";
   import type { Owner, Problem } from "./contract.js";
   import { guarded } from "./guards.js";
   import { watchPage, type PageLook } from "./page.js";
@@ -34,18 +34,14 @@
   let roomProblem = $state.raw<Problem | null>(null);
   const problem = $derived(chat.started ? roomProblem : session.problem);
 
-  // Also after the user was removed from the room. If they are added later, it enters the list by itself.
+  // Also after the user was removed from the room.
   $effect(() => {
     roomProblem = null;
     if (!isMissing) return;
-    let isCurrent = true;
-    untrack(() => chat.rookery.rest.externalRoom(name)).then((found) => chat.rookery.learnRoom(found), (error: unknown) => {
-      if (!isCurrent) return;
-      const isAbsent = error instanceof Refusal && error.status >= 400 && error.status < 429;
-      roomProblem = isAbsent ? { code: "no_room", message: `the backend has no room "${name}" with this user as a member` } : problemOf(error);
-      owner.emit("rookery-error", roomProblem);
-    });
-    return () => (isCurrent = false);
+    return untrack(() => awaitRoom(chat.rookery, name, (error, isAbsent) => {
+      const problem: Problem = isAbsent ? { code: "no_room", message: `the backend has no room "${name}" with this user as a member` } : problemOf(error);
+      if (problem.code !== roomProblem?.code) owner.emit("rookery-error", (roomProblem = problem));
+    }));
   });
 </script>
 

@@ -6,6 +6,7 @@
   import { likes } from "../lib/composer/emoji.svelte.js";
   import { reason } from "../lib/errors/reasons.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import EncryptDialog from "./EncryptDialog.svelte";
   import { keys } from "./keys.svelte.js";
@@ -79,6 +80,8 @@
     {#each having("waiting", "new_keys").slice(0, MOST_ASKED) as person (person.user)}
       {@render notice(words[person.standing === "waiting" ? "waits" : "hasNewKeys"](nameOf(person.user)), words.letIn, () => letIn(person).catch(chat.tellError))}
     {/each}
+    {@const others = having("waiting", "new_keys").length - MOST_ASKED}
+    {#if others > 0}{@render notice(t.andMore(others), t.showMore, () => (keys.detailed = id))}{/if}
     {#if having("no_keys").length}{@render notice(words.withoutKeys(names(having("no_keys"))))}{/if}
   {/if}
 </div>

@@ -2,6 +2,7 @@
   import { isOnlyInThread, threadOf } from "@rookery/sdk";
   import { onMount, tick } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { loadForUser, needRooms } from "../lib/rooms/older.svelte.js";
   import { shortcutKey } from "../lib/input/keys.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { FixedOrder } from "../lib/input/order.js";
@@ -34,6 +35,18 @@
     me: chat.me?.id ?? "", listed: pages.items, rooms: chat.rooms, threads: chat.threads.followed ?? [], saved: settings.saved, reactionsSeen,
     countFor: (room) => chat.highlightsOf(room),
   })));
+
+  needRooms(() => [...pages.items, ...settings.saved].map(({ room }) => room));
+  const hasMoreItems = $derived(isFromServer && !!(pages.next || pages.failure));
+  const hasMoreThreads = $derived((filter === "all" || filter === "thread") && !!chat.threads.next);
+  const hasMoreRooms = $derived((filter === "all" || filter === "mention") && chat.isBadgePartial);
+
+  function more() {
+    const { length } = chat.rooms;
+    if (hasMoreItems) void pages.loadMore();
+    if (hasMoreThreads) chat.threads.loadMore().catch(chat.tellError);
+    if (hasMoreRooms) loadForUser(() => chat.rooms.length > length).catch(chat.tellError);
+  }
 
   onMount(async () => {
     // Their rooms are not open, so nothing has told of edits.
@@ -127,8 +140,9 @@
         {#if isWaiting}{t.moment}
         {:else if isFromServer && pages.failure}{reason(pages.failure)}
         {:else if !items.length}{filter === "saved" ? t.nothingSaved : filter === "thread" ? t.noThreads : words.nothing}{/if}
-        {#if isLoaded && isFromServer && (pages.next || pages.failure)}
-          <button class="button small" type="button" onclick={() => pages.loadMore()}>{pages.failure ? t.tryAgain : t.showMore}</button>
+        {#if isLoaded && filter === "thread" && chat.threads.isTruncated}{words.tooManyThreads}{/if}
+        {#if isLoaded && (hasMoreItems || hasMoreThreads || hasMoreRooms)}
+          <button class="button small" type="button" onclick={more}>{pages.failure ? t.tryAgain : t.showMore}</button>
         {/if}
       </div>
     </div>

@@ -3,8 +3,10 @@
   import { onMount, untrack } from "svelte";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { needRooms } from "../lib/rooms/older.svelte.js";
   import { isConversation } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
+  import MoreRooms from "../list/MoreRooms.svelte";
   import Failure from "../parts/Failure.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotPicture from "./BotPicture.svelte";
@@ -21,6 +23,7 @@
   let room = $state("");
   /** The rooms that it shares with its owner. */
   let joined = $state.raw<Id[]>([]);
+  needRooms(() => joined);
   const titles = $derived(chat.rooms.filter(({ id }) => joined.includes(id)).map((one) => chat.title(one)));
   const offered = $derived(chat.rooms.filter((one) => one.role && !isConversation(one) && (one.visibility === "public" || one.role !== "member") && !joined.includes(one.id)));
 
@@ -51,6 +54,7 @@
       <option value="">{t.chooseRoom}</option>
       {#each offered as one (one.id)}<option value={one.id}>{chat.title(one)}</option>{/each}
     </select>
+    <MoreRooms />
   </div>
   <button class="button">{t.add}</button>
 </form>

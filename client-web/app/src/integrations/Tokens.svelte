@@ -4,6 +4,7 @@
   import { clock } from "../lib/time/clock.svelte.js";
   import { isConversation } from "../lib/rooms/conversations.js";
   import { moment, t } from "../lib/settings/language.svelte.js";
+  import MoreRooms from "../list/MoreRooms.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
@@ -67,6 +68,7 @@
           <option value="">{words.allRooms}</option>
           {#each rooms as one (one.id)}<option value={one.id}>{chat.title(one)}</option>{/each}
         </select>
+        <MoreRooms />
       </div>
       <div class="field">
         <label for="{id}-lifetime">{words.validFor}</label>

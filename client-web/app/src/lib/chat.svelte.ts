@@ -1,6 +1,6 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isChange, isMessage, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
+  isChange, isMessage, isOnlyInThread, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
   type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
   type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
@@ -64,8 +64,8 @@ interface Link {
 }
 
 class Chat {
-  readonly rookery = new Rookery(isEmbedded ? { server, token: () => host.token() }
-    : { server, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
+  readonly rookery = new Rookery(isEmbedded ? { server, rooms: "opened", token: () => host.token() }
+    : { server, rooms: "recent", deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
   /** What the page shows of encryption. Loaded with the first encrypted room. */
   encryption = $state.raw<EncryptionParts>();
   phase = $state<"starting" | "signed_out" | "ready">("starting");
@@ -82,7 +82,12 @@ class Chat {
   server = $state.raw<ServerInfo>({ ...(browser.get(SERVER_INFO) as ServerInfo | null) });
   readonly serverName: string = $derived(this.server.name ?? "Rookery");
   status = $state<PresenceStatus>("online");
+  /** Only some of the user's rooms while `hasMoreRooms`: see `rooms/older.svelte.ts`. */
   rooms = $state.raw<ListedRoom[]>([]);
+  hasMoreRooms = $state(false);
+  roomTotals = $state.raw(this.rookery.roomTotals);
+  /** Rooms that are not loaded may add to `badge`. */
+  isBadgePartial = $state(false);
   link = $state.raw<Link>({ state: "offline" });
   notice = $state("");
   /** The room whose end the user sees. */
@@ -126,7 +131,7 @@ class Chat {
     });
     rookery.on("rooms", (rooms) => {
       if (!this.started) return;
-      const show = () => (this.rooms = rooms);
+      const show = () => this.#showRooms();
       const same = rooms.length === this.rooms.length && rooms.every(({ id, role }) => this.room(id)?.role === role);
       // The page may be on its way to a room that was just joined.
       if (same) this.#batch.add("rooms", show);
@@ -151,13 +156,13 @@ class Chat {
       this.#logs.get(room)?.present.refresh();
     });
     rookery.timelines.on("entries", ({ room, entries }) => {
-      this.#logs.get(room)?.heard(entries);
+      void this.#logs.get(room)?.heard(entries);
       this.pins.heard(room, entries);
       if (entries.some(isChange)) for (const log of this.#logs.values()) log.unfurler.heard(room, entries);
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
-        // Whoever writes has read what is above.
-        if (isMessage(entry) && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
+        // As on the server, writing in the room moves its mark. A deleted reply does not say whether it was in a thread.
+        if (isMessage(entry) && !isOnlyInThread(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
@@ -288,7 +293,12 @@ class Chat {
   /** Adds a room from a response, and shows the change at once instead of with the next batch. */
   learnRoomNow(room: MyRoom): void {
     this.rookery.learnRoom(room);
-    this.#batch.now("rooms", () => (this.rooms = this.rookery.rooms));
+    this.#batch.now("rooms", () => this.#showRooms());
+  }
+
+  #showRooms(): void {
+    const { rooms, hasMoreRooms, roomTotals } = this.rookery;
+    [this.rooms, this.hasMoreRooms, this.roomTotals] = [rooms, hasMoreRooms, roomTotals];
   }
 
   showProfile(user: Id, anchor: HTMLElement): void {
@@ -420,7 +430,7 @@ class Chat {
     try {
       await this.rookery.start();
       this.started = true;
-      this.rooms = this.rookery.rooms;
+      this.#showRooms();
       this.phase = "ready";
       this.rookery.people.profile(this.rookery.me);
     } catch (error) {

@@ -31,7 +31,7 @@
   <button class="icon-button small" type="button" aria-label={words.listOptions} title={words.listOptions} aria-haspopup="menu" aria-expanded={!!anchor}
     onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>
 </div>
-{#if chat.threads.followed?.length}<div class="tools">{@render entry("threads", t.threads, chat.unreadThreads.length)}</div>{/if}
+{#if chat.threads.hasAny}<div class="tools">{@render entry("threads", t.threads, chat.unreadThreads.length)}</div>{/if}
 
 {#if anchor}
   <Popover {anchor} label={words.listOptions} {onclose}>

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { loadUnread } from "../lib/rooms/older.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { layout } from "../lib/rooms/layout.svelte.js";
   import type { Section } from "../lib/rooms/sections.js";
@@ -43,7 +44,7 @@
 
 {#if anchor}
   <Popover {anchor} label={words.optionsFor(name)} {onclose}>
-    <MenuItem icon="check" text={words.markRead} {onclose} run={() => markRead(section.rooms).catch(chat.tellError)} />
+    <MenuItem icon="check" text={words.markRead} {onclose} run={() => loadUnread().then(() => markRead(section.rooms)).catch(chat.tellError)} />
     <MenuItem icon="edit" text={words.rename} {onclose} run={() => (isRenaming = true)} />
     {#if place > 0}<MenuItem icon="up" text={words.moveUp} {onclose} run={() => layout.move(section.id, -1)} />{/if}
     {#if place < layout.sections.length - 1}<MenuItem icon="down" text={words.moveDown} {onclose} run={() => layout.move(section.id, 1)} />{/if}

@@ -3,6 +3,7 @@
   import { tick } from "svelte";
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { lacksUnread, loadUnread } from "../lib/rooms/older.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { language, t } from "../lib/settings/language.svelte.js";
   import { layout } from "../lib/rooms/layout.svelte.js";
@@ -12,6 +13,7 @@
   import { settings } from "../lib/settings/settings.svelte.js";
   import { hasUnreadMessages, isUnread } from "../lib/rooms/unread.js";
   import { words } from "../texts/list.js";
+  import MoreRooms from "./MoreRooms.svelte";
   import OffScreen from "./OffScreen.svelte";
   import RoomMenu from "./RoomMenu.svelte";
   import RoomRow from "./RoomRow.svelte";
@@ -24,6 +26,8 @@
   const HOLD_MS = 3_000;
   /** Without a scroll event for this long, scrolling has stopped. */
   const SCROLL_END_MS = 200;
+  /** The filter loads older unread rooms until it shows this many. A button loads more. */
+  const FIRST_UNREAD = 50;
   /** A long touch opens the menu, and must not begin to drag. */
   const canDrag = matchMedia("(pointer: fine)").matches;
   let nav = $state<HTMLElement>();
@@ -60,6 +64,11 @@
     if (current) nav?.querySelector('[aria-current="page"]')?.scrollIntoView({ block: "nearest" });
   });
 
+  $effect(() => {
+    // After a failure, the button is still there.
+    if (layout.isUnreadOnly && lacksUnread()) loadUnread(() => chat.rooms.filter(isUnread).length >= FIRST_UNREAD).catch(() => {});
+  });
+
   function hold() {
     clearTimeout(held);
     held = setTimeout(() => (held = undefined), HOLD_MS);
@@ -80,9 +89,11 @@
   }
 
   /** Opens the next or previous unread room, also in a folded section. */
-  export function stepToUnread(by: 1 | -1) {
+  export async function stepToUnread(by: 1 | -1) {
     hold();
-    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, hasUnreadMessages);
+    const find = () => nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, hasUnreadMessages);
+    if (lacksUnread()) await loadUnread(() => !!find());
+    const next = find();
     if (next) router.go(roomHref(next.id));
     else if (chat.unreadThreads.length) onopen("threads");
     else chat.tell(words.allRead);
@@ -154,9 +165,10 @@
       </div>
     {/each}
     {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} {#if !chat.isRestricted}<button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button>{/if}</p>
-    {:else if layout.isUnreadOnly && !chat.rooms.some(isUnread)}
+    {:else if layout.isUnreadOnly && !chat.rooms.some(isUnread) && !lacksUnread()}
       <p class="empty soft">{words.allRead} <button type="button" class="link" onclick={() => layout.toggleFilter()}>{words.showAll}</button></p>
     {/if}
+    <MoreRooms isUnreadOnly={layout.isUnreadOnly} />
   </nav>
   {#if nav}<OffScreen list={nav} />{/if}
 </div>

@@ -22,6 +22,7 @@
   } = $props();
   let prefix = $state("");
   let found = $state.raw<Profile[]>([]);
+  let isCut = $state(false);
   let searched = $state("");
   let failure = $state.raw<unknown>(null);
   let field: HTMLInputElement;
@@ -75,10 +76,12 @@
 
   async function search(text: string) {
     try {
-      const page = await chat.rookery.rest.findUsers(text, everybody ? 50 : 10);
+      const limit = everybody ? 50 : 10;
+      const page = await chat.rookery.rest.findUsers(text, limit);
       if (text !== wanted) return;
       found = page.items.filter((profile) => everybody || (profile.id !== chat.me?.id && isActive(profile)));
       chat.rookery.people.learn(found);
+      isCut = page.items.length >= limit;
       searched = text;
       failure = null;
       // Only where there is no doubt who was meant.
@@ -115,6 +118,7 @@
   {:else}
     {#if searched}<li class="soft">{t.nobodyFound}</li>{/if}
   {/each}
+  {#if searched && isCut}<li class="soft tiny">{t.typeForMore}</li>{/if}
   {#if !searched && !full && directory?.hasMore}<li><button class="item more" type="button" onclick={() => directory.more()}>{t.showMore}</button></li>{/if}
 </ul>
 

@@ -18,7 +18,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/timeline/lines.js";
   import { isBlank, isInOpenCode } from "../lib/markup/markup.js";
-  import { addedTo } from "../lib/markup/mentions.js";
+  import { addedTo, MOST_MENTIONED } from "../lib/markup/mentions.js";
   import { pasted } from "../lib/composer/paste.js";
   import { RoomPeople } from "../lib/people/people.js";
   import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
@@ -169,6 +169,7 @@
     const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
     missed = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
+    if (named.users.length === MOST_MENTIONED && !allowed(named).room) missed = { why: "many" };
     const target = thread ?? reply?.seq;
     attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
     alsoInRoom = false;

@@ -2,6 +2,7 @@
   import type { Id, InvitePreview } from "@rookery/sdk";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { needRooms } from "../lib/rooms/older.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { isForServer, roomHref, router } from "../lib/navigation/route.svelte.js";
   import { moment, t } from "../lib/settings/language.svelte.js";
@@ -12,6 +13,7 @@
   let preview = $state.raw<InvitePreview | null>(null);
   const attempt = new Attempt();
 
+  needRooms(() => (isForServer(room) ? [] : [room]));
   // Whoever created an account with this link is a member already. Back does not lead here again.
   const leadsTo = $derived(chat.room(room)?.role ? roomHref(room) : null);
 

@@ -81,6 +81,11 @@
     return () => (stopped.is = true);
   });
 
+  async function loadBanned(cursor?: string): Promise<Member[]> {
+    const { items, next } = await rest.members(room.id, cursor, "banned");
+    return next ? [...items, ...(await loadBanned(next))] : items;
+  }
+
   /** Loads all pages. The first one is shown at once; after that, a list that is being loaded again stays as it was until then. */
   async function load(stopped: { is: boolean }) {
     try {
@@ -95,7 +100,7 @@
       }
       members = all;
       complete = true;
-      if (admin) banned = (await rest.members(room.id, null, "banned")).items;
+      if (admin) banned = await loadBanned();
       failure = null;
     } catch (error) {
       failure = error;

@@ -95,6 +95,10 @@
   }
 
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
+  $effect(() => {
+    const root = hasThreads ? thread : null;
+    if (root !== null) untrack(() => chat.threads.need(id, root));
+  });
   const isLocked = $derived(!!listed && !!chat.encryption?.hidesMessages(listed));
   const narrow = new MediaQuery("max-width: 45em");
   /** On a phone, a thread fills the screen. */

@@ -3,7 +3,7 @@
   import { likes } from "../lib/composer/emoji.svelte.js";
   import { inSight } from "../lib/input/highlighted.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
-  import type { Suggestion } from "../lib/composer/suggestions.svelte.js";
+  import { MOST, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -34,9 +34,11 @@
       {:else}<span class="sign"><Icon name="people" size={16} /></span><span class="grow cut">{t.everybodyHere}</span><span class="soft tiny">@{suggestion.name}</span>{/if}
     </li>
   {/each}
+  {#if type !== "command" && suggestions.length >= MOST}<li class="more soft tiny" aria-hidden="true">{t.typeForMore}</li>{/if}
 </ul>
 
 <style>
+  .more { padding: var(--s1) var(--s2); }
   ul { position: absolute; z-index: 2; inset: auto 0 calc(100% + var(--s3)); max-width: 360px; padding: var(--s1); border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); box-shadow: var(--shadow); }
   .item { min-height: 30px; cursor: pointer; }
   .commands { container-type: inline-size; max-width: 520px; max-height: min(320px, 40dvh); overflow-y: auto; overscroll-behavior: contain; }

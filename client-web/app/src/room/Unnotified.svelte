@@ -1,8 +1,8 @@
 <script lang="ts" module>
   import type { Mentions, Seq } from "@rookery/sdk";
 
-  /** Whom the last message named without notifying them: an edit has added them, or the user may not mention everybody, or not in a thread. */
-  export type Missed = { why: "edit"; seq: Seq; mentions: Mentions } | { why: "forbidden" | "thread" };
+  /** Whom the last message named without notifying them: an edit has added them, they are too many, or the user may not mention everybody, or not in a thread. */
+  export type Missed = { why: "edit"; seq: Seq; mentions: Mentions } | { why: "forbidden" | "thread" | "many" };
 </script>
 
 <script lang="ts">

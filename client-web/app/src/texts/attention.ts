@@ -36,8 +36,10 @@ const en = {
 
   editNotifiesNobody: (names: string) => `An edit notifies nobody: ${names} won't hear of it.`,
   notifyByReply: "Notify with a reply",
+  tooManyThreads: "This list has at most 1,000 of the threads that you follow.",
   notEverybody: {
     forbidden: "In a room of this size, only administrators can notify everybody. Your message was sent without that.",
+    many: "A message notifies at most 50 people by name. Any further ones were not notified.",
     thread: "Your reply notifies only those who follow this thread. To notify everybody, show it in the room, too.",
   },
 };
@@ -77,8 +79,10 @@ const de: typeof en = {
 
   editNotifiesNobody: (names) => `Eine Bearbeitung benachrichtigt niemanden, auch nicht ${names}.`,
   notifyByReply: "Mit einer Antwort benachrichtigen",
+  tooManyThreads: "Diese Liste zeigt höchstens 1.000 der Threads, denen du folgst.",
   notEverybody: {
     forbidden: "In einem Raum dieser Größe können nur Administratoren alle benachrichtigen. Deine Nachricht wurde ohne das gesendet.",
+    many: "Eine Nachricht benachrichtigt höchstens 50 Leute mit Namen. Weitere wurden nicht benachrichtigt.",
     thread: "Deine Antwort benachrichtigt nur, wer diesem Thread folgt. Um alle zu benachrichtigen, zeige sie auch im Raum.",
   },
 };

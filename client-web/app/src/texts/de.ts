@@ -16,6 +16,7 @@ export const de: Texts = {
   saved: "Gespeichert.",
   back: "Zurück",
   more: "Mehr",
+  typeForMore: "Tippe weiter, um andere zu finden.",
   showMore: "Mehr anzeigen",
   tryAgain: "Erneut versuchen",
   moment: "Einen Moment …",

@@ -16,6 +16,7 @@ export const en = {
   saved: "Saved.",
   back: "Back",
   more: "More",
+  typeForMore: "Keep typing to find others.",
   showMore: "Show more",
   tryAgain: "Try again",
   moment: "One moment…",

@@ -37,7 +37,7 @@ pub struct WebPage {
     is_loaded: bool,
     /// The requests of an unfinished load that have succeeded.
     answered: usize,
-    /// The room list.
+    /// The first page of the room list.
     pub rooms: Vec<ListedRoom>,
     /// The users on the page: its own, the peers of direct rooms, and the authors in the open room.
     users: BTreeSet<UserId>,
@@ -92,10 +92,14 @@ impl WebPage {
         match route.split_once('?').map_or(route, |(route, _)| route) {
             "/v1/sessions/refresh" if http.rest.session().refresh_token.is_none() => {}
             "/v1/sessions/refresh" => _ = http.rest.refresh().await?,
-            "/v1/rooms" => self.load_rooms(http, &path).await?,
-            "/v1/rooms/{room}/entries" => {
+            "/v1/me/rooms" => {
                 let page: Value = http.call(method, &path, None).await?.parse()?;
-                self.add_users(&page["entries"], "/from");
+                self.rooms = Vec::deserialize(&page["items"])?;
+                self.add_users(&page["items"], "/peer/id");
+            }
+            "/v1/rooms/{room}/timeline" => {
+                let page: Value = http.call(method, &path, None).await?.parse()?;
+                self.add_users(&page["items"], "/from");
             }
             "/v1/users/query" => {
                 http.call(method, &path, Some(json!({ "ids": self.users() }))).await?.parse::<Value>()?;
@@ -107,18 +111,6 @@ impl WebPage {
                     answer.parse::<Value>()?;
                 }
             }
-        }
-        Ok(())
-    }
-
-    async fn load_rooms(&mut self, http: &mut HttpConnection<'_>, first: &str) -> Result<()> {
-        self.rooms.clear();
-        let mut next = Some(first.to_owned());
-        while let Some(path) = next {
-            let page: Value = http.call("GET", &path, None).await?.parse()?;
-            self.rooms.extend(Vec::<ListedRoom>::deserialize(&page["items"])?);
-            self.add_users(&page["items"], "/peer/id");
-            next = page["next"].as_str().map(|cursor| format!("{first}&cursor={cursor}"));
         }
         Ok(())
     }

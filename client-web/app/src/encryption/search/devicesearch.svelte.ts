@@ -38,7 +38,7 @@ export class DeviceSearch {
   #isOutdated = false;
   #isStopped = false;
   readonly #index = new DeviceIndex(chat.rookery, {
-    loaded: (room) => (chat.rookery.timelines.isOpen(room) ? chat.log(room).shown(chat.rookery.timeline(room)).entries : []),
+    loaded: (room) => (chat.rookery.timelines.isOpen(room) ? chat.rookery.timeline(room).entries : []),
     onForget: () => this.#refresh(),
   });
 
@@ -130,8 +130,8 @@ export class DeviceSearch {
     [this.coverage, this.isFull] = [rooms.length ? this.#index.coverage(rooms) : null, this.#index.isFull(rooms)];
     if (!query || !rooms.length) return void (this.hits = NOTHING);
     const isBest = this.#order === "best";
-    const hits = findMessages(this.#index, query, chat.rookery.me, isBest ? BEST_OF : this.#limit);
+    const hits = findMessages(this.#index, query, chat.rookery.me, isBest ? Math.max(BEST_OF, this.#limit) : this.#limit);
     this.#terms = query.terms.length;
-    this.hits = isBest ? { found: bestFirst(hits.found, this.#terms).slice(0, FOUND_AT_ONCE), hasMore: false } : hits;
+    this.hits = isBest ? { found: bestFirst(hits.found, this.#terms).slice(0, this.#limit), hasMore: hits.hasMore || hits.found.length > this.#limit } : hits;
   }
 }

@@ -2,6 +2,7 @@
 import type { ListedRoom, PresenceStatus, Profile } from "@rookery/sdk";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
+import { loadNamed } from "../rooms/older.svelte.js";
 import { isConversation } from "../rooms/conversations.js";
 import { isolated } from "../markup/direction.js";
 import { fold } from "../search/fold.js";
@@ -90,6 +91,7 @@ export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = 
   async join({ text }) {
     const wanted = text.replace(/^#/, "") || misused("join");
     const isMeant = ({ id, name }: { id: string; name?: string | null }) => id === wanted || fold(name ?? "") === fold(wanted);
+    await loadNamed(wanted);
     const own = chat.rooms.find(isMeant);
     if (own?.role) return router.go(roomHref(own.id));
     const found = own ? [own] : /^[0-9a-f]{32}$/.test(wanted) ? [{ id: wanted }] : (await rest.publicRooms(wanted)).items.filter(isMeant);

@@ -15,7 +15,8 @@ import { keyOf } from "../markup/roomtags.js";
 export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string }
   | { type: "link"; room: RestRoom } | { type: "command"; command: Command };
 
-const MOST = 8;
+/** A full list says that there may be others. */
+export const MOST = 8;
 
 /** See the top of this file. */
 export class Suggester {
@@ -86,7 +87,7 @@ export class Suggester {
     if (this.word === word) show(this.chosen > 0 ? this.list[this.chosen] : undefined);
   }
 
-  /** The user's own at once. Public ones follow below them, unless the server must not learn what is written here. */
+  /** The user's own at once. Older and public ones follow below them, unless the server must not learn what is written here. */
   async #suggestRooms(word: string): Promise<void> {
     const name = word.slice(1);
     const show = (rooms: RestRoom[]) => (this.list = rooms.slice(0, MOST).map((room) => ({ type: "link", room })));
@@ -95,10 +96,11 @@ export class Suggester {
     // Enter sends "#12" as it is.
     const isName = /\p{L}/u.test(name);
     this.chosen = isName && own.length ? 0 : -1;
-    if (!isName || own.length >= MOST || chat.isRestricted || this.room().encrypted) return;
-    const others = await roomLinks.publicMatching(name);
+    if (!isName || own.length >= MOST || this.room().encrypted) return;
+    const older = (await roomLinks.allOwnMatching(name)).filter(({ id }) => !own.some((room) => room.id === id));
+    const others = chat.isRestricted ? [] : await roomLinks.publicMatching(name);
     if (this.word !== word) return;
-    show([...own, ...others]);
+    show([...own, ...older, ...others]);
     this.chosen = Math.max(0, this.chosen);
   }
 

@@ -7,7 +7,7 @@ export const EVERYBODY = "room";
 /** Users and webhooks also write Slack's words for it. */
 export const NAMES_OF_EVERYBODY = [EVERYBODY, "here", "channel", "everyone"];
 /** The server takes no more in one message. */
-const MOST_MENTIONED = 50;
+export const MOST_MENTIONED = 50;
 /** In rooms with more people, only administrators mention everybody. */
 const SMALL_ROOM = 20;
 

@@ -8,7 +8,7 @@ import { roomHref, router, threadHref } from "./route.svelte.js";
 export function resumeLastRoom(): void {
   const last = lastRoom();
   // The copy of the last visit may lack a room that was just joined.
-  const exists = last && (!chat.started || chat.room(last.room)?.role);
+  const exists = last && (!chat.started || chat.hasMoreRooms || chat.room(last.room)?.role);
   const interrupted = account.get(INTERRUPTED_AT);
   account.set(INTERRUPTED_AT, null);
   // The set-up opens only from the list of rooms.
@@ -25,8 +25,12 @@ export function resumeLastRoom(): void {
     addEventListener("focus", keep);
     return () => removeEventListener("focus", keep);
   });
+  /** A list with only some rooms proves nothing about a room that it never had. */
+  let listed: string | undefined;
   $effect(() => chat.rookery.on("rooms", (rooms) => {
     const kept = lastRoom();
-    if (chat.started && kept && !rooms.some(({ id, role }) => id === kept.room && role)) keepLastRoom(null);
+    if (!chat.started || !kept) return;
+    if (rooms.some(({ id, role }) => id === kept.room && role)) listed = kept.room;
+    else if (!chat.rookery.hasMoreRooms || listed === kept.room) keepLastRoom(null);
   }));
 }

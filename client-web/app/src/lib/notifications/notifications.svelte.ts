@@ -118,6 +118,11 @@ class Notifications {
     this.#choose(ALL_ROOMS, { show_text });
   }
 
+  /** The rooms in which the user has chosen to be notified of every message. */
+  get roomsWithAll(): Id[] {
+    return Object.keys(this.#stored.rooms).filter((room) => this.of(room).level === "all");
+  }
+
   of(room: Id): RoomChoice {
     return this.#stored.rooms[room] ?? DEFAULT_CHOICE;
   }

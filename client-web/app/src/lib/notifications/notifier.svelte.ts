@@ -114,7 +114,7 @@ class Notifier {
 
   /** For the replies that `news` has not reported, such as the first one to a message of the user. */
   async #notifyFollower(id: Id, root: Seq, seq: Seq): Promise<void> {
-    await notifications.refresh();
+    await Promise.all([notifications.refresh(), chat.rookery.includeRooms([id]).catch(() => {})]);
     const room = chat.rookery.room(id);
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await grace();

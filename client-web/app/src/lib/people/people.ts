@@ -2,13 +2,11 @@
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { fold } from "../search/fold.js";
-import { isSmallRoom, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
+import { isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
 import { hasUserName, isActive } from "./profiles.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
-/** Names in one message that are looked up among all people. */
-const MOST_LOOKED_UP = 5;
 /** After these changes, somebody is no member. */
 const OUTSIDE = ["left", "kicked", "banned", "unbanned", "invited"];
 
@@ -56,7 +54,7 @@ export class RoomPeople {
     while (this.#next) await this.#next;
     const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);
     const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
-    const found = await Promise.all(unknown.slice(0, MOST_LOOKED_UP).map(async (name) => {
+    const found = await Promise.all(unknown.slice(0, MOST_MENTIONED).map(async (name) => {
       const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());
       return personIn(name, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
     }));

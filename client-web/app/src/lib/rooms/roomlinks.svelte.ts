@@ -22,6 +22,13 @@ class RoomLinks {
     return this.#own.filter((room) => !room.archived && matches(room, typed)).sort((a, b) => a.name!.length - b.name!.length);
   }
 
+  /** The same with rooms that were not loaded. A dash stands for itself or for a space. */
+  async allOwnMatching(typed: string): Promise<RestRoom[]> {
+    const names = chat.hasMoreRooms ? [...new Set([typed, typed.replaceAll("-", " ")])] : [];
+    await Promise.allSettled(names.map((q) => chat.rookery.findRooms({ q, direct: false, archived: false })));
+    return this.ownMatching(typed);
+  }
+
   /** The same among the public rooms that the user is not in; none without a connection. */
   async publicMatching(typed: string): Promise<RestRoom[]> {
     const page = await chat.rookery.rest.publicRooms(typed.split(/[_-]/)[0]).catch(() => null);

@@ -4,6 +4,7 @@ import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { settings } from "../settings/settings.svelte.js";
+import { loadUnread } from "./older.svelte.js";
 
 /** Read marks in a second. By default, the server accepts 50 frames. */
 const MARKS_PER_SECOND = 40;
@@ -26,5 +27,5 @@ export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
 
 export function markAllRead(): void {
   // Before the start, the list is a copy of the last visit, and the SDK has no rooms to mark.
-  if (chat.started) markRead(chat.rooms).then(() => chat.tell(words.markedAllRead), chat.tellError);
+  if (chat.started) loadUnread().then(() => markRead(chat.rooms)).then(() => chat.tell(words.markedAllRead), chat.tellError);
 }

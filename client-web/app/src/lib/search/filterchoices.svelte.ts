@@ -1,6 +1,7 @@
 /** What is offered for the filter of a search that is being typed: people, rooms, days or words. */
 import type { ListedRoom, Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
+import { loadNamed } from "../rooms/older.svelte.js";
 import { dayOf, FIXED_VALUES, type OpenFilter } from "./filters.js";
 import { fold } from "./fold.js";
 import { t } from "../settings/language.svelte.js";
@@ -17,7 +18,7 @@ export interface FilterChoice {
 }
 
 const MOST = 8;
-/** After the last key, before the server is asked for people. */
+/** After the last key, before the server is asked for people or rooms. */
 const PAUSE_MS = 150;
 
 /** The list changes when a key is pressed. What the server knows besides is added at its end, so nothing moves under the hand. */
@@ -30,14 +31,14 @@ export class FilterChoices {
 
   /** Returns what ends the offer. `mayAsk`: the server may receive the name, with the words that follow it. */
   offer(filter: OpenFilter | null, mayAsk: boolean): () => void {
-    const asks = mayAsk && filter?.name === "from" && !chat.isRestricted;
+    const asks = mayAsk && !!filter && (filter.name === "from" ? !chat.isRestricted : filter.name === "in" && chat.hasMoreRooms);
     [this.all, this.at, this.isAsking] = [filter ? known(filter).slice(0, MOST) : [], 0, asks];
     if (!asks) return () => {};
     let isCurrent = true;
     const pause = setTimeout(async () => {
-      const found = await chat.rookery.rest.findUsers(filter.value.replace(/^@/, ""), MOST).catch(() => null);
+      const found = await requested(filter).catch(() => []);
       if (!isCurrent) return;
-      const others = (found?.items ?? []).map(author).filter(({ text }) => !this.all.some((one) => one.text === text));
+      const others = found.filter(({ text }) => !this.all.some((one) => one.text === text));
       [this.all, this.isAsking] = [[...this.all, ...others].slice(0, MOST), false];
     }, PAUSE_MS);
     return () => {
@@ -46,12 +47,23 @@ export class FilterChoices {
     };
   }
 
+  /** Whether there may be others. */
+  get isCut(): boolean {
+    return this.all.length === MOST;
+  }
+
   move(by: number): void {
     this.at = (this.at + by + this.all.length) % this.all.length;
   }
 }
 
 const author = (person: Profile): FilterChoice => ({ text: `from:@${person.name} `, label: person.display_name, more: `@${person.name}`, person });
+
+async function requested(filter: OpenFilter): Promise<FilterChoice[]> {
+  if (filter.name === "from") return (await chat.rookery.rest.findUsers(filter.value.replace(/^@/, ""), MOST)).items.map(author);
+  await loadNamed(filter.value);
+  return known(filter);
+}
 
 function known({ name, value }: OpenFilter): FilterChoice[] {
   const wanted = fold(value.replace(/^[@#]/, ""));

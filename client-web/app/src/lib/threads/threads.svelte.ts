@@ -1,10 +1,15 @@
-/** The threads that the user follows. */
+/** The threads that the user follows: always those with unread replies, and the others when the user looks at them. */
 import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
+import { untrack } from "svelte";
 import { isEmbedded } from "../page/host.js";
 import { preferences } from "../settings/preferences.svelte.js";
+import { account } from "../storage/account.js";
+import { merged, requestOne, requestUnread } from "./followed.js";
 
-/** Replies in short succession load the list once. */
+/** Replies in short succession load their thread once. */
 const LOAD_AFTER_MS = 500;
+/** Set if the user followed any thread when this browser last knew that. */
+const HAS_ANY = "has-threads";
 
 /** The preference that says after which entry the user has marked a thread as unread. The server's read marks never go back. */
 const markName = (room: Id, root: Seq): string => `thread_unread.${room}.${root}`;
@@ -18,29 +23,64 @@ export class Threads {
     const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
     return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
   }) ?? null);
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** Whether the user follows threads, as far as this browser knows. */
+  readonly hasAny: boolean = $derived(!!this.#followed && (this.#followed.length > 0 || account.get(HAS_ANY) === true));
+  /** The cursor for `loadMore`. */
+  next = $state<string | null>(null);
+  /** The user follows more threads than the server lists. */
+  isTruncated = $state(false);
+  /** The requests that wait, by what they load. */
+  readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
+  /** Requests run one at a time, so that an older response never replaces a newer one. */
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly rookery: Rookery) {
     if (isEmbedded) return;
     rookery.on("state", ({ state }) => {
       // Perhaps the user is signing out. Otherwise the next connection loads them.
-      clearTimeout(this.#timer);
-      this.#timer = undefined;
-      if (state === "ready") this.#loadSoon();
+      for (const timer of this.#timers.values()) clearTimeout(timer);
+      this.#timers.clear();
+      if (state === "ready") this.#soon("unread", () => this.#loadUnread());
     });
     rookery.on("threads", (heads) => {
       for (const { room, root, head, read } of heads) {
         if (read !== undefined) this.#readUpto(room, root, read);
         if (head !== undefined) this.#replied(room, root, head);
         // A reply was deleted.
-        if (head === undefined && read === undefined) this.#loadSoon();
+        if (head === undefined && read === undefined) this.#loadSoon(room, root);
       }
     });
   }
 
-  async load(): Promise<void> {
-    const { items } = await this.rookery.rest.followedThreads();
-    this.#followed = items;
+  /** Loads the first page of all threads. */
+  load(): Promise<void> {
+    return this.#update(async () => {
+      const { items, next = null, truncated = false } = await this.rookery.rest.findFollowedThreads({});
+      [this.next, this.isTruncated] = [next, truncated];
+      account.set(HAS_ANY, items.length > 0 || null);
+      return (known) => merged(next ? known : [], items);
+    });
+  }
+
+  loadMore(): Promise<void> {
+    return this.#update(async () => {
+      const page = this.next ? await this.rookery.rest.moreFollowedThreads(this.next) : null;
+      this.next = page?.next ?? null;
+      return (known) => merged(known, page?.items ?? []);
+    });
+  }
+
+  /** Loads a thread if the user follows it, so that `find` knows it. */
+  need(room: Id, root: Seq): void {
+    if (!this.find(room, root)) this.#loadOne(room, root).catch(() => {});
+  }
+
+  /** Loads the threads that the user has marked as unread, for as long as the calling component exists. */
+  needMarked(): void {
+    const names = $derived(this.#followed ? Object.keys(preferences.values).filter((name) => name.startsWith("thread_unread.")).join() : "");
+    $effect(() => {
+      for (const [, room, root] of names.matchAll(/\.(\w+)\.(\d+)/g)) untrack(() => this.need(room!, Number(root)));
+    });
   }
 
   /** Marks a thread as read up to a reply. */
@@ -72,10 +112,12 @@ export class Threads {
 
   async follow(room: Id, root: Seq, following: boolean): Promise<void> {
     await this.rookery.rest.changeThread(room, root, { following });
-    await this.load();
+    await this.#loadOne(room, root);
+    // Perhaps that was the last one.
+    if (!following && !this.#followed?.length) await this.load();
   }
 
-  /** A thread, if the user follows it and it has replies. */
+  /** A thread, if it is loaded, the user follows it, and it has replies. */
   find(room: Id, root: Seq): FollowedThread | undefined {
     return this.#followed?.find((thread) => thread.room === room && thread.root.seq === root);
   }
@@ -84,7 +126,7 @@ export class Threads {
     const known = this.find(room, root);
     // One that has unread replies stays in the list as it is, so that a busy thread costs no requests.
     if (known?.unread) this.#replace(known, { unread: known.unread + 1, last: { ...known.last, seq: head } });
-    else if (head > (known?.read_seq ?? 0)) this.#loadSoon();
+    else if (head > (known?.read_seq ?? 0)) this.#loadSoon(room, root);
   }
 
   #replace(known: FollowedThread, change: Partial<FollowedThread>): void {
@@ -97,11 +139,41 @@ export class Threads {
     this.#replace(known, { read_seq: seq, unread: seq >= known.last.seq ? 0 : known.unread });
   }
 
-  #loadSoon(): void {
-    // Without threads on the server, the list stays away.
-    this.#timer ??= setTimeout(() => {
-      this.#timer = undefined;
-      void this.load().catch(() => {});
-    }, LOAD_AFTER_MS);
+  #loadUnread(): Promise<void> {
+    return this.#update(async () => {
+      const unread = await requestUnread(this.rookery.rest);
+      return (known) => merged(known.map((thread) => ({ ...thread, unread: 0, read_seq: Math.max(thread.read_seq, thread.last.seq) })), unread);
+    });
+  }
+
+  #loadOne(room: Id, root: Seq): Promise<void> {
+    return this.#update(async () => {
+      const told = await requestOne(this.rookery.rest, room, root);
+      return (known) => merged(known.filter((thread) => thread.room !== room || thread.root.seq !== root), told ? [told] : []);
+    });
+  }
+
+  /** `request` returns the change of the list. */
+  #update(request: () => Promise<(known: readonly FollowedThread[]) => FollowedThread[]>): Promise<void> {
+    const done = this.#queue.then(request).then((change) => {
+      this.#followed = change(this.#followed ?? []);
+      if (this.#followed.length) account.set(HAS_ANY, true);
+    });
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+
+  #loadSoon(room: Id, root: Seq): void {
+    // If the request at the connect has failed, the other unread threads are missing, too.
+    if (this.#followed) this.#soon(`${room} ${root}`, () => this.#loadOne(room, root));
+    else this.#soon("unread", () => this.#loadUnread());
+  }
+
+  #soon(what: string, load: () => Promise<void>): void {
+    if (this.#timers.has(what)) return;
+    this.#timers.set(what, setTimeout(() => void this.#queue.then(() => {
+      // Without threads on the server, the list stays away.
+      if (this.#timers.delete(what)) load().catch(() => {});
+    }), LOAD_AFTER_MS));
   }
 }

@@ -29,7 +29,7 @@ const TYPING_EVERY: u64 = 3_000_000;
 /// Least and most entries of a preview. In between, it has twice as many as are new.
 const PREVIEW_ENTRIES: (u64, u64) = (10, 100);
 /// Frames that the web client only displays.
-const DISPLAYED: [&str; 4] = ["typing", "presence", "read_mark", "changed"];
+const DISPLAYED: [&str; 5] = ["typing", "presence", "read_mark", "changed", "totals"];
 
 /// What such a session needs in addition.
 #[derive(Debug)]
@@ -62,7 +62,9 @@ impl WebClient {
             return encode(frame);
         }
         let mut identify = json!(frame);
-        (identify["changes"], identify["latest"]) = (true.into(), true.into());
+        for feature in ["changes", "latest", "totals"] {
+            identify[feature] = true.into();
+        }
         identify.to_string()
     }
 

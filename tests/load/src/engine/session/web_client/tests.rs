@@ -53,7 +53,7 @@ fn listed(room: RoomId) -> Value {
 fn respond(request: &str) -> (u16, Value) {
     match request {
         "POST /v1/sessions/refresh" => (200, signed_in()),
-        "GET /v1/rooms?limit=100" => (200, json!({ "items": ([OPEN, CLOSED, OTHER].map(listed)) })),
+        "GET /v1/me/rooms?limit=100" => (200, json!({ "items": ([OPEN, CLOSED, OTHER].map(listed)) })),
         _ => (200, json!({})),
     }
 }
@@ -230,20 +230,20 @@ async fn previews_that_latest_has_not_covered_are_requested_one_at_a_time() {
 }
 
 #[tokio::test]
-async fn the_room_list_is_loaded_with_all_pages() {
+async fn only_the_first_page_of_the_room_list_is_loaded() {
     let fixture = Fixture::new(|request| match request {
-        "GET /v1/rooms?limit=100" => (200, json!({ "items": [listed(OPEN)], "next": "2" })),
-        "GET /v1/rooms?limit=100&cursor=2" => (200, json!({ "items": [listed(CLOSED)] })),
+        "GET /v1/me/rooms?limit=100" => (200, json!({ "items": [listed(OPEN)], "next": "2" })),
+        "GET /v1/me/rooms?limit=100&cursor=2" => (200, json!({ "items": [listed(CLOSED)] })),
         _ => respond(request),
     });
     let rooms = fixture.load().await.unwrap().rooms;
-    assert_eq!(rooms.iter().map(|room| room.id).collect::<Vec<_>>(), [OPEN, CLOSED]);
+    assert_eq!(rooms.iter().map(|room| room.id).collect::<Vec<_>>(), [OPEN]);
 }
 
 #[tokio::test]
 async fn a_page_load_fails_at_a_refused_request_and_continues_there() {
     let fixture = Fixture::new(|request| match request {
-        "GET /v1/threads" => (403, json!({})),
+        "GET /v1/threads?unread=true" => (403, json!({})),
         _ => respond(request),
     });
     let mut page = WebPage::new(OPEN);
@@ -252,5 +252,5 @@ async fn a_page_load_fails_at_a_refused_request_and_continues_there() {
         let error = timeout(PATIENCE, page.load(&fixture.rest, || ())).await.unwrap().unwrap_err();
         assert_eq!(error.downcast_ref::<Refusal>().unwrap().status, 403);
     }
-    assert_eq!(*fixture.requests.lock().unwrap(), ["GET /v1/threads"]);
+    assert_eq!(*fixture.requests.lock().unwrap(), ["GET /v1/threads?unread=true"]);
 }
