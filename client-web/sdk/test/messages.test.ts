@@ -82,6 +82,9 @@ describe("what others do", () => {
   test("a reply to an entry that is not loaded gets its quote, once", async () => {
     const first = say("bob", { text: "an old question" });
     for (let i = 0; i < 120; i++) room.append(id("bob"), `m${i}`);
+    const { fetch } = world.server;
+    let requests = 0;
+    world.server.fetch = async (url, init) => (url.endsWith(`/messages?seqs=${first}`) && ++requests ? new Response(JSON.stringify({ items: [room.log[0]] })) : fetch(url, init));
     const late = await world.tab();
     late.open(room.id);
     await until(() => late.timeline(room.id).live, "the room");
@@ -90,7 +93,7 @@ describe("what others do", () => {
     await until(() => last()?.replyTo?.from?.name === "Bob", "the quote");
     expect(late.timeline(room.id).base).toBeGreaterThan(first);
     expect(last().replyTo).toMatchObject({ seq: first, text: "an old question" });
-    expect(world.server.of("history").filter(({ from }) => from && "around" in from)).toHaveLength(1);
+    expect(requests).toBe(1);
     say("bob", { text: "a new question" }, "edit", first);
     await until(() => last().replyTo!.text === "a new question", "the edited quote");
   });

@@ -136,6 +136,8 @@ test("the backend manages members, messages, rooms and users", async () => {
   await backend.send(room, "Why?", { from: 5, reply_to: seq, thread: true });
   const answer = await backend.answer((await said(room))[1]!, "Because");
   expect((await backend.entries(room, { after: answer - 1 }))[0]).toMatchObject({ target: seq, system: true, body: { text: "Because", thread: true } });
+  expect((await backend.messages(room)).items).toMatchObject([{ seq, body: { text: "Invoice", trusted: { paid: true } }, thread: { replies: 2 } }]);
+  expect((await backend.messages(room, { thread: seq })).users).toContainEqual(expect.objectContaining({ external_id: "5" }));
   await backend.deleteMessage(room, seq);
   expect((await said(room))[0]).toMatchObject({ masked: "deleted", text: "" });
 

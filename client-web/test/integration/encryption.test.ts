@@ -101,6 +101,13 @@ test("edits, reactions, threads, pins, deletions, news and the list work as in o
   expect(grace.rookery.messages(room)).toMatchObject([
     { text: "secret plan B", edited: true, encryption: "decrypted", reactions: [{ emoji: "secret" }] }, { masked: "deleted" }, { thread: seq },
   ]);
+  // Reactions that are not sealed can only be the server's invention.
+  const invented = JSON.stringify([{ emoji: "👎", count: 1, users: [{ user: ada.rookery.me, seq: 99, emoji: "👎" }] }]);
+  grace.alter = (text) => text.replace('"changes":[', `"reactions":${invented},"changes":[`);
+  expect((await grace.rookery.readMessages(room)).messages).toMatchObject([{ text: "secret plan B", reactions: [{ emoji: "secret" }] }, { masked: "deleted" }]);
+  for (const query of [{ thread: seq }, { replies: true, limit: 1 }]) {
+    expect((await grace.rookery.readMessages(room, query)).messages).toMatchObject([{ text: "secret reply", replyTo: { text: "secret plan B" } }]);
+  }
   expect((await rest.pins(room)).items.map(textOf)).toEqual(["secret plan B"]);
   const followed = await until(async () => (await rest.followedThreads()).items[0], "the thread");
   const thread = await rest.thread(room, seq);

@@ -1,5 +1,6 @@
 /** The API of a product's backend, with one method for each route. */
 import { serverUrl } from "../connection/address.js";
+import type { TimelineQuery } from "../messages/pages.js";
 import type { List } from "../rest/resources.js";
 import { threadOf } from "../protocol/threads.js";
 import type { Seq } from "../protocol/wire.js";
@@ -9,7 +10,7 @@ import { Listener, type EventHandler, type ListenOptions } from "./listener.js";
 import { backendOf, signToken } from "./signatures.js";
 import { Transport, type Abortable, type BackendPlatform } from "./transport.js";
 import type {
-  Answer, BackendEvent, BackendMember, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions, TokenOptions,
+  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions, TokenOptions,
   UnreadRoom, UserChange, Webhook,
 } from "./types.js";
 
@@ -120,6 +121,11 @@ export class Backend {
     const root = threadOf({ ...event, kind: event.type });
     const place = root ? { reply_to: root, thread: true } : ["message", "reply"].includes(event.type) && { reply_to: event.seq };
     return this.send(event.room, text, { ...options, ...place, id: `answer-${event.id}`, signal });
+  }
+
+  /** A page of messages as they are now, with their edits and reactions. Default: the newest 50. */
+  async messages(room: ExternalId, query: TimelineQuery = {}): Promise<BackendMessages> {
+    return this.#transport.call("GET", path`rooms/${room}/timeline`, { query: { ...query } });
   }
 
   /** A page of a room's log, beginning after the position `after`. */

@@ -7,6 +7,7 @@
 import { verifyRequest, type WebhookBody, type WebhookHeaders } from "./signatures.js";
 import type { EventBatch } from "./types.js";
 
+export type { TimelineItem, TimelineQuery } from "../messages/pages.js";
 export type { DataOf, OwnData } from "../protocol/owndata.js";
 export { Refusal } from "../protocol/refusal.js";
 export { Backend, type BackendOptions } from "./backend.js";

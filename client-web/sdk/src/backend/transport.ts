@@ -18,7 +18,7 @@ export interface Abortable {
 
 interface CallOptions extends Abortable {
   body?: object;
-  query?: Record<string, string | number | null | undefined>;
+  query?: Record<string, string | number | boolean | null | undefined>;
   /** For how long the server may hold the request. */
   waitMs?: number;
 }

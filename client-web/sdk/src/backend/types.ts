@@ -1,4 +1,6 @@
 /** The JSON objects of the backend's API. Fields that a change leaves out keep their values. */
+import type { TimelinePage } from "../messages/pages.js";
+import type { Profile } from "../rest/resources.js";
 import type { WithOwnData } from "../protocol/owndata.js";
 import type { Body, Id, Kind, Millis, Role, Seq } from "../protocol/wire.js";
 
@@ -73,6 +75,11 @@ export interface MessageChange extends WithOwnData<"message"> {
 }
 /** A text is sent by the system. */
 export type Answer = string | ({ text: string } & Omit<SendOptions, "id" | "reply_to" | "thread">);
+
+/** Its items name users by the ids that clients see. The profiles of this backend's users have its own ids, too. */
+export interface BackendMessages extends TimelinePage {
+  users: (Profile & { external_id?: string })[];
+}
 
 /** An entry in one of the backend's rooms, or a message that a user has not read. */
 export interface BackendEvent {

@@ -110,7 +110,7 @@ export class Decrypter {
     const replaced = (all: readonly Entry[]) => all.map((entry) => changed.get(entry) ?? entry);
     // It may have grown meanwhile.
     const timeline = client.timeline(room);
-    // For its quotes.
+    // For its pages and quotes.
     conversations.forget(room);
     client.timelines.set(room, { ...timeline, entries: replaced(timeline.entries), ahead: replaced(timeline.ahead) });
     await this.#reloadLast(room).catch(this.onFailure);

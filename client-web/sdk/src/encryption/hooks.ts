@@ -4,6 +4,7 @@ import type { SignedOutReason } from "../auth/authtypes.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
 import type { Payload } from "../files/payload.js";
+import type { TimelineItem } from "../messages/pages.js";
 import type { Pending } from "../sending/pending.js";
 import { Refusal } from "../protocol/refusal.js";
 import type { MyRoom } from "../rest/resources.js";
@@ -29,7 +30,7 @@ interface QueuedFrame {
 }
 
 /** The places where REST answers, and the items of their lists, have rooms and entries. */
-type Answer = Partial<MyRoom & { room: Id; root: Entry; entry: Entry; target: Entry; entries: Entry[]; items: unknown[] }>;
+type Answer = Partial<MyRoom & { room: Id; root: Entry; entry: Entry; target: Entry; entries: Entry[]; quoted: Entry[]; items: unknown[] }>;
 
 const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
 const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" || frame.type === "latest" ? frame.entries : []);
@@ -171,9 +172,12 @@ export class EncryptionHooks {
 
   async #read(part: Answer, room: Id | undefined): Promise<void> {
     if (part.id && part.visibility) return this.#readRoom(part as MyRoom);
-    const entries = [part.root, part.last, part.entry, part.target, ...(part.entries ?? []), ...(part.items ?? [])].filter(isEntry);
+    const items: TimelineItem[] = [part.root, part.last, part.entry, part.target, ...(part.entries ?? []), ...(part.quoted ?? []), ...(part.items ?? [])].filter(isEntry);
+    const entries = [...items, ...items.flatMap(({ changes = [] }) => changes)];
     const place = room ?? part.room;
     if (place && entries.length) await this.#decrypt(place, entries);
+    // Nothing proves what the server says about the content of an encrypted message.
+    for (const item of entries as TimelineItem[]) if (item.encryption) for (const field of ["reactions", "original", "edit_seq"] as const) delete item[field];
   }
 
   #readRoom(room: MyRoom): void {

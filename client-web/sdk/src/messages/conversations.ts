@@ -1,12 +1,24 @@
-/** Keeps the messages of all rooms up to date, and loads the entries that replies are about. */
+/** Keeps the messages of all rooms up to date, and loads older ones and those that replies are about. */
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
-import { loadQuotes, type QuoteSources } from "./quotes.js";
+import { History } from "./history.js";
+import type { TimelinePage, TimelineQuery } from "./pages.js";
+import type { People } from "../people.js";
+import type { Refusal } from "../protocol/refusal.js";
+import type { Rest } from "../rest/rest.js";
+import { hasOlder, lastSeq } from "./timeline.js";
 import type { PendingMessage } from "../sending/pendinglist.js";
 import type { Timelines } from "./timelines.js";
 import type { Entry, Id, Seq } from "../protocol/wire.js";
 
+/** An opened room with fewer messages loads a page: its newest entries may all be edits and reactions. */
+const FIRST_SCREEN = 25;
+/** Most quoted messages of one request. */
+const QUOTES_AT_ONCE = 100;
+
 /** Where the parts of a message come from, and who hears of changes. */
-export interface ConversationsSources extends QuoteSources {
+export interface ConversationsSources {
+  rest: Rest;
+  people: People;
   timelines: Timelines;
   me(): Id;
   /** The author of system messages, if the room belongs to a backend. */
@@ -19,6 +31,7 @@ export interface ConversationsSources extends QuoteSources {
 interface Conversation {
   messages: readonly Message[];
   isCurrent: boolean;
+  history?: History | undefined;
   /** The author of system messages with which `messages` were built. */
   system?: Id | undefined;
   /** Entries outside the timeline that replies are about; null if they can't be read. */
@@ -35,6 +48,14 @@ export class Conversations {
 
   constructor(private readonly sources: ConversationsSources) {
     sources.timelines.on("timeline", ({ room }) => this.changed(room));
+    sources.timelines.on("entries", ({ room, entries }) => {
+      const conversation = this.#conversations.get(room);
+      // Pages that can't be loaded again may show deleted content.
+      conversation?.history?.heard(entries).catch(() => {
+        conversation.history = undefined;
+        this.changed(room);
+      });
+    });
     // An edit or deletion may be among the entries that are not loaded any more.
     for (const event of ["reset", "skipped"] as const) {
       sources.timelines.on(event, ({ room }) => this.#conversations.get(room)?.quoted.clear());
@@ -47,14 +68,46 @@ export class Conversations {
     if (conversation.isCurrent) return conversation.messages;
     const { timelines, me, pending, person } = this.sources;
     conversation.system = this.sources.system(room);
+    const timeline = timelines.get(room);
     const { messages, missing } = buildMessages({
-      me: me(), system: conversation.system, timeline: timelines.get(room), pending: pending(room), quoted: conversation.quoted, person,
+      me: me(), system: conversation.system, pages: conversation.history?.pages ?? [], timeline, pending: pending(room), quoted: conversation.quoted, person,
       keys: new Map([...conversation.sent].map(([local, seq]) => [seq, local])),
     });
     conversation.messages = keepSame(conversation.messages, messages);
     conversation.isCurrent = true;
     if (missing.length) void this.#load(room, missing);
+    const isOpened = timeline.live && lastSeq(timeline) >= timeline.head;
+    if (isOpened && !conversation.history && messages.length < FIRST_SCREEN && hasOlder(timeline)) {
+      // The next change of the room asks again, unless the server lacks the route.
+      this.#history(room).older().catch(({ status }: Refusal) => status === 404 || (conversation.history = undefined));
+    }
     return conversation.messages;
+  }
+
+  hasOlder(room: Id): boolean {
+    return hasOlder(this.sources.timelines.get(room)) && this.#of(room).history?.pages[0]?.older !== null;
+  }
+
+  /** Loads a page of older messages. Returns whether there may be more. */
+  async older(room: Id): Promise<boolean> {
+    try {
+      if (this.hasOlder(room)) await this.#history(room).older();
+      return this.hasOlder(room);
+    } catch (error) {
+      if ((error as Refusal).status !== 404) throw error;
+      // A server of 0.2.0 has only the log.
+      return this.sources.timelines.older(room);
+    }
+  }
+
+  /** Reads any page, and does not keep it. */
+  async page(room: Id, query: TimelineQuery): Promise<TimelinePage & { messages: Message[] }> {
+    const page = await this.#read(room, query);
+    const { me, system, person } = this.sources;
+    const { messages } = buildMessages({
+      me: me(), system: system(room), pages: [page], timeline: { base: page.head, entries: [] }, pending: [], quoted: new Map(), person, keys: new Map(),
+    });
+    return { ...page, messages };
   }
 
   /** Something has changed in a room. Several changes at once are told once. */
@@ -89,9 +142,21 @@ export class Conversations {
   }
 
   #of(room: Id): Conversation {
-    const known = this.#conversations.get(room) ?? { messages: [], isCurrent: false, quoted: new Map(), sent: new Map() };
+    const known: Conversation = this.#conversations.get(room) ?? { messages: [], isCurrent: false, quoted: new Map(), sent: new Map() };
     this.#conversations.set(room, known);
+    if (!known.history?.precedes(this.sources.timelines.get(room))) known.history = undefined;
     return known;
+  }
+
+  #history(room: Id): History {
+    const read = (before: Seq) => this.#read(room, { before, replies: true });
+    return (this.#of(room).history ??= new History(this.sources.timelines.get(room), read, () => this.changed(room)));
+  }
+
+  async #read(room: Id, query: TimelineQuery): Promise<TimelinePage> {
+    const page = await this.sources.rest.timeline(room, query);
+    this.sources.people.learn(page.users);
+    return page;
   }
 
   #tell(): void {
@@ -105,7 +170,9 @@ export class Conversations {
     this.#loading.add(room);
     try {
       const { quoted } = this.#of(room);
-      await loadQuotes(this.sources, room, missing, quoted);
+      const seqs = missing.slice(0, QUOTES_AT_ONCE);
+      const { items } = await this.sources.rest.messages(room, seqs);
+      for (const seq of seqs) quoted.set(seq, items.find((entry) => entry.seq === seq) ?? null);
       this.changed(room);
     } catch {
       // Asked again with the next change of the room, which a new connection brings.

@@ -1,6 +1,7 @@
 /** Applies edits, reactions and deletions to the messages that they are about. The log has each of them as an entry of its own. */
 import { bodyOf, completeEdit, editedBody, reactionKey, textOf } from "../protocol/bodies.js";
 import { filesOf, type FileInfo } from "../files/fileinfo.js";
+import type { TimelineItem } from "./pages.js";
 import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 
 /** An entry, or one that is not stored yet. */
@@ -48,8 +49,9 @@ export class MessageFold {
   /** A message with its changes. Those in `unsent` come last, and count although the server may still refuse them. */
   of(message: Said, unsent: readonly Said[] = []): FoldedMessage {
     const stored = [...(this.#changes.get(message.seq)?.values() ?? [])].sort((a, b) => a.seq - b.seq);
-    // A message from `rest` comes with its edits up to `edited_at`.
-    const counts = ({ kind, from, at }: Entry) => kind !== "edit" || (from === message.from && at > (message.edited_at ?? -1));
+    // A message from `rest` comes with its edits up to `edited_at`. A page also has the position, which is exact.
+    const { edit_seq, edited_at = -1 } = message as TimelineItem;
+    const counts = ({ kind, from, at, seq }: Entry) => kind !== "edit" || (from === message.from && (edit_seq ? seq > edit_seq : at > edited_at));
     const changes = [...stored.filter(counts), ...unsent];
     const masked = message.masked ?? (changes.some(({ kind }) => kind === "deletion") ? "deleted" : null);
     const versions = masked ? [] : [message, ...changes.filter(({ kind, body }) => kind === "edit" && body)];
@@ -95,4 +97,4 @@ export function maskDeleted(entries: readonly Entry[], news: readonly Entry[]): 
   return deleted.size ? entries.map((entry) => (isGone(entry) && !entry.masked ? mask(entry) : entry)) : entries;
 }
 
-const mask = ({ body: _, ...entry }: Entry): Entry => ({ ...entry, masked: "deleted" });
+const mask = ({ body: _, original: __, ...entry }: TimelineItem): Entry => ({ ...entry, masked: "deleted" });

@@ -1,6 +1,6 @@
 /**
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
- * answer. Made from the log and from what is being sent. Functions without side effects.
+ * answer. Made from pages, from the log and from what is being sent. Functions without side effects.
  */
 import { bodyOf, isMessage, type Mentions } from "../protocol/bodies.js";
 import { isObject } from "../protocol/decode.js";
@@ -8,6 +8,7 @@ import type { FileInfo } from "../files/fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
 import { mentionsOf } from "../protocol/mentions.js";
 import type { WithOwnData } from "../protocol/owndata.js";
+import { changesOf, type TimelinePage } from "./pages.js";
 import { isFailed } from "../sending/pending.js";
 import type { PendingMessage } from "../sending/pendinglist.js";
 import { isEqual } from "../runtime/snapshots.js";
@@ -81,7 +82,9 @@ export interface MessageSources {
   me: Id;
   /** The author of system messages, if the room belongs to a backend. */
   system?: Id | undefined;
-  timeline: Timeline;
+  /** Oldest first. Their messages count only up to the beginning of the timeline. */
+  pages: readonly TimelinePage[];
+  timeline: Pick<Timeline, "base" | "entries">;
   pending: readonly PendingMessage[];
   /** Entries that are not in the timeline, for quotes; null if they can't be read. */
   quoted: ReadonlyMap<Seq, Entry | null>;
@@ -92,9 +95,10 @@ export interface MessageSources {
 
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
 export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
-  const { me, system, timeline, pending, quoted, keys, person } = sources;
+  const { me, system, pages, timeline, pending, quoted, keys, person } = sources;
   const fold = new MessageFold();
-  for (const entry of timeline.entries.filter(isReadable)) fold.add(entry);
+  const paged = new Map(pages.flatMap(({ root, quoted, items }) => items.concat(quoted, root ?? [])).map((item) => [item.seq, item]));
+  for (const entry of [...paged.values()].flatMap(changesOf).concat(timeline.entries).filter(isReadable)) fold.add(entry);
   const missing = new Set<Seq>();
 
   const asSaid = ({ seq: _, ...item }: PendingMessage): Said => ({ ...item, from: me, at: item.createdAt });
@@ -105,7 +109,7 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
     return { ...fold.of(said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)), failed: own.filter(isFailed) };
   };
   const quote = (seq: Seq): Quote => {
-    const entry = timeline.entries[seq - timeline.base - 1] ?? quoted.get(seq);
+    const entry = timeline.entries[seq - timeline.base - 1] ?? paged.get(seq) ?? quoted.get(seq);
     if (entry === undefined) missing.add(seq);
     if (!entry) return { seq, from: null, text: "", files: [], masked: null };
     const { text, files, masked } = folded(entry);
@@ -126,7 +130,8 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
     };
   };
 
-  const stored = timeline.entries.filter(isMessage).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
+  const older = pages.flatMap(({ items }) => items).filter(({ seq }) => seq <= timeline.base);
+  const stored = [...older, ...timeline.entries].filter(isMessage).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
   const sending = pending.filter(isMessage).map((item) => ({
     ...message(asSaid(item), item.local, item.state, item.local), ...(item.unsaved && { unsaved: true }),
   }));

@@ -6,9 +6,9 @@ import type { Rest } from "../rest/rest.js";
 import { ATTEMPTS } from "./outbox.js";
 import type { Pending } from "./pending.js";
 
-/** Whether a timeline that has a message also has its last edit, and both are readable. */
-export const knowsEdits = ({ live, entries }: Timeline, message: Seq): boolean =>
-  live && !entries.some(({ seq, target, sealed }) => sealed && (seq === message || target === message));
+/** Whether a timeline has a message and its last edit, and both are readable. */
+export const knowsEdits = ({ live, base, entries }: Timeline, message: Seq): boolean =>
+  live && message > base && !entries.some(({ seq, target, sealed }) => sealed && (seq === message || target === message));
 
 /** The current body of the message that an edit is about, or an error code. */
 export async function readTarget(rest: Rest, { room, target, attempts }: Pending): Promise<Body | string> {
