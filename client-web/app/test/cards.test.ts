@@ -2,6 +2,7 @@ import type { Body, Entry } from "@rookery/sdk";
 import { expect, test } from "vitest";
 import { cardsOf, commandOf, foreignPictures, leadOf, linkOf, senderOf } from "../src/lib/messages/cards.js";
 import { Lines } from "../src/lib/timeline/lines.js";
+import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 import { editOf, hasLinks, unfurledOf } from "../src/lib/messages/unfurls.js";
 
 const [bot, room] = ["b".repeat(32), "c".repeat(32)];
@@ -52,7 +53,7 @@ test("messages of one account share a heading only if they have the same sender"
   const bodies = [...senders.map((sender) => ({ text: "x", sender })), { text: "x" }];
   const entries = bodies.map((body, at): Entry => ({ seq: at + 1, at: 1_000 + at, from: bot, kind: "message", body }));
   const lines = new Lines({ me: "", unread: null, direct: false });
-  lines.update({ base: 0, entries, hole: null, ahead: [], hasOlder: false, hasNewer: false, blank: false });
+  lines.update({ ...NOTHING_SHOWN, entries });
   expect(lines.messages().map(({ heading }) => heading)).toEqual([true, false, true, true, true, false]);
 });
 

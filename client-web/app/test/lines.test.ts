@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, OPERATOR, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
 import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/timeline/lines.js";
-import { mergeThread } from "../src/lib/threads/thread.js";
-import { show, type Past } from "../src/lib/timeline/past.js";
+import { threadInRoom } from "../src/lib/threads/thread.js";
+import { fromExcerpt, show, type Past } from "../src/lib/timeline/past.js";
 import { en } from "../src/texts/en.js";
 import { inkOn, initials } from "../src/lib/people/colour.js";
 
@@ -13,7 +13,7 @@ const [ada, bob] = ["a".repeat(32), "b".repeat(32)];
 const entry = (seq: number, from: string, text: string, more: Partial<Entry> = {}): Entry => ({ seq, at: NOON + seq * 1000, from, kind: "message", body: { text }, ...more });
 const timeline = (entries: Entry[], more: Partial<Timeline> = {}): Timeline =>
   ({ ...emptyTimeline("r".repeat(32)), incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, ...more });
-const past = (entries: Entry[], more: Partial<Past> = {}): Past => ({ incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, first: 1, ...more });
+const past = (entries: Entry[], more: Partial<Past> = {}): Past => ({ ...fromExcerpt({ incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, first: 1 }), ...more });
 
 function build(entries: Entry[], options: Partial<LineOptions> = {}, more: Partial<Timeline> = {}): Lines {
   const lines = new Lines({ me: ada, unread: null, direct: false, ...options });
@@ -102,6 +102,12 @@ describe("the lines of a room", () => {
     expect(types(build(entries, { unread: { after: 1, upto: 2 } }))).toEqual(["day", "message", "message", "message"]);
   });
 
+  test("unread messages above a line are found, also where they are not loaded, but not the user's own", () => {
+    const lines = build([entry(11, bob, "a"), entry(12, ada, "b"), entry(13, bob, "c")]);
+    const above = (seq: number, read: number) => lines.hasUnreadAbove(lines.list.indexOf(lines.message(seq)!), read);
+    expect([above(13, 10), above(13, 11), above(11, 10), above(11, 9)]).toEqual([true, false, false, true]);
+  });
+
   test("a message that was not sent can be written again as what it was, as long as its target is loaded", () => {
     const lines = build([entry(1, bob, "target")]);
     const failed = (kind: string, target?: number) => pending(kind, kind, { state: "failed", ...(target !== undefined && { target }) });
@@ -132,7 +138,8 @@ describe("the lines of a room", () => {
     expect(messages(lines).map((line) => line.text)).toEqual(["Who?", "r3"]);
     expect(messages(lines)[0]!.thread).toEqual({ replies: 2, at: NOON + 4000 });
     expect(messages(lines)[1]).toMatchObject({ root: 1, thread: null });
-    expect(messages(build(mergeThread(1, all.slice(0, 2), all, true), { thread: 1 })).map((line) => line.text)).toEqual(["Who?", "r3", "r4"]);
+    lines.update(threadInRoom(1, show(null, timeline(all))), { me: ada, unread: null, direct: false, thread: 1 });
+    expect(messages(lines).map((line) => line.text)).toEqual(["Who?", "r3", "r4"]);
   });
 
   test("a deleted message leaves no line and passes its heading on, unless a thread hangs on it", () => {

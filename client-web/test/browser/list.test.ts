@@ -94,6 +94,13 @@ test("a room opens at the first unread message, and what was seen is read", asyn
   expect(await toEnd().count()).toBe(0);
   // Only what is near the screen is in the page.
   expect(await ada.page.locator("article").count()).toBeLessThan(120);
+
+  // The mark has passed messages that were never on the screen.
+  const back = ada.page.getByRole("button", { name: "First unread" });
+  await ada.shot("list-skipped");
+  await back.click();
+  await until(() => ada.isInSight(ada.page.locator(`article[data-seq="${Number(seen) + 1}"]`)), "the first skipped message");
+  await back.waitFor({ state: "detached" });
 });
 
 test("a room that opens with a few unread messages stays at the first when many more turn up", async () => {

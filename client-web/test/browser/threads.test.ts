@@ -100,6 +100,7 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
   await sees("From the phone");
   await ada.page.setViewportSize({ width: 390, height: 480 });
   const hidden = await fill(bob, room, ["in the room"]);
+  await account.rest.post(room, { kind: "reply", target: root, body: inThread({ text: "From the desk" }) });
   await reply(REPLIES + 1);
   await sees(`reply ${REPLIES + 1}.`);
   await until(async () => (await readMark()) === replies[REPLIES + 1], "the read mark");
@@ -117,10 +118,15 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
   await ada.page.getByRole("navigation", { name: "Rooms" }).waitFor();
 });
 
-test("an old reply has its reactions, though the room has not loaded them", async () => {
+test("an old reply has its reactions and earlier versions, though the room has not loaded them", async () => {
   await ada.page.goto("about:blank");
   await account.rest.markRead(room, await fill(bob, room, Array.from({ length: 150 }, (_, at) => `later ${at}`)));
+  await bob.rest.post(room, { kind: "edit", target: replies[9]!, body: { text: "reply 9. Corrected" } });
   await ada.page.goto(`${server.page}/#/room/${room}/thread/${root}/${replies[9]}`);
   await sees("reply 9.");
   await message("reply 9.").getByRole("button", { name: "⛵ 1" }).waitFor();
+  await message("Corrected").hover();
+  await message("Corrected").getByRole("button", { name: "More" }).click();
+  await ada.page.getByRole("menuitem", { name: "Earlier versions" }).click();
+  await ada.page.getByRole("dialog", { name: "Earlier versions" }).getByText("reply 9.", { exact: true }).waitFor();
 });

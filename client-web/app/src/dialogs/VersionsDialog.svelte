@@ -1,16 +1,36 @@
 <script lang="ts">
+  import { filesOf, MessageFold, textOf, type ListedRoom, type Seq } from "@rookery/sdk";
+  import { onMount } from "svelte";
+  import { chat } from "../lib/chat.svelte.js";
   import { nameFiles } from "../lib/messages/gist.js";
   import { moment, t } from "../lib/settings/language.svelte.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
   import Dialog from "../parts/Dialog.svelte";
   import Markup from "../parts/Markup.svelte";
+  import { messageTexts as words } from "../texts/messages.js";
 
-  let { line, onclose }: { line: MessageLine; onclose: () => void } = $props();
+  let { line, room, onclose }: { line: MessageLine; room: ListedRoom; onclose: () => void } = $props();
+  const fold = new MessageFold();
+  let loaded = $state.raw<MessageLine["versions"]>();
+  let older = $state<Seq | null>();
+
+  // The timeline has all edits of its own messages, and a page only the last one.
+  onMount(() => {
+    if (room.durability === "durable" && !chat.rookery.timeline(room.id).entries.includes(line.entry)) load().catch(chat.tellError);
+  });
+
+  async function load() {
+    const page = await chat.rookery.rest.versions(room.id, line.seq, older);
+    for (const entry of page.items) fold.add(entry);
+    loaded = fold.of(page.items[0]!).versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) }));
+    older = page.older;
+  }
 </script>
 
 <Dialog title={t.editHistory} {onclose} wide>
+  {#if older}<button class="button small" type="button" onclick={() => load().catch(chat.tellError)}>{words.olderEdits}</button>{/if}
   <ol>
-    {#each line.versions as version (version.at)}
+    {#each loaded ?? line.versions as version}
       <li><time class="soft tiny" datetime={new Date(version.at).toISOString()}>{moment(version.at)}</time><div dir="auto">{#if version.text}<Markup text={version.text} />{:else}{nameFiles(version.files)}{/if}</div></li>
     {/each}
   </ol>

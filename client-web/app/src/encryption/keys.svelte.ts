@@ -3,6 +3,7 @@ import type { Id, ListedRoom } from "@rookery/sdk";
 import type { AccountStatus, Encryption, RoomStatus } from "@rookery/sdk/encryption";
 import { SvelteMap } from "svelte/reactivity";
 import { chat } from "../lib/chat.svelte.js";
+import { entriesIn, withEntries } from "../lib/timeline/past.js";
 import { preferences } from "../lib/settings/preferences.svelte.js";
 
 /** The preference that tells the user's other devices that the recovery code is not saved. */
@@ -99,10 +100,12 @@ class Keys {
   /** Decrypts the loaded pages of a room whose keys have come since. */
   async decryptPages(room: Id): Promise<void> {
     const log = chat.log(room);
-    const sealed = log.past?.entries.filter((entry) => entry.sealed) ?? [];
-    const now = await this.api.decryptAgain(room, sealed);
-    const changed = new Map(sealed.flatMap((entry, at) => (entry === now[at] ? [] : [[entry, now[at]!]])));
-    if (log.past && changed.size) log.past = { ...log.past, first: 1, entries: log.past.entries.map((entry) => changed.get(entry) ?? entry) };
+    for (const pages of [log, ...log.threads]) {
+      const sealed = pages.past ? entriesIn(pages.past).filter((entry) => entry.sealed) : [];
+      const now = await this.api.decryptAgain(room, sealed);
+      const changed = new Map(sealed.flatMap((entry, at) => (entry === now[at] ? [] : [[entry, now[at]!]])));
+      if (pages.past && changed.size) pages.past = { ...withEntries(pages.past, (entries) => entries.map((entry) => changed.get(entry) ?? entry)), first: 1 };
+    }
   }
 
   async #showDecrypted(room: Id): Promise<void> {

@@ -43,7 +43,7 @@ function sentence(entry: Entry): (() => string) | undefined {
 function isInvitedBy({ seq, from }: Entry, user: Id): boolean {
   if (router.current.page !== "room") return false;
   const { room } = router.current;
-  const { base, entries } = chat.log(room).shown(chat.rookery.timeline(room));
-  const before = entries[seq - base - 2];
+  const { entries } = chat.log(room).shown(chat.rookery.timeline(room));
+  const before = entries.findLast((entry) => entry.seq === seq - 1);
   return before?.kind === "membership" && before.from === from && before.body?.["user"] === user;
 }

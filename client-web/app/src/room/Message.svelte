@@ -46,20 +46,19 @@
   import SenderAvatar from "./SenderAvatar.svelte";
 
   /** `active`: the pointer or the keyboard is at this message, so that its buttons are there. */
-  let { line, room, active, found = false, quotation = null, threads = false, replies = 0, isPreview = false, actions }: {
+  let { line, room, active, found = false, quotation = null, threads = false, isPreview = false, actions }: {
     line: MessageLine; room: string; active: boolean; found?: boolean; quotation?: Quotation | null; actions: MessageActions;
-    /** Whether a thread can begin here, and how many replies the server has counted in it. */
-    threads?: boolean; replies?: number | undefined;
+    /** Whether a thread can begin here. */
+    threads?: boolean;
     /** In a room that the user has not joined, no message is active, and the Tab key stops at all links. */
     isPreview?: boolean;
   } = $props();
 
   let article: HTMLElement;
   const me = $derived(chat.me?.id ?? "");
-  const answers = $derived(Math.max(replies, line.thread?.replies ?? 0));
   const author = $derived(chat.profile(line.from));
   const isSystem = $derived(isSystemIn(chat.room(room), line.from));
-  const { cards, sender, account, command } = $derived(claimsOf(author, line.entry.body, line.body));
+  const { cards, sender, account, command } = $derived(claimsOf(author, line.sent, line.body));
   const name = $derived(sender?.name || chat.name(line.from));
   const via = $derived(account && t.via(isolated(account)));
   const mayHavePreviews = $derived(!cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
@@ -131,7 +130,7 @@
       <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
-      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.entry.body)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}
+      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
       {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? hidePreviews : undefined} />{/if}
     {/if}
@@ -139,12 +138,12 @@
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
           <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")}
-            onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}</span></button></li>
+            onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}{line.entry.reactions_truncated ? "+" : ""}</span></button></li>
         {/each}
       </ul>
     {/if}
-    {#if threads && answers}
-      <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{t.replies(answers)}</strong>{#if line.thread && line.thread.replies >= answers}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
+    {#if threads && line.thread}
+      <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{t.replies(line.thread.replies)}</strong>{#if line.thread.at}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
     {/if}
   </div>
   {#if active && !line.masked && !wasPressed}

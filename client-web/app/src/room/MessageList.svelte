@@ -19,6 +19,7 @@
   import { viewer } from "../lib/files/viewer.svelte.js";
   import { watchUsers } from "../lib/people/watch.svelte.js";
   import Icon from "../parts/Icon.svelte";
+  import { messageTexts as words } from "../texts/messages.js";
   import DayButton from "./DayButton.svelte";
   import Events from "./Events.svelte";
   import Message, { type MessageActions } from "./Message.svelte";
@@ -49,8 +50,6 @@
   const FOUND_MS = 2_200;
   /** How often link previews wait for the pointer to rest. */
   const AIMING_WAITS = 10;
-  /** The server counts the replies to so many entries at once. */
-  const MOST_COUNTED = 1_000;
   /** Authors whose names and pictures stay current. */
   const MOST_WATCHED = 100;
 
@@ -93,11 +92,12 @@
   let authors: string[] = [];
   watchUsers(() => {
     const seen = scroller.rendered.flatMap((line) => (line.type === "message" ? line.from : line.type === "events" ? line.events.map(({ from }) => from) : []));
-    return (authors = [...new Set([...seen, ...authors])].slice(0, MOST_WATCHED));
+    // `isAuthor` changes with the connection, and when the server had to be asked in another way.
+    void [chat.link, chat.profiles.size];
+    const unannounced = seen.filter((user) => authors.includes(user) || !chat.rookery.people.isAuthor(user));
+    return (authors = [...new Set([...unannounced, ...authors])].slice(0, MOST_WATCHED));
   });
 
-  // Edits and deletions may be among the entries that are not loaded.
-  const asNow = (line: MessageLine): MessageLine => (shown.hasNewer && !thread ? log.asNow(line) : line);
   // The room may have changed while it was not open.
   onMount(() => void (thread || log.present.refresh()));
 
@@ -116,17 +116,6 @@
     if (gone) show();
     else scroller.hold(active === null ? undefined : `e${active}`, show);
   }
-
-  // While newer entries are not loaded, the server counts the replies.
-  let longThreads = $state.raw<ReadonlyMap<Seq, number>>(new Map());
-  const counted = $derived(threads && shown.hasNewer ? `${shown.base} ${shown.entries.length}` : "");
-  $effect(() => {
-    if (!counted) return void (longThreads = new Map());
-    const [base, count] = counted.split(" ").map(Number) as [number, number];
-    // The newest messages are those whose replies are not loaded.
-    const from = Math.max(base, base + count - MOST_COUNTED) + 1;
-    chat.rookery.rest.threads(room.id, from, base + count).then(({ items }) => (longThreads = new Map(items.map(({ root, replies }) => [root, replies]))), () => {});
-  });
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
@@ -248,8 +237,8 @@
     const turn = ++turns;
     await source.open(seq);
     if (turn !== turns) return;
-    const entry = thread || isEmbedded ? undefined : log.shown(chat.rookery.timeline(room.id)).entries.find((one) => one.seq === seq);
-    const root = entry && isOnlyInThread(entry) ? threadOf(entry) : null;
+    const root = thread || isEmbedded ? null : await log.threadWith(seq);
+    if (turn !== turns) return;
     if (root !== null) router.replace(threadHref(room.id, root, seq));
     await goTo(root ?? seq, { key: `e${root ?? seq}`, offset: box.clientHeight * ABOVE });
     found = seq;
@@ -288,9 +277,41 @@
   const said = $derived(pending.findLast(isMessage)?.local);
   let known = untrack(() => said);
   $effect(() => {
-    if (said && said !== known) untrack(() => void goTo("end", "end"));
+    if (said && said !== known) untrack(() => void toOwnMessage());
     known = said ?? known;
   });
+
+  /** The message may move the read mark before the end is loaded. */
+  async function toOwnMessage() {
+    const read = Math.max(marked, source.readSeq);
+    await goTo("end", "end");
+    skipped ??= read;
+    scroller.look();
+  }
+
+  /** The read mark before it passed messages that were never on the screen. A button leads back to them. */
+  let skipped = $state<Seq | null>(null);
+  /** The last mark from this list. `source.readSeq` follows a moment later. */
+  let marked: Seq = 0;
+
+  /** `first`: the line at the upper edge. */
+  function markSeen(first: number) {
+    const moves = focused && source.live && !lines.awaitsKey && seen > source.readSeq;
+    const read = skipped ?? (moves ? Math.max(marked, source.readSeq) : null);
+    skipped = read !== null && lines.hasUnreadAbove(first, read) ? read : null;
+    if (moves) source.markRead((marked = seen));
+  }
+
+  function toSkipped() {
+    unread = { after: skipped!, upto: source.head };
+    box.focus({ preventScroll: true });
+    return toUnread();
+  }
+
+  function ignoreSkipped() {
+    skipped = null;
+    box.focus({ preventScroll: true });
+  }
 
   // After a failure, the next connection tries again.
   $effect(() => {
@@ -319,9 +340,9 @@
     if (last > lines.list.length - AHEAD && shown.hasNewer && !source.failed) void source.newer();
     seen = seenUpto(last);
     day = lines.dayOf(first);
-    if (focused && source.live && !lines.awaitsKey && seen > source.readSeq) source.markRead(seen);
+    source.lookAt(seenUpto((first + last) >> 1));
+    markSeen(first);
     remember(scroller.place);
-    if (thread && scroller.resting) void thread.findReactions(lines.list.slice(first, last + 2).flatMap((line) => (line.type === "message" ? line.seq : [])));
     keepFocus();
   }
 
@@ -367,7 +388,7 @@
     void scroller.rendered;
     const line = lines.message(seq);
     if (!line) return log.quotation(seq) ?? null;
-    const { from, text, files, masked } = asNow(line);
+    const { from, text, files, masked } = line;
     return { from, text, files, masked: !!masked };
   }
 
@@ -391,7 +412,7 @@
   /** Begins to edit the last message of the user. Returns whether there is one. */
   export function editLast(): boolean {
     const last = lines.messages().findLast((line) => line.from === me && !line.masked && line.seq !== root);
-    if (last) onbegin({ type: "edit", line: asNow(last) });
+    if (last) onbegin({ type: "edit", line: last });
     return !!last;
   }
 
@@ -453,6 +474,12 @@
 
 <div class="frame">
   {#if day && !isEmbedded}<div class="today"><DayButton at={day.at} stop={0} onopen={openDates} /></div>{/if}
+  {#if skipped !== null}
+    <div class="skipped">
+      <button class="button small" type="button" onclick={toSkipped}><Icon name="up" size={16} />{words.toFirstUnread}</button>
+      <button class="button small" type="button" aria-label={words.ignoreSkipped} title={words.ignoreSkipped} onclick={ignoreSkipped}><Icon name="close" size={16} /></button>
+    </div>
+  {/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
   <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
@@ -461,14 +488,14 @@
     <div class="rows" bind:this={rows}>
       {#each scroller.rendered as line (line.key)}
         {#if line.type === "message"}
-          <Message line={asNow(line)} room={room.id} {threads} replies={longThreads.get(line.seq)} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
+          <Message {line} room={room.id} {threads} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
         {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
         {:else if line.type === "events"}<Events {line} room={room.id} />
         {:else if line.type === "day"}<div class="rule day">{#if isEmbedded}<p>{dayName(line.at)}</p>{:else}<h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2>{/if}</div>
         {:else if line.type === "replies"}<div class="rule replies">{#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}</div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
         {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
-        {:else if thread}<div class="start"></div>
+        {:else if thread && (line.beginning || thread.failed)}<div class="start"></div>
         {:else if line.beginning && isEmbedded}<p class="mark soft">{t.beginningOfChat}</p>
         {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />
         {:else if source.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>
@@ -483,7 +510,7 @@
   <div class="unseen" aria-live="polite">{spoken}</div>
 </div>
 
-{#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
+{#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.pages.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
 
 {#if !isEmbedded && dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
 <MessageOptions bind:this={menus} bind:opened {room} {actions} {threads} onunread={isEmbedded ? undefined : markUnread} />
@@ -499,6 +526,9 @@
   /* The name of the day at the upper edge stays in sight, in the middle of the column. */
   .today { position: absolute; z-index: 1; inset: var(--s2) 0 auto; display: flex; justify-content: center; overflow: hidden; scrollbar-gutter: stable; padding: 2px 0; pointer-events: none; }
   .today > :global(*) { pointer-events: auto; }
+  .skipped { position: absolute; z-index: 1; top: var(--s2); left: 50%; display: flex; gap: var(--s1); white-space: nowrap; transform: translateX(-50%); }
+  .today + .skipped { top: 2.75rem; }
+  .skipped button { border-radius: 18px; box-shadow: var(--shadow); }
   .floats { opacity: 0; pointer-events: none; }
   .replies { padding-top: var(--s2); font-weight: 400; }
   .replies::before { content: none; }

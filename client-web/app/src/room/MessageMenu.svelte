@@ -73,7 +73,7 @@
   {/if}
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
-  {#if line.versions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
+  {#if line.versions.length || (line.isEdited && room.durability === "durable")}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
   {#if !readOnly && line.from === chat.me?.id && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
     {@const isHidden = hidesPreviews(line.body)}
     <button class="item" role="menuitem" type="button" onclick={() => { chat.hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>

@@ -47,5 +47,5 @@
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />
   {:else if what === "reactions"}<Reactions {line} {anchor} {onclose} />
-  {:else}<VersionsDialog {line} {onclose} />{/if}
+  {:else}<VersionsDialog {line} {room} {onclose} />{/if}
 {/if}

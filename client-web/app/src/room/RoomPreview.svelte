@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { isChange, threadOf, type MyRoom, type Seq } from "@rookery/sdk";
+  import { type MyRoom, type Seq } from "@rookery/sdk";
   import { tick, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
@@ -7,6 +7,7 @@
   import { Lines, type MessageLine } from "../lib/timeline/lines.js";
   import { RoomLog, type Quotation } from "../lib/timeline/log.svelte.js";
   import type { Shown } from "../lib/timeline/past.js";
+  import { ThreadPages } from "../lib/threads/threadpages.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { directoryTexts as words } from "../texts/directory.js";
@@ -20,8 +21,8 @@
   const shown = $derived(log.shown(chat.rookery.timeline(room.id)));
   const lines = $derived(linesOf(shown));
   /** The thread whose replies are shown below its first message. */
-  let thread = $state<Seq | null>(null);
-  const replies = $derived(linesOf({ ...shown, entries: shown.entries.filter((entry) => isChange(entry) || (thread !== null && threadOf(entry) === thread)) }, thread ?? undefined).messages());
+  let thread = $state.raw<ThreadPages | null>(null);
+  const replies = $derived(thread?.shown(chat.rookery.timeline(room.id)));
   let box: HTMLElement;
 
   function linesOf(entries: Shown, thread?: Seq): Lines {
@@ -32,10 +33,16 @@
 
   async function open(seq: Seq | undefined) {
     await log.open(seq ?? "end");
-    const found = shown.entries.find((entry) => entry.seq === seq);
-    thread = found ? threadOf(found) : null;
+    const root = seq === undefined ? null : await log.threadWith(seq);
+    if (root !== null) await log.open(root);
+    await openThread(root, seq);
     await tick();
     box?.querySelector(`[data-seq="${seq}"]`)?.scrollIntoView({ block: "center" });
+  }
+
+  async function openThread(root: Seq | null, reply?: Seq) {
+    thread = root === null ? null : new ThreadPages(chat.rookery, room.id, root);
+    await thread?.open(reply ?? thread.root);
   }
 
   $effect(() => {
@@ -51,7 +58,7 @@
   const askToJoin = () => chat.tell(words.joinFirst);
   const actions: MessageActions = {
     react: askToJoin, open: askToJoin, edit: askToJoin,
-    thread: ({ root, seq }: MessageLine) => (thread = thread === (root ?? seq) ? null : (root ?? seq)),
+    thread: ({ root, seq }: MessageLine) => void openThread(thread?.root === (root ?? seq) ? null : (root ?? seq)),
     view: (line, file) => viewer.open(room.id, [line], line.seq, file.id),
   };
 </script>
@@ -71,9 +78,14 @@
       {#if shown.hasOlder}<button class="button small more" type="button" onclick={() => log.older()}>{words.olderMessages}</button>{/if}
       {#each lines.list as line (line.key)}
         {#if line.type === "message"}
-          <Message line={shown.hasNewer ? log.asNow(line) : line} room={room.id} active={false} found={line.seq === target} quotation={quote(line.replyTo)} threads isPreview {actions} />
-          {#if line.seq === thread}
-            <div class="replies" role="group" aria-label={t.thread}>{#each replies as reply (reply.key)}<Message line={reply} room={room.id} active={false} isPreview {actions} />{/each}</div>
+          <Message {line} room={room.id} active={false} found={line.seq === target} quotation={quote(line.replyTo)} threads isPreview {actions} />
+          {#if replies && line.seq === thread?.root}
+            <div class="replies" role="group" aria-label={t.thread}>
+              {#if replies.hasOlder}<button class="button small more" type="button" onclick={() => thread?.older()}>{words.olderMessages}</button>{/if}
+              {#each linesOf(replies, line.seq).messages().filter(({ seq }) => seq !== line.seq) as reply (reply.key)}<Message line={reply} room={room.id} active={false} isPreview {actions} />{/each}
+              {#if replies.hasNewer}<button class="button small more" type="button" onclick={() => thread?.newer()}>{words.newerMessages}</button>{/if}
+              {#if thread.failed}<p class="more soft" role="alert">{t.loadFailed}</p>{/if}
+            </div>
           {/if}
         {:else if line.type === "events"}<Events {line} room={room.id} />
         {:else if line.type === "day"}<h2 class="soft">{dayName(line.at)}</h2>{/if}

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { ListedRoom, PendingMessage, Seq, Timeline } from "@rookery/sdk";
-  import { untrack } from "svelte";
+  import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { dropZone } from "../lib/files/drop.js";
@@ -23,6 +23,12 @@
   let dropping = $state(false);
   let messages: MessageList;
   let composer = $state<Composer>();
+
+  onMount(() => {
+    const { threads } = chat.log(room.id);
+    threads.add(thread.pages);
+    return () => void threads.delete(thread.pages);
+  });
 
   const isLive = $derived(timeline.live);
   $effect(() => {

@@ -1,9 +1,12 @@
-/** The texts for long code and dropped folders. */
+/** The texts for long code, skipped messages, earlier versions and dropped folders. */
 import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   showAllLines: (count: number) => `Show all ${count} lines`,
   showFewerLines: "Show less",
+  toFirstUnread: "First unread",
+  ignoreSkipped: "Leave as read",
+  olderEdits: "Show older edits",
   folderProblems: {
     empty: (name: string) => `The folder ${name} has no files.`,
     too_many: (name: string) => `The folder ${name} has too many files. Send it as a ZIP archive.`,
@@ -14,6 +17,9 @@ const en = {
 const de: typeof en = {
   showAllLines: (count) => `Alle ${count} Zeilen anzeigen`,
   showFewerLines: "Weniger anzeigen",
+  toFirstUnread: "Erste ungelesene",
+  ignoreSkipped: "Als gelesen belassen",
+  olderEdits: "Ältere Änderungen anzeigen",
   folderProblems: {
     empty: (name) => `Der Ordner ${name} enthält keine Dateien.`,
     too_many: (name) => `Der Ordner ${name} enthält zu viele Dateien. Sende ihn als ZIP-Archiv.`,

@@ -1,4 +1,4 @@
-/** Messages of one room as they are now, for where the entries behind them are not loaded. They are requested when they are needed. */
+/** Messages of one room as they are now, for quotes and saved messages. They are requested when they are needed. */
 import { applyChange, Refusal, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 
@@ -29,6 +29,14 @@ export class PresentMessages {
       this.#timer ??= setTimeout(() => void this.#load());
     }
     return this.#known.get(seq);
+  }
+
+  /** Adds messages that came with a page. */
+  learn(messages: readonly Entry[]): void {
+    for (const message of messages) {
+      this.#asked.add(message.seq);
+      this.#known.set(message.seq, message);
+    }
   }
 
   /** Follows the edits and deletions among new entries of the room. */

@@ -4,7 +4,7 @@
  */
 import type { Id, ListedRoom, OwnProfile, Profile } from "@rookery/sdk";
 import { within } from "./database.js";
-import type { Past } from "../timeline/past.js";
+import type { Excerpt } from "../timeline/past.js";
 import { ownName } from "../page/place.js";
 import { openCache } from "./storage.js";
 
@@ -18,7 +18,7 @@ export interface Copy {
   rooms: ListedRoom[];
   profiles: Profile[];
   /** The newest messages of the rooms that were open last. */
-  logs: [room: Id, past: Past][];
+  logs: [room: Id, past: Excerpt][];
 }
 
 /** Null without a copy. A browser may refuse storage: then there is none. */

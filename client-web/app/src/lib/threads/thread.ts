@@ -1,18 +1,27 @@
-/** The entries of a thread: those that were loaded, and what the room has received since. Functions without side effects. */
-import { isChange, threadOf, type Entry, type Seq } from "@rookery/sdk";
+/** What a thread shows: its pages, and what the room has received since. Functions without side effects. */
+import { lastSeq, threadOf, type Entry, type Seq, type Timeline } from "@rookery/sdk";
+import { belongsTo, NOTHING_SHOWN, type Past, type Shown } from "../timeline/past.js";
 
-/**
- * The first message, its replies, and what is about them, in order. `live`: entries of the room, in order. Its replies are left out
- * unless `isComplete`: others may be missing before them.
- */
-export function mergeThread(root: Seq, loaded: readonly Entry[], live: readonly Entry[], isComplete: boolean): Entry[] {
-  const all = new Map(loaded.map((entry) => [entry.seq, entry]));
-  for (const entry of live) {
-    const known = all.get(entry.seq);
-    const isAbout = isChange(entry) && entry.target !== undefined && all.has(entry.target);
-    // The room has a message as it was sent, and perhaps not its edit or deletion.
-    const isOlder = !entry.masked && (known?.edited_at !== undefined || !!known?.masked);
-    if (!isOlder && (isAbout || known || entry.seq === root || (isComplete && threadOf(entry) === root))) all.set(entry.seq, entry);
-  }
-  return [...all.values()].sort((a, b) => a.seq - b.seq);
+const repliesAfter = (after: Seq, root: Seq, entries: readonly Entry[]): Entry[] => entries.filter((entry) => entry.seq > after && threadOf(entry) === root);
+
+/** The timeline's replies continue the pages only if none can be missing between them. */
+export function showThread(past: Past | null, timeline: Timeline): Shown {
+  if (!past?.root || !belongsTo(past, timeline)) return NOTHING_SHOWN;
+  const { root, base, end, changes } = past;
+  const [hasOlder, hasNewer] = [base > 0, end < Math.max(past.since, timeline.base)];
+  const entries = [...(hasOlder ? [] : [root]), ...past.entries, ...(hasNewer ? [] : repliesAfter(end, root.seq, timeline.entries))];
+  return { ...NOTHING_SHOWN, base, end: hasNewer ? end : Math.max(end, lastSeq(timeline)), entries, changes, later: timeline.entries, hasOlder, hasNewer, blank: false };
+}
+
+/** The part of a thread that its room has loaded, for when the server can't be reached. */
+export function threadInRoom(root: Seq, room: Shown): Shown {
+  const entries = room.entries.filter((entry) => entry.seq === root || threadOf(entry) === root);
+  return { ...NOTHING_SHOWN, entries, changes: room.changes, later: room.entries };
+}
+
+/** The number of replies that are not deleted, and the position of the last one. */
+export function measureThread(root: Seq, past: Past | null, { entries, later }: Shown): { size: number; last: Seq } {
+  const { replies = 0, last_seq = root } = past?.root?.thread ?? {};
+  const uncounted = new Set(repliesAfter(last_seq, root, [...entries, ...later]).map(({ seq }) => seq));
+  return { size: replies + uncounted.size, last: Math.max(last_seq, ...uncounted) };
 }

@@ -2,10 +2,11 @@
 import {
   filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, type Body, type Entry, type FileInfo,
   type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
+  type TimelineItem,
 } from "@rookery/sdk";
 import { midnight } from "../time/calendar.js";
 import { appearanceOf } from "../messages/cards.js";
-import type { Shown } from "./past.js";
+import { NOTHING_SHOWN, type Shown } from "./past.js";
 
 /** Messages of one author share a heading for this long, and up to this many: so every screen shows who writes. */
 const TOGETHER_MS = 5 * 60_000;
@@ -21,8 +22,10 @@ export interface Reaction {
 export interface MessageLine {
   type: "message";
   key: string;
-  /** Without its changes. */
-  entry: Entry;
+  /** Without the changes that came after it was loaded. */
+  entry: TimelineItem;
+  /** The body that it was sent with. */
+  sent: Body | undefined;
   seq: Seq;
   at: number;
   from: Id;
@@ -41,8 +44,8 @@ export interface MessageLine {
   replyTo: Seq | null;
   /** The first message of the thread that it belongs to. */
   root: Seq | null;
-  /** The thread that it begins, as far as its replies are loaded. */
-  thread: { replies: number; at: number } | null;
+  /** The thread that it begins, with the time of its last reply if that is known. */
+  thread: { replies: number; at: number | undefined } | null;
 }
 
 export interface PendingLine {
@@ -131,20 +134,14 @@ export class Lines {
   readonly list: Line[] = [];
   /** Whether the newest message is left out until its key comes. */
   awaitsKey = false;
-  /** The entries that this device can't read. They are replaced when their keys come. */
-  #sealed: Entry[] = [];
   #options: LineOptions;
-  #base: Seq = -1;
-  #entries: readonly Entry[] = [];
-  #hole: Hole | null = null;
-  #hasOlder = false;
+  #shown = NOTHING_SHOWN;
   #fold = new MessageFold();
   /** Positions of the messages in `list`. */
   #places = new Map<Seq, number>();
   /** Replies that are in threads, by their first messages. */
   #threads = new Map<Seq, Seq>();
-  /** Deleted messages have no line, unless a thread hangs on them. That is known only while all newer entries are loaded. */
-  #hidesDeleted = false;
+  /** Deleted messages have no line, unless a thread hangs on them. */
   #hidden = new Set<Seq | null>();
   #roots = new Set<Seq | null>();
   #group: Group | null = null;
@@ -160,26 +157,30 @@ export class Lines {
   /** Applies what is shown now. Returns the first line that is not as it was; the number of lines, if none has changed. */
   update(shown: Shown, options: LineOptions = this.#options): number {
     this.#changed = this.list.length;
-    const known = this.#entries.length;
-    const hidesDeleted = !!options.thread || !shown.hasNewer;
-    const grows = shown.base === this.#base && shown.hasOlder === this.#hasOlder && !shown.hole && !this.#hole && sameOptions(options, this.#options) && known > 0
-      && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq
-      && hidesDeleted === this.#hidesDeleted && !shown.entries.slice(known).some((entry) => this.#addsOrRemovesEarlierLine(entry))
-      && (options.thread ? this.#entries.every((entry, at) => shown.entries[at] === entry) : this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry));
-    [this.#options, this.#hidesDeleted] = [options, hidesDeleted];
-    if (!grows) this.#begin(!shown.hasOlder);
-    this.#append(shown.entries.slice(grows ? known : 0));
+    const before = sameOptions(options, this.#options) && this.#growsTo(shown) ? this.#shown : NOTHING_SHOWN;
+    this.#options = options;
+    if (before === NOTHING_SHOWN) this.#begin(shown);
+    this.#append(shown.entries.slice(before.entries.length), shown.later.slice(before.later.length));
     if (shown.hole) {
       this.#push({ type: "hole", key: "hole", hole: shown.hole });
       this.#append(shown.ahead);
     }
-    [this.#base, this.#entries, this.#hole, this.#hasOlder] = [shown.base, shown.entries, shown.hole, shown.hasOlder];
+    this.#shown = shown;
     return this.#changed;
   }
 
   /** The last entry before which nothing is missing. */
   get end(): Seq {
-    return this.#entries.at(-1)?.seq ?? this.#base;
+    return this.#shown.end;
+  }
+
+  /** Whether messages of others after the entry `read` are above the line at this position, or may be among those that are not loaded. */
+  hasUnreadAbove(position: number, read: Seq): boolean {
+    for (let at = position - 1; at >= 0; at--) {
+      const line = this.list[at];
+      if (line?.type === "message" && (line.seq <= read || line.from !== this.#options.me)) return line.seq > read;
+    }
+    return this.#shown.hasOlder && this.#shown.base > read;
   }
 
   /** The line with which the day of the line at this position begins. */
@@ -212,19 +213,28 @@ export class Lines {
     });
   }
 
+  /** Whether the lines can stay, because entries were only added at the end. */
+  #growsTo(shown: Shown): boolean {
+    const before = this.#shown;
+    const continues = (old: readonly Entry[], all: readonly Entry[]) =>
+      old.every((entry, at) => all[at] === entry) && !all.slice(old.length).some((entry) => this.#addsOrRemovesEarlierLine(entry));
+    return before.entries.length > 0 && shown.hasOlder === before.hasOlder && !shown.hole && !before.hole && shown.changes === before.changes
+      && continues(before.entries, shown.entries) && continues(before.later, shown.later);
+  }
+
   #addsOrRemovesEarlierLine(entry: Entry): boolean {
     return entry.kind === "deletion" || this.#hidden.has(threadOf(entry)) || (entry.kind === "edit" && this.#hidden.has(entry.target!));
   }
 
-  #begin(beginning: boolean): void {
+  #begin({ hasOlder, changes }: Shown): void {
     this.list.length = 0;
-    this.list.push({ type: "top", key: "top", beginning });
-    this.#sealed = [];
+    this.list.push({ type: "top", key: "top", beginning: !hasOlder });
     this.#places.clear();
     this.#threads.clear();
     this.#hidden.clear();
     this.#roots.clear();
     this.#fold = new MessageFold();
+    for (const change of changes) this.#fold.add(change);
     this.#group = null;
     this.#day = { from: 0, upto: 0 };
     this.#marked = false;
@@ -239,14 +249,16 @@ export class Lines {
   }
 
   /** Changes come first, so that each message is folded once, however many it has. */
-  #append(entries: readonly Entry[]): void {
-    for (const entry of entries) {
+  #append(entries: readonly Entry[], later: readonly Entry[] = []): void {
+    const all = [...entries, ...later];
+    for (const entry of all) {
       this.#fold.add(entry);
       this.#roots.add(threadOf(entry));
     }
-    const changed = new Set(entries.filter(isChange).map(({ target }) => target));
+    const changed = new Set(all.filter(isChange).map(({ target }) => target));
     for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
     for (const entry of entries) this.#add(entry);
+    for (const entry of later) this.#countReply(entry);
   }
 
   #content(entry: Entry): Pick<MessageLine, "body" | "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
@@ -261,7 +273,8 @@ export class Lines {
     const remark = this.#options.remarkOn?.(entry);
     if (remark) this.#happen(remark);
     if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
-    if (entry.sealed) return void this.#sealed.push(entry);
+    if (entry.sealed) return;
+    this.#countReply(entry);
     if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
     if (entry.kind === "deletion") {
       this.#count(this.#threads.get(entry.target!), -1);
@@ -274,15 +287,19 @@ export class Lines {
     if (what && (!isExpected || isByAdministrator(what))) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
   }
 
-  /** Counts a reply in its thread. Returns whether the room does not show it. */
+  /** Whether a message is shown only in its thread. */
   #isElsewhere(entry: Entry): boolean {
     if (this.#options.thread || this.#options.isFlat) return false;
-    const root = threadOf(entry);
     // A deleted reply does not say where it was.
-    if (root === null) return !!entry.masked && entry.kind === "reply" && !!this.message(entry.target!)?.thread;
+    return isOnlyInThread(entry) || (!!entry.masked && entry.kind === "reply" && !!this.message(entry.target!)?.thread);
+  }
+
+  /** Counts a reply in its thread, unless the page of the first message has. */
+  #countReply(entry: Entry): void {
+    const root = threadOf(entry);
+    if (root === null || this.#options.thread || this.#options.isFlat || entry.seq <= (this.message(root)?.entry.thread?.last_seq ?? 0)) return;
     this.#threads.set(entry.seq, root);
     this.#count(root, 1, entry.at);
-    return isOnlyInThread(entry);
   }
 
   #count(root: Seq | undefined, by: number, at?: number): void {
@@ -292,10 +309,11 @@ export class Lines {
     });
   }
 
-  #say(entry: Entry): void {
+  #say(entry: TimelineItem): void {
+    const { thread, original: sent = entry.body } = entry;
     const content = this.#content(entry);
-    const isRoot = this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
-    if (content.masked === "deleted" && this.#hidesDeleted && !isRoot) return void this.#hidden.add(entry.seq);
+    const isRoot = !!thread || this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
+    if (content.masked === "deleted" && !isRoot) return void this.#hidden.add(entry.seq);
     const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
     if (this.#options.isManaged && hasOnlyData && !isRoot) return void this.#hidden.add(entry.seq);
     this.#date(entry.seq, entry.at);
@@ -304,12 +322,13 @@ export class Lines {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }
-    const group = join(this.#group, entry);
+    const group = join(this.#group, { ...entry, body: sent ?? {} });
     const heading = group !== this.#group;
     this.#group = group;
     this.#push({
-      type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
-      heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry), thread: null,
+      type: "message", key: `e${entry.seq}`, entry, sent, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
+      heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry),
+      thread: thread && !this.#options.thread && !this.#options.isFlat ? { replies: thread.replies, at: thread.last_at } : null,
     });
     if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });
   }

@@ -1,13 +1,11 @@
-/** Loads what the message list of a room shows, besides the SDK's live timeline. */
-import { filesOf, maskDeleted, textOf, type Entry, type FileInfo, type Id, type PageOfLog, type Rookery, type Seq, type Timeline } from "@rookery/sdk";
+/** What the message list of a room shows besides the SDK's live timeline: its pages, quoted messages and link previews. */
+import { filesOf, isOnlyInThread, textOf, threadOf, type Entry, type FileInfo, type Id, type Rookery, type Seq, type Timeline, type TimelinePage } from "@rookery/sdk";
+import { isEmbedded } from "../page/host.js";
 import { t } from "../settings/language.svelte.js";
-import type { MessageLine } from "./lines.js";
-import { fromPage, grow, show, type Past, type Shown } from "./past.js";
+import { Pages } from "./pages.svelte.js";
+import { fromExcerpt, show, type Excerpt, type Shown } from "./past.js";
 import { PresentMessages } from "../messages/present.svelte.js";
 import { Unfurler } from "../messages/unfurler.svelte.js";
-
-/** Entries of a page: some five screens. */
-const PAGE = 100;
 
 /** The message that a reply is about, where it is not in the list. */
 export interface Quotation {
@@ -18,21 +16,14 @@ export interface Quotation {
 }
 
 /** See the top of this file. */
-export class RoomLog {
-  /** The pages that are loaded. */
-  past = $state.raw<Past | null>(null);
-  #loading: Promise<void> | null = null;
-  /** The last page could not be loaded. */
-  failed = $state(false);
+export class RoomLog extends Pages {
   readonly present: PresentMessages;
   readonly unfurler: Unfurler;
+  /** The pages of the room's open threads. */
+  readonly threads = new Set<Pages>();
 
-  /** It shows a copy of the last visit, until the server has answered. */
-  #copied: boolean;
-
-  constructor(private readonly rookery: Rookery, readonly room: Id, copy: Past | null = null) {
-    this.past = copy;
-    this.#copied = copy !== null;
+  constructor(rookery: Rookery, room: Id, copy: Excerpt | null = null) {
+    super(rookery, room, { events: true, ...(isEmbedded && { replies: true }) }, copy && fromExcerpt(copy));
     this.present = new PresentMessages(rookery.rest, room);
     this.unfurler = new Unfurler(rookery.auth, room);
   }
@@ -41,45 +32,24 @@ export class RoomLog {
     return show(this.past, timeline);
   }
 
-  /** Loads the entries around a message, or the newest ones, unless they are shown already. */
-  async open(target: Seq | "end"): Promise<void> {
-    await this.#loading;
-    const { base, entries, blank, hasNewer } = this.shown(this.rookery.timeline(this.room));
-    if (this.#copied && target === "end") {
-      void this.#load(undefined, (page) => fromPage(page, page.head));
-    } else if (target === "end") {
-      // A timeline that was just opened is empty, though the room is not.
-      if (blank || hasNewer) await this.#load(undefined, (page) => fromPage(page, page.head));
-    } else if (target <= base || target > base + entries.length) {
-      await this.#load({ around: target }, (page) => grow(this.past, page));
-    }
+  protected loaded({ quoted, head }: TimelinePage): void {
+    // An encrypted message comes without its edit applied.
+    this.present.learn(quoted.filter(({ changes }) => !changes));
+    this.present.heard(this.rookery.timeline(this.room).entries.filter(({ seq }) => seq > head));
   }
 
-  older(): Promise<void> {
-    const { base, hasOlder } = this.shown(this.rookery.timeline(this.room));
-    return this.#loading ?? (hasOlder ? this.#load({ before: base + 1 }, (page) => grow(this.past, page)) : Promise.resolve());
-  }
-
-  newer(): Promise<void> {
-    const { base, entries, hasNewer } = this.shown(this.rookery.timeline(this.room));
-    return this.#loading ?? (hasNewer ? this.#load({ after: base + entries.length }, (page) => grow(this.past, page)) : Promise.resolve());
-  }
-
-  /** The last entries, for the next visit. Null while older ones are shown. */
-  newest(most: number): Past | null {
-    const timeline = this.rookery.timeline(this.room);
-    const { base, entries, hole, hasNewer } = this.shown(timeline);
-    if (timeline.incarnation === null || timeline.durability === "ephemeral" || hole || hasNewer || !entries.length) return null;
+  /** The last entries, for the next visit. */
+  newest(most: number): Excerpt | null {
+    const { incarnation, durability, base, entries, hole } = this.rookery.timeline(this.room);
+    if (incarnation === null || durability === "ephemeral" || hole || !entries.length) return null;
     const from = Math.max(0, entries.length - most);
-    return { incarnation: timeline.incarnation, base: base + from, entries: entries.slice(from), first: this.past?.first ?? 1 };
+    return { incarnation, base: base + from, entries: entries.slice(from), first: this.past?.first ?? 1 };
   }
 
-  /** Forgets the text of deleted messages. */
-  heard(entries: readonly Entry[]): void {
-    const past = this.past;
-    const kept = maskDeleted(past?.entries ?? [], entries);
-    if (past && kept !== past.entries) this.past = { ...past, entries: kept };
+  override heard(entries: readonly Entry[]): Promise<void> {
     this.present.heard(entries);
+    for (const thread of this.threads) void thread.heard(entries);
+    return super.heard(entries);
   }
 
   /** A message that is not in the list, as it is now. Undefined while it is being loaded; null if the user can't read it. */
@@ -88,21 +58,10 @@ export class RoomLog {
     return entry && { from: entry.from, text: entry.sealed ? t.messageHidden : textOf(entry), files: filesOf(entry), masked: !!entry.masked };
   }
 
-  /** A line with the edit or deletion that is behind the loaded entries, if there is one. */
-  asNow(line: MessageLine): MessageLine {
-    const now = line.masked ? null : this.present.get(line.seq);
-    if (now?.masked) return { ...line, body: {}, text: "", files: [], masked: now.masked, versions: [], reactions: [] };
-    return now?.edited_at === undefined ? line : { ...line, body: now.body ?? {}, text: textOf(now), files: filesOf(now), isEdited: true };
-  }
-
-  #load(from: Parameters<Rookery["rest"]["entries"]>[1], take: (page: PageOfLog) => Past | null): Promise<void> {
-    this.#loading = this.rookery.rest.entries(this.room, from, PAGE)
-      .then((page) => {
-        this.past = take(page);
-        this.#copied = false;
-        this.failed = false;
-      }, () => void (this.failed = true))
-      .finally(() => (this.#loading = null));
-    return this.#loading;
+  /** The first message of the thread that shows a reply instead of the room; otherwise null. */
+  async threadWith(seq: Seq): Promise<Seq | null> {
+    const entry = this.shown(this.rookery.timeline(this.room)).entries.find((one) => one.seq === seq)
+      ?? (await this.rookery.rest.messages(this.room, [seq]).catch(() => null))?.items[0];
+    return entry && isOnlyInThread(entry) ? threadOf(entry) : null;
   }
 }

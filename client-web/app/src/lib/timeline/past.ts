@@ -1,25 +1,42 @@
 /**
- * The entries of a room that its message list shows: the SDK's live timeline, with pages of the log before it. After a jump
- * to an old message, the pages are apart from the timeline until they have grown up to it. Functions without side effects.
+ * What the message list of a room shows: the SDK's live timeline, with pages of messages before it. After a jump to an old message,
+ * the pages are apart from the timeline until they have grown up to it. Functions without side effects.
  */
-import type { Entry, Hole, PageOfLog, Seq, Timeline } from "@rookery/sdk";
+import { changesOf, lastSeq, type Entry, type Hole, type Seq, type Timeline, type TimelineItem, type TimelinePage } from "@rookery/sdk";
 
-/** Consecutive entries that were loaded page by page: `base + 1`, `base + 2`, … */
-export interface Past {
+/** Consecutive entries of the log, `base + 1`, `base + 2`, …, as the copy for the next visit stores them. */
+export interface Excerpt {
   readonly incarnation: number;
   readonly base: Seq;
   readonly entries: readonly Entry[];
   /** The oldest entry that this user may read. */
   readonly first: Seq;
-  /** The newest entry of the room when the last page was loaded. */
-  readonly head?: Seq;
+}
+
+/** Adjacent pages: all messages after `base`, up to `end`. */
+export interface Past extends Excerpt {
+  readonly end: Seq;
+  readonly entries: readonly TimelineItem[];
+  /** Their reactions, and the edits of encrypted ones. */
+  readonly changes: readonly Entry[];
+  /** The first message of a thread. */
+  readonly root?: TimelineItem | undefined;
+  /** The room's head when the first page was loaded. Later changes have to come from the timeline. */
+  readonly since: Seq;
+  /** The room's head when the last page was loaded. */
+  readonly head: Seq;
 }
 
 /** What the message list shows. */
 export interface Shown {
   readonly base: Seq;
-  /** Consecutive entries from `base + 1`. */
-  readonly entries: readonly Entry[];
+  readonly end: Seq;
+  /** In order, with all messages after `base`, up to `end`. */
+  readonly entries: readonly TimelineItem[];
+  /** The changes that came with pages. */
+  readonly changes: readonly Entry[];
+  /** Entries of the timeline that are not shown, but may change those that are. */
+  readonly later: readonly Entry[];
   /** Missed entries behind `entries` that are being loaded, and those behind them. */
   readonly hole: Hole | null;
   readonly ahead: readonly Entry[];
@@ -30,7 +47,10 @@ export interface Shown {
   readonly blank: boolean;
 }
 
-const endOf = (past: Past): Seq => past.base + past.entries.length;
+export const NOTHING_SHOWN: Shown = { base: 0, end: 0, entries: [], changes: [], later: [], hole: null, ahead: [], hasOlder: false, hasNewer: false, blank: true };
+
+/** Whether the pages are of the same log as the timeline. */
+export const belongsTo = (past: Past, { incarnation }: Timeline): boolean => incarnation === null || past.incarnation === incarnation;
 
 /**
  * The past and the timeline as one, if nothing is missing between them; otherwise the past alone. A timeline that is being
@@ -38,42 +58,46 @@ const endOf = (past: Past): Seq => past.base + past.entries.length;
  */
 export function show(past: Past | null, timeline: Timeline): Shown {
   const { base, entries, hole, ahead } = timeline;
-  const known = timeline.incarnation !== null;
-  if (!past || (known && past.incarnation !== timeline.incarnation)) {
-    return { base, entries, hole, ahead, hasOlder: known && base > 0, hasNewer: false, blank: entries.length === 0 };
-  }
-  const [end, pastEnd] = [base + entries.length, endOf(past)];
-  const head = Math.max(past.head ?? 0, timeline.head, end);
-  const hasOlder = (from: Seq) => from > 0 && from >= past.first;
-  if (!known || pastEnd < base || past.base > end) {
-    return { base: past.base, entries: past.entries, hole: null, ahead: [], hasOlder: hasOlder(past.base), hasNewer: head > pastEnd, blank: false };
-  }
-  const first = Math.min(base, past.base);
-  const before = past.entries.slice(0, base - first);
-  const all = before.length ? [...before, ...entries] : entries;
-  if (pastEnd <= end) return { base: first, entries: all, hole, ahead, hasOlder: hasOlder(first), hasNewer: false, blank: false };
-  const longer = [...all, ...past.entries.slice(end - past.base)];
-  const common = { base: first, hasOlder: hasOlder(first), blank: false };
-  if (!hole) return { ...common, entries: longer, hole, ahead, hasNewer: head > pastEnd };
-  if (pastEnd < hole.upto) return { ...common, entries: longer, hole: { after: pastEnd, upto: hole.upto }, ahead, hasNewer: false };
-  return { ...common, entries: [...longer, ...ahead.slice(pastEnd - hole.upto)], hole: null, ahead: [], hasNewer: false };
+  const [known, end] = [timeline.incarnation !== null, lastSeq(timeline)];
+  if (!past || !belongsTo(past, timeline)) return { ...NOTHING_SHOWN, base, end, entries, hole, ahead, hasOlder: known && base > 0, blank: entries.length === 0 };
+  const hasNewer = Math.max(past.head, timeline.head, end) > past.end;
+  const from = (base: Seq) => ({ ...NOTHING_SHOWN, base, end: past.end, changes: past.changes, hasOlder: base > 0 && base >= past.first, blank: false });
+  if (!known || past.end < base || past.base > end) return { ...from(past.base), entries: past.entries, later: entries, hasNewer };
+  const all = [...past.entries.filter(({ seq }) => seq <= base), ...entries, ...past.entries.filter(({ seq }) => seq > end)];
+  const joined = { ...from(Math.min(base, past.base)), entries: all };
+  if (past.end <= end) return { ...joined, end, hole, ahead };
+  if (!hole) return { ...joined, hasNewer };
+  if (past.end < hole.upto) return { ...joined, hole: { after: past.end, upto: hole.upto }, ahead };
+  return { ...joined, end: Math.max(past.end, hole.upto + ahead.length), entries: [...all, ...ahead.slice(past.end - hole.upto)] };
 }
 
-/** A past that begins with this page. `end`: the position of its end, if the page is empty. */
-export function fromPage(page: PageOfLog, end: Seq): Past {
-  const base = page.entries.length ? page.entries[0]!.seq - 1 : end;
-  return { incarnation: page.incarnation, base, entries: page.entries, first: page.first, head: page.head };
+export function fromExcerpt(excerpt: Excerpt): Past {
+  const end = excerpt.base + excerpt.entries.length;
+  return { ...excerpt, end, changes: [], since: end, head: end };
 }
 
-/** Adds a page that ends or begins where the past begins or ends. Another page replaces it. */
-export function grow(past: Past | null, page: PageOfLog): Past | null {
-  const [first, last] = [page.entries[0], page.entries.at(-1)];
-  // Without older entries, whatever `first` says: the user may read nothing older.
-  if (!first || !last) return past && { ...past, first: past.base + 1 };
-  if (!past || past.incarnation !== page.incarnation) return fromPage(page, 0);
-  const older = page.entries.filter((entry) => entry.seq <= past.base);
-  const newer = page.entries.filter((entry) => entry.seq > endOf(past));
-  const touches = last.seq >= past.base && first.seq <= endOf(past) + 1;
-  if (!touches) return fromPage(page, 0);
-  return { ...past, first: page.first, head: page.head, base: past.base - older.length, entries: [...older, ...past.entries, ...newer] };
+/** A past with only this page. */
+export function fromPage({ incarnation, head, first, older, newer, items, root }: TimelinePage): Past {
+  const bare = ({ changes: _, reactions: __, ...item }: TimelineItem): TimelineItem => item;
+  return {
+    incarnation, first, head, since: head, base: (older ?? 1) - 1, end: newer ?? head,
+    entries: items.map(bare), root: root && bare(root), changes: (root ? [root, ...items] : items).flatMap(changesOf),
+  };
 }
+
+/** Adds a page that touches or overlaps the past. Another page replaces it. */
+export function grow(past: Past | null, page: Past): Past {
+  if (!past || past.incarnation !== page.incarnation || page.end < past.base || page.base > past.end) return page;
+  return {
+    ...page, since: Math.min(past.since, page.since), base: Math.min(past.base, page.base), end: Math.max(past.end, page.end),
+    entries: [...page.entries.filter(({ seq }) => seq <= past.base), ...past.entries, ...page.entries.filter(({ seq }) => seq > past.end)],
+    changes: [...past.changes, ...page.changes],
+  };
+}
+
+/** Everything that a past holds, beginning with its oldest message. */
+export const entriesIn = ({ root, entries, changes }: Past): Entry[] => [...(root ? [root] : []), ...entries, ...changes];
+
+/** A past with other forms of its entries, such as masked or decrypted ones. */
+export const withEntries = (past: Past, replace: (entries: readonly Entry[]) => readonly Entry[]): Past =>
+  ({ ...past, root: past.root && replace([past.root])[0], entries: replace(past.entries), changes: replace(past.changes) });

@@ -27,6 +27,8 @@ export interface Source {
   readonly unreadCount: number;
   /** The last page could not be loaded. */
   failed: boolean;
+  /** Tells it which message the user is at. */
+  lookAt(seq: Seq): void;
   href(seq?: Seq): string;
   /** What is known to be unread before anything is loaded. Removes the user's own mark. */
   takeUnread(): Unread | null;
@@ -63,8 +65,8 @@ export class RoomSource implements Source {
 
   /** A room that is being opened ends where it did at the last visit, until the rest has come. */
   get continues(): boolean {
-    const { base, entries, hasNewer } = this.shown;
-    return hasNewer || base + entries.length < this.head;
+    const { end, hasNewer } = this.shown;
+    return hasNewer || end < this.head;
   }
 
   get live(): boolean {
@@ -87,6 +89,7 @@ export class RoomSource implements Source {
     this.#log.failed = failed;
   }
 
+  lookAt = (seq: Seq): void => void (this.#log.near = seq);
   href = (seq?: Seq): string => roomHref(this.key, seq);
   takeUnread = (): Unread | null => chat.unreadIn(this.room());
   open = (target: Seq | "end"): Promise<void> => this.#log.open(target);
@@ -97,8 +100,7 @@ export class RoomSource implements Source {
 
   async begin(): Promise<Seq> {
     await this.open("end");
-    const { base, entries } = this.#log.shown(chat.rookery.timeline(this.key));
-    return base + entries.length;
+    return this.#log.shown(chat.rookery.timeline(this.key)).end;
   }
 
   firstSince(time: number): Promise<Seq | null> {
