@@ -69,8 +69,8 @@ impl UserMap {
         let Some(mut slot) = self.slots.get_mut(&user) else { return };
         match &mut *slot {
             Slot::Passive(state) => self.user(user).relay_read(state, room, seq, from),
-            Slot::Awake { actor, .. } => {
-                let _ = actor.cast(UserMessage::Read { room, seq, from }); // it is ending: a lost read mark does no harm
+            awake @ Slot::Awake { .. } => {
+                self.cast_to_slot(user, awake, UserMessage::Read { room, seq, from })
             }
         }
     }

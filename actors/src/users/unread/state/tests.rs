@@ -30,6 +30,9 @@ impl Effects {
             match output {
                 Output::Push(session, frame, _) => effects.frames.push((session.id.as_u128(), frame)),
                 Output::PushLatest(..) => panic!("no session of these tests asks for entries"),
+                Output::PushTotals(..) | Output::PushChanged(..) => {
+                    panic!("no session of these tests asks for it")
+                }
                 Output::Notify(session, notice) => effects.notices.push((session.id.as_u128(), notice)),
                 Output::Query(query) => effects.queries.push(query),
                 Output::DeleteMentions { upto, .. } => effects.mentions_deleted_upto = Some(upto),
@@ -102,7 +105,7 @@ fn totals(messages: u64) -> MessageCounts {
 fn view() -> LoadedRooms {
     let log = LogCounts { head: 5, total: totals(4), read: totals(2), ..LogCounts::default() };
     let rooms = vec![LoadedRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
-    LoadedRooms { rooms, are_all: true, mentions: Vec::new() }
+    LoadedRooms { rooms, mentions: Vec::new() }
 }
 
 fn update(head: Seq, messages: u64) -> HeadUpdate {
@@ -416,4 +419,82 @@ fn failed_loads_are_repeated_at_the_pace_of_the_database() {
     }
     assert_eq!(repeated, [100, 50, 25, 12, 6, 6, 12, 25, 50, 100, 200, 200]);
     assert_eq!((tick(&mut state).len(), tick(&mut state).len()), (200, 0), "these have not ended");
+}
+
+/// The sessions that are told of the mark at this entry now or with the next news, if the store answers all lookups so.
+fn told_of_mark(state: &mut UnreadState, now: Effects, seq: Seq, log: &LogCounts) -> Vec<u128> {
+    let mut frames = Vec::new();
+    for effects in [now, Effects::of(|out| state.send_news(out))] {
+        frames.extend(effects.frames);
+        for query in effects.queries {
+            let Query::Marks(lookups) = query else { continue };
+            let logs = vec![log.clone(); lookups.len()];
+            frames.extend(answer(state, Answer::Marks(lookups, Some(logs))).frames);
+        }
+    }
+    frames.retain(|(_, frame)| matches!(frame, ServerFrame::ReadMark(mark) if mark.seq == seq));
+    frames.into_iter().map(|(session, _)| session).collect()
+}
+
+/// As [`view`], with four entries read.
+fn later_view() -> LoadedRooms {
+    let mut later = view();
+    (later.rooms[0].mark, later.rooms[0].log.read) = (4, totals(3));
+    later
+}
+
+#[test]
+fn a_mark_within_the_log_that_is_set_during_the_first_load_is_told() {
+    let mut state = UnreadState::new(false);
+    let load = connect(&mut state, 1).load();
+    for overtaking in [4, 2] {
+        mark_read(&mut state, overtaking);
+    }
+    let loaded = finish_load(&mut state, load, view());
+    assert_eq!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log), [1]);
+}
+
+#[test]
+fn a_mark_that_is_set_during_a_failed_load_is_told() {
+    let mut state = UnreadState::new(false);
+    let number = connect(&mut state, 1).load();
+    mark_read(&mut state, 4);
+    answer(&mut state, Answer::Rooms { user: USER, number, loaded: None });
+    news(&mut state);
+    let again = reload(&mut state, Instant::now()).load();
+    let loaded = finish_load(&mut state, again, later_view());
+    assert_eq!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log), [1]);
+}
+
+#[test]
+fn a_mark_is_told_to_a_session_that_waits_for_a_second_load() {
+    let mut state = UnreadState::new(false);
+    let load = connect(&mut state, 1).load();
+    connect(&mut state, 2);
+    mark_read(&mut state, 4);
+    let second = finish_load(&mut state, load, later_view()).load();
+    let loaded = finish_load(&mut state, second, later_view());
+    assert!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log).contains(&2));
+}
+
+#[test]
+fn a_mark_is_told_although_the_head_lacks_its_totals_for_a_moment() {
+    for is_found_by_load in [false, true] {
+        let mut state = UnreadState::new(false);
+        is_there(&mut state, 1);
+        // Somebody has joined, and the room's owner has not announced the head yet.
+        state.head_changed(ROOM, HeadUpdate::new(RoomCounts::without_totals(6)));
+        let log = later_view().rooms.remove(0).log;
+        let effects = if is_found_by_load {
+            state.outdate_user(USER);
+            let load = reload(&mut state, Instant::now()).load();
+            finish_load(&mut state, load, later_view())
+        } else {
+            let Some(Query::Marks(lookups)) = mark_read(&mut state, 4).queries.pop() else {
+                panic!("it is asked")
+            };
+            answer(&mut state, Answer::Marks(lookups, Some(vec![log.clone()])))
+        };
+        assert_eq!(told_of_mark(&mut state, effects, 4, &LogCounts { head: 6, ..log }), [1]);
+    }
 }
