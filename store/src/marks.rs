@@ -1,5 +1,7 @@
 //! How far users have read, which unread messages mention them, and when they were last online.
 
+use std::collections::HashSet;
+
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
@@ -44,7 +46,7 @@ pub trait Marks: Send + Sync {
     /// missing. A mention is stored soon after its message. Rooms of strangers are among them: see [`mentions_in_rooms`].
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError>;
 
-    /// As [`Self::mentions`], for one room.
+    /// As [`Self::mentions`], for one room. They are the newest, so read mentions never take the place of unread ones.
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError>;
 
     /// Removes a user's mentions in a room up to this entry.
@@ -77,7 +79,8 @@ pub async fn mentions_in_rooms(
     // The list may be cut in its last room.
     let cut = mentions.last().map(|(room, _)| *room).filter(|_| mentions.len() >= MAX_MENTIONS);
     let is_cut = |room: &RoomId| cut.is_some_and(|cut| *room >= cut);
-    mentions.retain(|(room, _)| rooms.contains(room) && !is_cut(room));
+    let wanted: HashSet<&RoomId> = rooms.iter().collect();
+    mentions.retain(|(room, _)| wanted.contains(room) && !is_cut(room));
     for room in rooms {
         if is_cut(room) {
             mentions.extend(store.mentions_in(user, *room).await?.into_iter().map(|seq| (*room, seq)));

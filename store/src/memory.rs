@@ -32,7 +32,7 @@ use crate::{
     emails::{Digest, MailLink},
     files::{FileRecord, FileUse},
     listing,
-    log_index::{BucketIndex, EditRecord},
+    log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
     marks::MAX_MENTIONS,
     members::{InviteRecord, MemberRecord, RoomRecord},
     notifications::{PushSubscription, RoomNotifications, UserNotifications},
@@ -60,6 +60,9 @@ struct State {
     logs: HashMap<RoomId, log::Log>,
     edits: BTreeSet<(RoomId, EditRecord)>,
     bucket_indexes: BTreeMap<(RoomId, u64), BucketIndex>,
+    layouts: BTreeMap<(RoomId, u64), BucketLayout>,
+    /// By message and bucket, with the entry up to which each list is complete.
+    change_lists: BTreeMap<(RoomId, Seq, u64), (Seq, ChangeList)>,
     rooms: BTreeMap<RoomId, RoomRecord>,
     members: BTreeMap<(RoomId, UserId), MemberRecord>,
     retention: HashMap<RoomId, RetentionPolicy>,
@@ -177,8 +180,9 @@ impl Marks for MemoryStore {
 
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
         let state = self.state();
-        let mentions = state.mentions.range((user, room, 0)..=(user, room, Seq::MAX)).take(MAX_MENTIONS);
-        Ok(mentions.map(|(.., seq)| *seq).collect())
+        let mentions = state.mentions.range((user, room, 0)..=(user, room, Seq::MAX));
+        let older = mentions.clone().count().saturating_sub(MAX_MENTIONS);
+        Ok(mentions.skip(older).map(|(.., seq)| *seq).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

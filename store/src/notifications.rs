@@ -152,7 +152,7 @@ pub trait Notifications: Send + Sync {
         chosen: RoomNotifications,
     ) -> Result<(), StoreError>;
 
-    /// The users who have chosen [`NotificationLevel::All`] for a room; at most 5,000. May contain some who have just chosen
+    /// The users who have chosen [`NotificationLevel::All`] for a room. May contain some who have just chosen
     /// something else.
     async fn notified_of_all(&self, room: RoomId) -> Result<Vec<UserId>, StoreError>;
 

@@ -12,7 +12,7 @@ use crate::{
     openings::first_for_member,
 };
 
-/// Most followers of a thread, and most threads of a user that are read at once.
+/// Most threads of a user that are read at once.
 pub const MAX_FOLLOWED: usize = 1_000;
 /// Memberships of followers that are read at the same time.
 const CONCURRENT: usize = 16;
@@ -53,7 +53,7 @@ pub trait Threads: Send + Sync {
         at: protocol::Millis,
     ) -> Result<(), StoreError>;
 
-    /// Up to [`MAX_FOLLOWED`] users who follow a thread.
+    /// All users who follow a thread.
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError>;
 
     /// The newest [`MAX_FOLLOWED`] threads of a room that a user follows, has read or has stopped following, the newest first.

@@ -18,6 +18,8 @@ use crate::{
 const TELL_EVERY: Duration = Duration::from_millis(500);
 /// Threads that are worked on at the same time.
 const CONCURRENT: usize = 16;
+/// Followers in one message to other nodes: 16 KB.
+const MAX_NAMED: usize = 1_000;
 /// Attempts for one reply while the store fails or lags: five minutes or more. Then followers find it when they list their threads.
 const MAX_ATTEMPTS: u32 = 600;
 
@@ -136,14 +138,11 @@ impl Users {
     /// Tells the sessions of these users on all nodes.
     fn tell_of_thread(&self, users: Vec<UserId>, thread: ThreadHead) {
         let ThreadHead { room, root, head, read } = thread;
-        let message = PeerMessage::Thread {
-            room: RawId(room),
-            root,
-            head,
-            read,
-            users: users.iter().copied().map(RawId).collect(),
-        };
-        self.remote.broadcast(Priority::BestEffort, &message);
+        for users in users.chunks(MAX_NAMED) {
+            let users = users.iter().copied().map(RawId).collect();
+            let message = PeerMessage::Thread { room: RawId(room), root, head, read, users };
+            self.remote.broadcast(Priority::BestEffort, &message);
+        }
         self.unread.thread(users, thread);
     }
 }

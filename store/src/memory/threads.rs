@@ -66,7 +66,7 @@ impl Threads for MemoryStore {
             .threads
             .iter()
             .filter(|((_, of, at), view)| (*of, *at) == (room, root) && view.following == Some(true));
-        Ok(followers.take(MAX_FOLLOWED).map(|((user, ..), _)| *user).collect())
+        Ok(followers.map(|((user, ..), _)| *user).collect())
     }
 
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {

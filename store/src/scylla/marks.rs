@@ -94,7 +94,7 @@ impl Marks for ScyllaStore {
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
         let values = (user.to_bytes(), room.to_bytes(), limit(MAX_MENTIONS));
         let found = self.core.rows(&self.core.statements.mentions_in, values).await?;
-        Ok(found.into_iter().map(|(seq,)| seq).collect())
+        Ok(found.into_iter().rev().map(|(seq,)| seq).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

@@ -19,9 +19,6 @@ use crate::{
 /// Rows per query.
 pub(super) const PAGE_ROWS: usize = 1000;
 
-/// Most invitations of a room that are read to find the valid ones.
-const INVITES: usize = 10_000;
-
 impl Core {
     /// Members after `after`, by user id.
     async fn members_after(
@@ -270,13 +267,12 @@ impl Members for ScyllaStore {
 
     async fn invites(&self, room: RoomId, now: Millis) -> Result<Vec<InviteRecord>, StoreError> {
         let mut good: Vec<InviteRecord> = Vec::new();
-        let (mut after, mut seen) = (Vec::new(), 0);
+        let mut after = Vec::new();
         loop {
             let (part, last) = self.core.invites_after(room, &after).await?;
-            seen += part.len();
             good.extend(part.into_iter().filter(|invite| !invite.revoked && invite.expires_at > now));
             after = last;
-            if after.is_empty() || seen >= INVITES {
+            if after.is_empty() {
                 break;
             }
         }

@@ -91,7 +91,7 @@ impl Notifications for ScyllaStore {
     }
 
     async fn notified_of_all(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        let found = self.core.rows(&self.core.statements.notified_of_all, (room.to_bytes(),)).await?;
+        let found = self.core.paged_rows(&self.core.statements.notified_of_all, (room.to_bytes(),)).await?;
         Ok(found
             .into_iter()
             .filter_map(|(user, wants_all): (UserId, bool)| wants_all.then_some(user))

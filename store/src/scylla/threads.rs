@@ -157,8 +157,9 @@ impl Threads for ScyllaStore {
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {
-        let (core, values) = (&self.core, (room.to_bytes(), int(root), limit(MAX_FOLLOWED)));
-        let found: Vec<(UserId, Option<bool>)> = core.rows(&core.statements.thread_followers, values).await?;
+        let (core, values) = (&self.core, (room.to_bytes(), int(root)));
+        let found: Vec<(UserId, Option<bool>)> =
+            core.paged_rows(&core.statements.thread_followers, values).await?;
         Ok(found.into_iter().filter_map(|(user, following)| following?.then_some(user)).collect())
     }
 

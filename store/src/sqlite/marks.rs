@@ -63,7 +63,8 @@ impl Marks for SqliteStore {
     }
 
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
-        let sql = "SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq LIMIT ?3";
+        let sql = "SELECT seq FROM (SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq DESC LIMIT ?3)
+                 ORDER BY seq";
         let values = (user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS));
         self.all(sql, values, |row| row.number(0)).await
     }

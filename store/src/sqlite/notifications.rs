@@ -61,7 +61,7 @@ impl Notifications for SqliteStore {
     }
 
     async fn notified_of_all(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        let sql = "SELECT user FROM room_notification WHERE room = ?1 AND level = 'all' LIMIT 5000";
+        let sql = "SELECT user FROM room_notification WHERE room = ?1 AND level = 'all'";
         self.all(sql, [room.to_bytes()], |row| codec::user_id(row, 0)).await
     }
 

@@ -91,8 +91,8 @@ impl Threads for SqliteStore {
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {
-        let sql = "SELECT user FROM thread_view WHERE room = ?1 AND root = ?2 AND following = 1 LIMIT ?3";
-        let values = (room.to_bytes(), int(root), codec::rows(MAX_FOLLOWED));
+        let sql = "SELECT user FROM thread_view WHERE room = ?1 AND root = ?2 AND following = 1";
+        let values = (room.to_bytes(), int(root));
         self.all(sql, values, |row| codec::user_id(row, 0)).await
     }
 

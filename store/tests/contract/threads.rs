@@ -94,3 +94,19 @@ pub(crate) async fn mentions_in_other_rooms_hide_none(store: Arc<dyn Store>) {
     let found = mentions_in_rooms(&*store, BOB, &[before, ROOM]).await.unwrap();
     assert_eq!(found, [(before, 1), (ROOM, 1), (ROOM, 2)]);
 }
+
+pub(crate) async fn all_followers_and_the_newest_mentions_are_read(store: Arc<dyn Store>) {
+    let count = MAX_MENTIONS as Seq + 1;
+    let mentioned = (1..count).map(|number| UserId::from_u128(u128::from(number) << 64)).collect();
+    let participants = vec![Participants { root: 1, seq: 2, at: 1, author: ALICE, mentioned }];
+    let mentions = (1..=count).map(|seq| Mention { user: BOB, seq }).collect();
+    store
+        .put_derived(ROOM, &DerivedUpdates { participants, mentions, ..DerivedUpdates::default() })
+        .await
+        .unwrap();
+    assert_eq!(store.thread_followers(ROOM, 1).await.unwrap().len() as Seq, count);
+    assert_eq!(
+        mentions_in_rooms(&*store, BOB, &[ROOM]).await.unwrap(),
+        Vec::from_iter((2..=count).map(|seq| (ROOM, seq)))
+    );
+}

@@ -172,7 +172,7 @@ impl Operations {
     /// Deletes the details of links that have expired or were revoked.
     pub(crate) async fn delete_old_invite_details(&self) -> Result<(), Error> {
         // In this order, because a new link is stored before its details.
-        let all = self.records::<InviteDetails>().list(0).await?;
+        let all = self.records::<InviteDetails>().list_all(0).await?;
         let valid = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
         let valid: HashSet<InviteId> = valid.iter().map(|invite| invite.invite).collect();
         for details in all.iter().filter(|details| !valid.contains(&details.invite)) {

@@ -144,7 +144,7 @@ impl Operations {
     async fn all_reset_links(&self) -> Result<Vec<ResetLink>, Error> {
         let mut links = Vec::new();
         for slot in 0..SLOTS {
-            links.extend(self.records::<ResetLink>().list(slot).await?);
+            links.extend(self.records::<ResetLink>().list_all(slot).await?);
         }
         Ok(links)
     }

@@ -93,7 +93,7 @@ impl Operations {
     ) -> Result<(), Error> {
         let mut totals = ErasureTotals { user, rooms: 0, erased: 0, already_erased: 0, failures: 0 };
         let mut accounts = self.bots_of(user).await?;
-        let deleted = self.records::<DeletedBot>().list(user.as_u128()).await?;
+        let deleted = self.records::<DeletedBot>().list_all(user.as_u128()).await?;
         accounts.extend(deleted.iter().map(|deleted| deleted.bot));
         accounts.insert(0, user);
         for &account in &accounts {

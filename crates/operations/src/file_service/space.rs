@@ -90,7 +90,7 @@ impl FileService {
     async fn usage_of(&self, user: UserId) -> Result<FileUsage, FileServiceError> {
         let (bots, deleted) =
             (Records::<OwnedBot>::new(&*self.store), Records::<DeletedBot>::new(&*self.store));
-        let (bots, deleted) = tokio::try_join!(bots.list(user.as_u128()), deleted.list(user.as_u128()))?;
+        let (bots, deleted) = tokio::try_join!(bots.list(user.as_u128()), deleted.list_all(user.as_u128()))?;
         let deleted = deleted.into_iter().filter(|deleted| deleted.has_files).map(|deleted| deleted.bot);
         let accounts: BTreeSet<UserId> =
             bots.into_iter().map(|owned| owned.bot).chain(deleted).chain([user]).collect();

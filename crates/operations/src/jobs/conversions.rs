@@ -48,7 +48,7 @@ impl JobQueue {
     pub(crate) async fn convert_key_checks(&self) -> Result<(), StoreError> {
         let checks = Records::<KeyCheck>::new(&*self.store);
         for slot in 0..SLOTS {
-            for check in checks.list(slot).await? {
+            for check in checks.list_all(slot).await? {
                 self.insert(check.id, check.subject.into(), Duration::ZERO).await?;
                 checks.delete(check.key()).await?;
             }

@@ -41,7 +41,7 @@ impl JobQueue {
     pub(super) async fn scan(&self, slots: Vec<u128>) -> Result<(), StoreError> {
         self.start_conversions().await?;
         for slot in slots {
-            let stored = self.records().list(slot).await?;
+            let stored = self.records().list_all(slot).await?;
             stored.iter().for_each(|stored| self.set_timer(*stored));
             let id = RecordId::from_u128(slot);
             if let Some((_, job, _)) = RECURRING.iter().find(|(id, ..)| *id == slot)

@@ -21,7 +21,7 @@ impl KeyService {
     /// The rooms whose keys a user still owes. Forgets the others.
     pub(crate) async fn owed_rooms(&self, user: UserId) -> Result<Vec<RoomRecord>, StoreError> {
         let mut rooms = Vec::new();
-        for owed in self.records::<OwedKeys>().list(user.as_u128()).await? {
+        for owed in self.records::<OwedKeys>().list_all(user.as_u128()).await? {
             match current_room(&*self.store, owed.room).await? {
                 Some(room)
                     if self.newest_commit(&room).await?.is_some_and(|newest| newest.people == [user]) =>

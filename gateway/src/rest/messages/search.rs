@@ -77,7 +77,7 @@ struct FoundMessages {
     /// The `cursor` of the next page; null on the last one. A page may have fewer messages than you have asked for, or none,
     /// and still not be the last.
     next: Option<String>,
-    /// Whether all messages are indexed. If not, some may be missing.
+    /// Whether all messages are indexed, and the search had at most 10,000 rooms to cover. If not, some may be missing.
     complete: bool,
 }
 
@@ -152,7 +152,7 @@ async fn find(
         limit: page_size(request.limit),
         ..IndexQuery::default()
     };
-    rest.resolve_names(caller, &asked.names, &mut query).await?;
+    let has_all_rooms = rest.resolve_names(caller, &asked.names, &mut query).await?;
     let sort = match request.sort {
         None | Some(Order::Newest) => Sort::Newest,
         Some(Order::Best) => Sort::Best,
@@ -163,7 +163,7 @@ async fn find(
     Ok(Answer(FoundMessages {
         items: found.items.into_iter().map(FoundMessage::from).collect(),
         next: found.next.map(|Place(place)| place.to_string()),
-        complete: was_complete && search.indexer.is_complete() && !found.is_partial,
+        complete: has_all_rooms && was_complete && search.indexer.is_complete() && !found.is_partial,
     }))
 }
 

@@ -21,7 +21,7 @@ use crate::rest::{context::RestContext, problem::Problem};
 
 /// Rooms or people per query of the store.
 const PAGE: usize = 1_000;
-/// Rooms of a user that are searched. Further ones, by id, are found with `in:`.
+/// Rooms of a user that one search covers. With more, its response is not `complete`; `in:` reaches all of them.
 const MAX_ROOMS: usize = 10_000;
 /// Pages of people or public rooms that are looked through for one name.
 const MAX_PAGES: usize = 10;
@@ -29,13 +29,14 @@ const MAX_PAGES: usize = 10;
 const MAX_PEOPLE: usize = 1_000;
 
 impl RestContext {
-    /// Adds to a query the authors and rooms that it names, or the user's rooms, and the words that are no part of a name.
+    /// Adds to a query the authors and rooms that it names, or the user's rooms, and the words that are no part of a name. Returns
+    /// whether the query has all these rooms.
     pub(super) async fn resolve_names(
         &self,
         caller: SignedIn,
         names: &[Name],
         query: &mut IndexQuery,
-    ) -> Result<(), Problem> {
+    ) -> Result<bool, Problem> {
         let joined = self.searchable_rooms(caller.user).await?;
         let (mut rooms, mut not_in) = (BTreeSet::<RoomId>::new(), BTreeSet::<RoomId>::new());
         for name in names {
@@ -59,20 +60,22 @@ impl RestContext {
             rooms.extend(joined.iter().map(|mine| mine.room.room));
         }
         rooms.retain(|room| !not_in.contains(room));
+        let has_all_rooms = rooms.len() <= MAX_ROOMS;
+        let rooms: BTreeSet<RoomId> = rooms.into_iter().take(MAX_ROOMS).collect();
         // Known without asking. The finder looks up the rest.
         let limited = joined.iter().filter(|mine| {
             mine.room.history == HistoryAccess::SinceJoined && rooms.contains(&mine.room.room)
         });
         query.first = limited.map(|mine| (mine.room.room, mine.member.joined_seq)).collect();
         query.rooms = rooms.into_iter().collect();
-        Ok(())
+        Ok(has_all_rooms)
     }
 
     async fn searchable_rooms(&self, user: UserId) -> Result<Vec<UserRoom>, Problem> {
         let is_searchable =
             |mine: &UserRoom| mine.member.is_joined() && mine.room.durability == Durability::Durable;
         let (mut rooms, mut pager) = (Vec::new(), Pager::default());
-        while pager.has_more() && rooms.len() < MAX_ROOMS {
+        while pager.has_more() {
             let page = pager.advance(self.store.rooms_of(user, pager.cursor(), PAGE).await?);
             rooms.extend(page.into_iter().filter(is_searchable));
         }
@@ -115,6 +118,13 @@ impl RestContext {
             while pager.has_more() && pager.pages() < MAX_PAGES {
                 let page = pager.advance(self.store.search_rooms(&text, pager.cursor(), PAGE).await?);
                 found.extend(page.iter().map(|room| (room.room, room_key(&room.name))));
+            }
+            if pager.has_more() {
+                let most = MAX_PAGES * PAGE;
+                return Err(Problem::field(
+                    "q",
+                    format!("in: more than {most} rooms have such a name: use the room's id"),
+                ));
             }
         }
         Ok(found)
