@@ -235,6 +235,7 @@ pub(crate) struct RoomActorState {
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
     bucket_indexer: store::log_index::BucketIndexer,
+    bucket_watch: store::timeline::BucketWatch,
     /// Set while the room is being handed over.
     handover: Option<Handover>,
     /// Another node owns the room. Set while the append that was under way has no outcome yet.
@@ -273,6 +274,7 @@ impl Actor for RoomActor {
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
             bucket_indexer: store::log_index::BucketIndexer::default(),
+            bucket_watch: store::timeline::BucketWatch::default(),
             handover: None,
             is_replaced: false,
             confirmations: Confirmations::default(),
@@ -407,7 +409,7 @@ impl RoomActor {
             RoomOutput::Erase { user, after, upto } => self.erase(myself, actor, user, after, upto),
             RoomOutput::EraseDeleted { targets, upto } => self.erase_deleted(myself, targets, upto),
             RoomOutput::EraseFromMemory { user } => self.erase_from_memory(actor, user),
-            RoomOutput::AnswerErasure { to, result } => to.send(result),
+            RoomOutput::AnswerErasure { to, result } => self.answer_erasure(actor, to, result),
             RoomOutput::Admit(admit) => self.admit(actor, admit),
             RoomOutput::Confirm { what, upto } => self.confirm(myself, actor, what, upto),
             RoomOutput::RefuseOpen { session, id, code } => {

@@ -66,7 +66,8 @@ pub struct FeedItem {
     pub after: Seq,
     /// The last one.
     pub upto: Seq,
-    /// If set, the item does not announce the entry, but says that this user has not read it.
+    /// If set, the item does not announce the entries, but says that this user has not read the last one. If that is
+    /// deleted, an earlier one takes its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_by: Option<UserId>,
 }

@@ -12,8 +12,9 @@ use protocol::{
 pub use crate::records::inbox::{InboxRecord, InboxUpdate, ReactionChange};
 use crate::{
     Store, StoreError,
-    documents::{Lifetime, Record, Records},
+    documents::{Lifetime, MAX_DOCUMENTS, Record, Records},
     kinds,
+    read_state::ReadState,
     readable::Readable,
     reader::ReadAs,
 };
@@ -68,6 +69,8 @@ pub struct InboxItem {
     pub entry: CurrentMessage,
     /// The user's message that it replies or reacts to.
     pub target: Option<CurrentMessage>,
+    /// Whether the entry is [unread](ReadState::is_unread).
+    pub is_unread: bool,
     place: u128,
 }
 
@@ -80,8 +83,7 @@ pub struct InboxPage {
     pub next: Option<u128>,
 }
 
-/// Reads a page of an inbox, without deleted entries, removed reactions and entries of blocked users. Only the newest
-/// [`MAX_DOCUMENTS`](crate::documents::MAX_DOCUMENTS) records are listed.
+/// Reads a page of an inbox, without deleted entries, removed reactions and entries of blocked users.
 ///
 /// # Errors
 /// When the store fails.
@@ -92,16 +94,8 @@ pub async fn page(
     limit: usize,
     now: Millis,
 ) -> Result<InboxPage, StoreError> {
-    let all = Records::<InboxRecord>::new(store);
-    let (mut records, blocked) = tokio::try_join!(all.list(user.as_u128()), store.blocked_by(user))?;
-    let mut reactions = HashSet::new();
-    records.retain(|record| {
-        let is_current =
-            |change: ReactionChange| reactions.insert((record.room, change.key)) && !change.is_removal;
-        record.reaction.is_none_or(is_current)
-            && record.at.saturating_add(KEPT_FOR) > now
-            && Some(record.place()) > after
-    });
+    let records = current_records(store, user, after, MAX_ROUNDS * (limit + 1), now);
+    let (records, blocked) = tokio::try_join!(records, store.blocked_by(user))?;
     let (mut items, mut examined) = (Vec::new(), 0);
     for round in records.chunks(limit + 1).take(MAX_ROUNDS) {
         let found = read_items(store, user, round).await?;
@@ -113,6 +107,31 @@ pub async fn page(
         }
     }
     Ok(InboxPage { items, next: (examined < records.len()).then(|| records[examined - 1].place()) })
+}
+
+/// The records after a place that are neither expired nor replaced: all of them, or more than `enough`. It starts at the newest,
+/// because a record replaces older ones.
+async fn current_records(
+    store: &dyn Store,
+    user: UserId,
+    after: Option<u128>,
+    enough: usize,
+    now: Millis,
+) -> Result<Vec<InboxRecord>, StoreError> {
+    let (mut records, mut reactions, mut next) = (Vec::new(), HashSet::new(), Some(0));
+    while let Some(first) = next.filter(|_| records.len() <= enough) {
+        let mut part = Records::<InboxRecord>::new(store).list_from(user.as_u128(), first).await?;
+        next = part.get(MAX_DOCUMENTS - 1).and_then(|last| last.place().checked_add(1));
+        part.retain(|record| {
+            let is_current =
+                |change: ReactionChange| reactions.insert((record.room, change.key)) && !change.is_removal;
+            record.reaction.is_none_or(is_current)
+                && record.at.saturating_add(KEPT_FOR) > now
+                && Some(record.place()) > after
+        });
+        records.append(&mut part);
+    }
+    Ok(records)
 }
 
 async fn read_items(
@@ -155,9 +174,22 @@ async fn read_room(
             (_, Some(_)) => (Reason::Reply, message(entry.seq)?.clone()),
             (_, None) => (Reason::Mention, message(entry.seq).filter(|one| mentions(one, user))?.clone()),
         };
-        Some(InboxItem { reason, room, entry, target: target.cloned(), place: record.place() })
+        Some(InboxItem {
+            reason,
+            room,
+            entry,
+            target: target.cloned(),
+            is_unread: false,
+            place: record.place(),
+        })
     };
-    Ok(records.iter().filter_map(item).collect())
+    let mut items: Vec<InboxItem> = records.iter().filter_map(item).collect();
+    let joined_seq = store.member(room, user).await?.map_or(0, |member| member.joined_seq);
+    let mut read = ReadState::load(store, user, room, joined_seq).await?;
+    for item in &mut items {
+        item.is_unread = read.is_unread(&item.entry.entry).await?;
+    }
+    Ok(items)
 }
 
 fn mentions(message: &CurrentMessage, user: UserId) -> bool {

@@ -72,6 +72,7 @@ kinds! {
     Exemption = "exemption", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
     InboxEntry = "inbox_entry", User, Expiring;
+    ErasedMessages = "erased_messages", Room, Permanent;
 
     IncomingHook = "incoming_hook", Room, Permanent;
     OutgoingHook = "outgoing_hook", Room, Permanent;

@@ -22,7 +22,8 @@ const MAX_AUTHORS: usize = 32;
 /// An entry with the totals up to it.
 type Point = (Seq, MessageCounts);
 
-/// Answers as [`crate::RoomLog::log_counts`] does, as long as it is told how the log grows, and retention removes nothing.
+/// Answers as [`crate::RoomLog::log_counts`] does, as long as it is told how the log grows, and neither retention nor
+/// an erasure removes anything.
 #[derive(Debug, Clone)]
 pub struct LogSummary {
     /// In order, and never empty: the last one is the head.
@@ -92,7 +93,9 @@ impl LogSummary {
             let own = rows.get(before + 1)?.counts().since(rows[before].counts());
             (own.messages > 0).then_some((target, own.room_mentions > 0))
         };
-        let deleted = rows.iter().filter_map(|row| counted_for(row.deletion()?.target)).collect();
+        let targets = rows.iter().filter_map(|row| Some(row.deletion()?.target));
+        let erased = rows.iter().filter(|row| row.body.is_none()).map(|row| row.seq);
+        let deleted = targets.chain(erased).filter_map(counted_for).collect();
         let mut summary =
             Self { points: vec![first], deleted, complete_after: first.0, removed_upto: 0, authors };
         rows.iter().skip(1).for_each(|row| summary.push((row.seq, row.counts())));

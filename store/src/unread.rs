@@ -1,9 +1,11 @@
-//! Counts the messages behind a read mark that are not deleted.
+//! Counts the [unread](crate::read_state) messages of a room without reading them.
 //!
 //! Each row has its totals, the number of messages up to it, so two rows give the messages between them. A deletion does not
 //! lower the totals: that would be wrong for those who have read the message. Each reader subtracts the deleted messages
 //! behind their own mark instead. What a deleted row has counted for is the difference to the row before it, also after its
-//! body is gone.
+//! body is gone. [`erased`] messages are subtracted in the same way.
+
+pub mod erased;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -54,6 +56,11 @@ pub(crate) async fn counts_from(
     let may_have_deletions = !has_all_unread || newest.iter().any(|row| row.deletion().is_some());
     if may_have_deletions && let Some(search) = DeletionSearch::of(room, &counts, first.as_ref(), mark) {
         counts.deleted = search.run(store, &newest).await?;
+    }
+    let may_have_erasures = !has_all_unread || newest.iter().any(|row| row.body.is_none());
+    if may_have_erasures && counts.unread().messages > 0 {
+        let erased = erased::among(store, room, &counts, mark).await?;
+        counts.deleted.merge(&erased);
     }
     Ok(counts)
 }

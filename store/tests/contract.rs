@@ -38,6 +38,7 @@ mod rivals;
 mod stores;
 mod strangers;
 mod threads;
+mod timeline;
 mod traces;
 mod updates;
 
@@ -108,6 +109,7 @@ macro_rules! suite {
                 messages_are_counted_up_to_any_entry,
                 rows_of_the_first_release_count_as_messages,
                 deleted_messages_behind_the_mark_are_not_unread,
+                erased_messages_behind_the_mark_are_not_unread,
                 deletions_of_the_first_release_are_not_unread,
                 deletions_and_own_messages_count_before_the_tables_have_them,
                 mentions_are_kept_until_they_are_read,
@@ -166,6 +168,11 @@ macro_rules! suite {
                 room_members_include_entries_above_the_tables,
                 an_owner_brings_the_tables_up_to_the_log,
                 the_writer_is_shown_to_its_own_user_alone,
+            }
+            timeline {
+                its_records_only_move_forward_and_go_with_their_bucket,
+                a_replaced_reaction_counts_before_its_successor_and_after_its_deletion,
+                a_page_spans_buckets_and_ends_where_retention_has_cut,
             }
             current {
                 a_message_has_its_newest_edit_however_the_log_was_written,
@@ -231,6 +238,7 @@ macro_rules! suite {
                 replies_in_threads_are_found_and_not_counted_in_the_room,
                 only_a_new_mention_makes_somebody_follow_a_thread_again,
                 mentions_in_other_rooms_hide_none,
+                all_followers_and_the_newest_mentions_are_read,
             }
             files {
                 a_record_changes_only_for_those_who_know_it,

@@ -7,9 +7,11 @@ use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, threa
 use ractor::ActorRef;
 use store::{
     backends::BackendId,
+    erasure::Erased,
     log_index::BucketIndexer,
     members::{DerivedUpdates, MemberState},
     owner::Ownership,
+    timeline::BucketWatch,
 };
 use tokio::time::Instant;
 
@@ -18,10 +20,13 @@ use super::{
     state::RoomState,
 };
 use crate::{
-    messages::{AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
+    messages::{
+        AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, Responder, RoomSnapshot,
+    },
     peers::{PeerId, Priority},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
+    session::Refusal,
     users::unread::Overviews,
 };
 
@@ -183,6 +188,18 @@ impl RoomActor {
         }
     }
 
+    /// The same for the index behind pages of messages.
+    fn index_timeline(&self, watch: &mut BucketWatch, entries: &[Entry]) {
+        for bucket in entries.iter().filter_map(|entry| watch.push(entry)) {
+            let (store, room) = (Arc::clone(&self.context.environment.store), self.id);
+            tokio::spawn(async move {
+                if let Err(error) = bucket.index(&*store, room).await {
+                    tracing::debug!(room.id = %room, %error, "can't index the timeline of a bucket");
+                }
+            });
+        }
+    }
+
     pub(super) fn deliver(&self, actor: &mut RoomActorState, mut delivery: Delivery) {
         let Phase::Serving { state, ownership } = &actor.phase else { return };
         let epoch = state.epoch();
@@ -193,6 +210,7 @@ impl RoomActor {
         if state.durability() == Durability::Durable {
             self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
             self.index(&mut actor.bucket_indexer, &delivery.entries);
+            self.index_timeline(&mut actor.bucket_watch, &delivery.entries);
             self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
             self.note_change();
         }
@@ -358,6 +376,24 @@ impl RoomActor {
             link.erase_user(user);
         }
         self.send_to_subscribers(actor, &PeerMessage::EraseUser { room: RawId(self.id), user: RawId(user) });
+    }
+
+    /// Has all nodes count the room's unread messages again, and then answers.
+    pub(super) fn answer_erasure(
+        &self,
+        actor: &RoomActorState,
+        to: Responder<Erased>,
+        result: Result<Erased, Refusal>,
+    ) {
+        if let Phase::Serving { state, .. } = &actor.phase
+            && result.as_ref().is_ok_and(|rows| rows.erased + rows.already > 0)
+        {
+            self.context.unread.summaries().forget(self.id);
+            let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
+            let head = RoomCounts::new(state.head(), state.counts());
+            self.context.unread.head_changed(self.id, HeadUpdate { deletions, ..HeadUpdate::new(head) });
+        }
+        to.send(result);
     }
 
     /// Tells everybody who receives the room that older entries are gone.

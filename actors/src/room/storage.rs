@@ -214,7 +214,7 @@ impl RoomActor {
     }
 }
 
-/// Names first: the erasure of the user's rows ends with the check that this is still the owner.
+/// Names and counts first: the erasure of the user's rows ends with the check that this is still the owner.
 async fn erase_part(
     store: &dyn Store,
     id: RoomId,
@@ -224,6 +224,7 @@ async fn erase_part(
     upto: Seq,
 ) -> Result<ErasedPart, EraseError> {
     let names = if is_group(id) { group_names::erase(store, id, upto, None).await? } else { None };
+    store::unread::erased::record(store, id, user, after, upto).await?;
     let rows = erasure::run(store, id, epoch, user, after, upto).await?;
     Ok(ErasedPart { rows, names: names.map(Box::new) })
 }

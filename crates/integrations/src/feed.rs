@@ -10,6 +10,7 @@
 
 mod events;
 mod journal;
+mod recipients;
 mod unread;
 mod webhook;
 

@@ -3,27 +3,31 @@
 //! Every server looks for users whose next mail is due. Before it reads their rooms it claims them in the store, so that only one
 //! server sends the mail. If that server crashes in between, the next mail has the same messages.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 
 use actors::{Clock, rooms::is_group};
 use protocol::{
     Entry, Millis, RoomId, Seq, UserId,
-    client::HistoryFrom,
-    current::CurrentMessage,
     entry::{Durability, Visibility},
-    limits::PAGE_ENTRIES,
     mentions::Mentions,
     threads::ThreadReply,
 };
 use store::{
     Store, StoreError,
+    documents::Records,
     emails::{Digest, DigestChoice, confirmed_email},
-    history,
+    inbox::{InboxRecord, KEPT_FOR},
     members::{MemberRecord, RoomRecord, UserRoom},
     notifications::NotificationLevel,
+    notify::NotificationRule,
     paging::joined_rooms,
+    read_state::ReadState,
     readable::Readable,
-    reader::{ReadAs, ReadError},
+    reader::ReadAs,
     strangers::{is_from_stranger, know_each_other},
 };
 use tokio_util::sync::CancellationToken;
@@ -42,12 +46,12 @@ const CHECK_INTERVAL: Millis = 60 * 60 * 1_000;
 const MIN_AGE: Millis = 60 * 60 * 1_000;
 /// Users who are read from the store at once.
 const BATCH: usize = 100;
-/// Most rooms in a mail. The next one has others, if these were read.
+/// Most rooms in a mail. The mail says if there are more.
 const MAX_LISTED: usize = 20;
 /// Most direct rooms from strangers among them. They come last.
 const MAX_FROM_STRANGERS: usize = 5;
-/// Most pages of unread entries that are read of a room.
-const MAX_PAGES: usize = 5;
+/// Most entries after a read mark that are read of a room, and most mentions besides. Beyond that, a mail says "at least".
+const MAX_ENTRIES: usize = 1_000;
 /// Most messages of a room whose text is in a mail.
 const MAX_TEXTS: usize = 5;
 /// Most characters of a text, or of a name, in a mail.
@@ -83,8 +87,12 @@ struct Candidate {
     is_conversation: bool,
     /// Whether only mentions are for the user, and not all messages.
     only_mentions: bool,
-    /// The unread messages that mention the user by name.
-    by_name: Vec<Seq>,
+    /// Whether the room's totals have such messages after the mark.
+    has_counted: bool,
+    /// The messages that mention the user by name or reply to them, in the room and in its threads. Some may be read.
+    addressed: BTreeSet<Seq>,
+    /// Whether there is more to examine than [`MAX_ENTRIES`].
+    is_partial: bool,
 }
 
 impl Digests {
@@ -142,98 +150,120 @@ impl Digests {
         if lacks_provider_session(&*self.store, &user).await? {
             return Ok(None);
         }
-        let blocked = self.store.blocked_by(user.user).await?;
-        let (mut parts, mut from_strangers) = (Vec::new(), Vec::new());
-        for candidate in self.candidates(user.user).await? {
-            let unread = self.unread(user.user, &candidate, &blocked).await?;
+        let rule = NotificationRule::load(&*self.store, user.user, self.clock.now()).await?;
+        let (mut parts, mut from_strangers, mut found) = (Vec::new(), Vec::new(), 0);
+        for candidate in self.candidates(user.user, &rule).await? {
+            let unread = self.unread(&candidate, &rule).await?;
             let Some(first) = unread.first() else { continue };
+            found += 1;
             if !is_from_stranger(&*self.store, &candidate.room, &candidate.member, first.from).await? {
                 parts.push(self.part(&candidate, &unread, digest.choice).await?);
             } else if from_strangers.len() < MAX_FROM_STRANGERS {
                 from_strangers.push(self.part(&candidate, &unread, digest.choice).await?);
             }
-            if parts.len() == MAX_LISTED {
+            if parts.len() > MAX_LISTED {
                 break;
             }
         }
         parts.append(&mut from_strangers);
         parts.truncate(MAX_LISTED);
+        if found > parts.len() {
+            parts.push("More rooms have unread messages for you.\n".to_owned());
+        }
         let end = end_token(digest);
         Ok((!parts.is_empty()).then(|| mail::digest(&email, &self.public_url, &parts, &end)))
     }
 
     /// The rooms in which there may be something for the user, by the counts in the store.
-    async fn candidates(&self, user: UserId) -> Result<Vec<Candidate>, StoreError> {
+    async fn candidates(&self, user: UserId, rule: &NotificationRule) -> Result<Vec<Candidate>, StoreError> {
         let is_stored = |item: &UserRoom| item.room.durability == Durability::Durable;
-        let rooms = joined_rooms(&*self.store, user, is_stored).await?.items;
+        let rooms = joined_rooms(&*self.store, user, is_stored).await?;
         let ids: Vec<RoomId> = rooms.iter().map(|item| item.room.room).collect();
         let marks = self.store.read_marks(user, &ids).await?.into_iter().zip(&rooms);
         let marks: Vec<_> =
             marks.map(|(mark, item)| (item.room.room, mark.max(item.unread_after()))).collect();
         let logs = store::marks::count_unread(&*self.store, user, &marks).await?;
-        let by_name = store::marks::mentions_in_rooms(&*self.store, user, &ids).await?;
-        let settings = self.store.notification_settings(user).await?;
+        let mut addressed = self.addressed(user, &ids).await?;
         let mut found = Vec::new();
-        for ((item, (id, _)), (mark, log)) in rooms.into_iter().zip(marks).zip(logs) {
-            let unread = log.unread();
-            let is_conversation = item.room.visibility == Visibility::Direct || is_group(id);
-            let chosen = settings.of_room(id);
-            let level = chosen.level(is_conversation);
-            if level == NotificationLevel::Nothing || chosen.muted_until > self.clock.now() {
-                continue;
-            }
-            let only_mentions = !is_conversation || level == NotificationLevel::Mentions;
-            let by_name = by_name.iter().filter(|(room, seq)| *room == id && *seq > mark);
-            let by_name: Vec<Seq> = by_name.map(|(_, seq)| *seq).collect();
-            if unread.messages > 0 && (!only_mentions || unread.room_mentions > 0 || !by_name.is_empty()) {
-                let UserRoom { room, member } = item;
-                found.push(Candidate { room, member, mark, is_conversation, only_mentions, by_name });
+        for (UserRoom { room, member }, (mark, log)) in rooms.into_iter().zip(logs) {
+            let is_conversation = room.visibility == Visibility::Direct || is_group(room.room);
+            let (only_mentions, unread) = match rule.level(room.room, is_conversation) {
+                NotificationLevel::All => (false, log.unread().messages),
+                NotificationLevel::Mentions => (true, log.unread().room_mentions),
+                NotificationLevel::Nothing => continue,
+            };
+            let addressed = addressed.remove(&room.room).unwrap_or_default();
+            let is_partial =
+                addressed.len() > MAX_ENTRIES || unread > 0 && log.head > mark + MAX_ENTRIES as u64;
+            if unread > 0 || !addressed.is_empty() {
+                let has_counted = unread > 0;
+                found.push(Candidate {
+                    room,
+                    member,
+                    mark,
+                    is_conversation,
+                    only_mentions,
+                    has_counted,
+                    addressed,
+                    is_partial,
+                });
             }
         }
         Ok(found)
     }
 
-    /// The messages for the user that are old enough, as they are after later edits and deletions.
-    async fn unread(
+    /// [`Candidate::addressed`] of these rooms. Only the inbox has the mentions in threads.
+    async fn addressed(
         &self,
         user: UserId,
-        candidate: &Candidate,
-        blocked: &[UserId],
-    ) -> Result<Vec<Unread>, StoreError> {
-        let now = self.clock.now();
-        // The age of a message from the future is unknown.
-        let is_old = |at: Millis| at.abs_diff(now) >= MIN_AGE;
-        let is_wanted = |entry: &Entry| {
-            is_old(entry.at) && !blocked.contains(&entry.from) && is_for(user, entry, candidate.only_mentions)
-        };
-        let (room, mut after, mut seqs) = (candidate.room.room, candidate.mark, Vec::new());
-        for _ in 0..MAX_PAGES {
-            let (store, from) = (Arc::clone(&self.store), Some(HistoryFrom::After(after)));
-            let page = match history::page_on_reader(store, user, ReadAs::Member, room, from, PAGE_ENTRIES)
-                .await
-            {
-                Ok(page) => page,
-                Err(ReadError::Store(error)) => return Err(error),
-                // Not a member any more.
-                Err(ReadError::NotFound | ReadError::NotAMember | ReadError::Banned) => return Ok(Vec::new()),
-            };
-            after = page.entries.last().map_or(after, |entry| entry.seq);
-            seqs.extend(page.entries.iter().filter(|entry| is_wanted(entry)).map(|entry| entry.seq));
-            if after >= page.head || page.entries.is_empty() {
-                break;
-            }
+        rooms: &[RoomId],
+    ) -> Result<HashMap<RoomId, BTreeSet<Seq>>, StoreError> {
+        let by_name = store::marks::mentions_in_rooms(&*self.store, user, rooms).await?;
+        let mut inbox = Records::<InboxRecord>::new(&*self.store).list_all(user.as_u128()).await?;
+        let since = self.clock.now().saturating_sub(KEPT_FOR);
+        inbox.retain(|record| record.reaction.is_none() && record.at > since);
+        let mut addressed: HashMap<RoomId, BTreeSet<Seq>> = HashMap::new();
+        for (room, seq) in inbox.iter().map(|record| (record.room, record.seq)).chain(by_name) {
+            addressed.entry(room).or_default().insert(seq);
         }
-        seqs.extend(candidate.by_name.iter().filter(|seq| **seq > after));
-        let Some(readable) = Readable::if_any(&*self.store, user, ReadAs::Member, room).await? else {
+        Ok(addressed)
+    }
+
+    /// The messages that notify the user and are old enough, as they are after later edits and deletions.
+    async fn unread(
+        &self,
+        candidate: &Candidate,
+        rule: &NotificationRule,
+    ) -> Result<Vec<Unread>, StoreError> {
+        let (store, user, room) = (&*self.store, candidate.member.user, candidate.room.room);
+        let Some(log) = Readable::if_any(store, user, ReadAs::Member, room).await? else {
             return Ok(Vec::new());
         };
-        let messages =
-            readable.messages(&seqs).await?.into_iter().filter(|message| is_wanted(&message.entry));
-        let unread = |message: CurrentMessage| Unread {
-            from: message.entry.from,
-            text: message.plain_text().unwrap_or_default(),
-        };
-        Ok(messages.map(unread).collect())
+        let addressed = Vec::from_iter(candidate.addressed.iter().rev().take(MAX_ENTRIES).copied());
+        let mut entries = log.entries(&addressed).await?;
+        if candidate.has_counted {
+            let mut counted = log.range(candidate.mark, log.head(), MAX_ENTRIES).await?;
+            counted
+                .retain(|entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()));
+            entries.extend(counted.into_iter().map(|entry| (entry.seq, entry)));
+        }
+        let mut read = ReadState::new(store, user, room, candidate.member.joined_seq, candidate.mark);
+        let (now, mut seqs) = (self.clock.now(), Vec::new());
+        for entry in entries.values() {
+            // The age of a message from the future is unknown.
+            let is_old = entry.at.abs_diff(now) >= MIN_AGE;
+            let is_listed = !candidate.only_mentions || mentions(entry, user);
+            if is_old && is_listed && rule.notifies(&mut read, candidate.is_conversation, entry).await? {
+                seqs.push(entry.seq);
+            }
+        }
+        let messages = log.messages(&seqs).await?.into_iter();
+        Ok(messages
+            .map(|message| Unread {
+                from: message.entry.from,
+                text: message.plain_text().unwrap_or_default(),
+            })
+            .collect())
     }
 
     /// What a mail says about one room.
@@ -255,6 +285,7 @@ impl Digests {
         }
         let name_of = |user: &UserId| names.get(user).map_or("somebody", String::as_str);
         let what = counted(unread.len(), if candidate.only_mentions { "mention" } else { "message" });
+        let what = if candidate.is_partial { format!("At least {what}") } else { what };
         let title = if candidate.is_conversation {
             let names: Vec<&str> = authors.iter().map(name_of).collect();
             format!("{what} from {}", names.join(", "))
@@ -276,14 +307,9 @@ pub(crate) fn end_token(digest: &Digest) -> String {
     format!("{}.{}", digest.user, EndSecret::from_bytes(digest.secret).text())
 }
 
-/// Whether this is a message that the user is told of.
-fn is_for(user: UserId, entry: &Entry, only_mentions: bool) -> bool {
-    let Some(body) = &entry.body else { return false };
-    if entry.from == user || !ThreadReply::is_room_message(&entry.kind, entry.target, Some(body)) {
-        return false;
-    }
-    let is_mentioned = |mentions: Mentions| mentions.room || mentions.users.contains(&user);
-    !only_mentions || Mentions::of(&entry.kind, body).is_some_and(is_mentioned)
+fn mentions(entry: &Entry, user: UserId) -> bool {
+    let mentions = entry.body.as_ref().and_then(|body| Mentions::of(&entry.kind, body));
+    mentions.is_some_and(|mentions| mentions.room || mentions.users.contains(&user))
 }
 
 fn counted(count: usize, what: &str) -> String {

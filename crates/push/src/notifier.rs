@@ -1,6 +1,6 @@
 //! Decides who is notified of a message, and sends that.
 //!
-//! In reading order: [`Notifier`], [`candidates`]: whom a message concerns; [`decision`]: who wants to know; [`delivery`]: what
+//! In reading order: [`Notifier`], [`candidates`]: whom a message concerns; [`store::notify`]: who wants to know; [`delivery`]: what
 //! is sent, and to which browsers.
 //!
 //! A message concerns the other person of a direct room, the people whom it mentions, and those who want to know of all messages of
@@ -8,7 +8,6 @@
 //! of the same room during this time share its notification.
 
 pub(crate) mod candidates;
-mod decision;
 mod delivery;
 
 use std::{

@@ -12,6 +12,7 @@ use axum::response::IntoResponse;
 use http::StatusCode;
 use integrations::signature;
 use serde_json::{Value, json};
+use store::notifications::RoomNotifications;
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
@@ -126,6 +127,31 @@ async fn one_event_says_who_has_not_read_the_newest_message_also_after_a_restart
     let events = read(&shop, &mut String::new(), (2, "room")).await;
     assert_eq!(events.last().unwrap()["body"], json!({ "deleted": true }));
     assert!(!json!(events).to_string().contains("text"), "a deleted room has no messages");
+}
+
+#[tokio::test]
+async fn an_unread_event_names_the_newest_message_that_still_notifies() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let room = shop.room("item", &["buyer", "seller", "muted", "blocking"]).await;
+    let buyer = shop.sign_in("buyer").await;
+    let muted = RoomNotifications { level: None, muted_until: 2 * START };
+    server.store.set_room_notifications(shop.sign_in("muted").await.id, room, muted).await.unwrap();
+    server.store.block(shop.sign_in("blocking").await.id, buyer.id).await.unwrap();
+    let question = server.send_message(&buyer, room, "Is it available?").await;
+    let last = server.send_message(&buyer, room, "Oops").await;
+    server.clock.advance(60_000);
+    let _feeds = run_feeds(&server);
+    let told = async |until| -> Value {
+        let events = read(&shop, &mut String::new(), until).await;
+        let unread = events.iter().filter(|event| event["type"] == "unread");
+        unread.map(|event| json!([event["user"], event["seq"]])).collect()
+    };
+    assert_eq!(told((1, "unread")).await, json!([["seller", last]]));
+    shop.done(&format!("DELETE rooms/item/entries/{last}"), Value::Null).await;
+    assert_eq!(told((1, "deletion")).await, json!([["seller", question]]));
+    shop.done(&format!("DELETE rooms/item/entries/{question}"), Value::Null).await;
+    assert_eq!(told((2, "deletion")).await, json!([]));
 }
 
 #[tokio::test]

@@ -195,5 +195,6 @@ async fn strangers_come_last_in_a_mail_and_their_names_are_no_links() {
     let text = sent(&server).await.remove(0).text;
     let titles: Vec<&str> = text.lines().filter(|line| line.starts_with("1 message from")).collect();
     assert_eq!((titles.len(), titles[0]), (6, "1 message from @bob.smith"), "{text}");
+    assert!(text.contains("More rooms have unread messages"), "{text}");
     assert!(text.contains("[.]example: Hello") && !text.contains(".example"), "{text}");
 }

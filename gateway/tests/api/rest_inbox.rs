@@ -2,6 +2,10 @@
 
 use protocol::{RoomId, Seq};
 use serde_json::{Value, json};
+use store::{
+    documents::{MAX_DOCUMENTS, Records},
+    inbox::{InboxRecord, ReactionChange},
+};
 
 use crate::support::rest::{RestServer, SignedInUser, server};
 
@@ -129,4 +133,30 @@ async fn pages_of_the_inbox_are_full_although_entries_are_deleted() {
     assert_eq!(items.map(|item| item["entry"]["seq"].as_u64().unwrap()).collect::<Vec<_>>(), seqs);
     assert_eq!(second["next"], Value::Null);
     scene.server.get("/v1/inbox?cursor=x").by(&scene.ann).send().await.expect(400).refused("invalid");
+}
+
+#[tokio::test]
+async fn a_reply_in_a_thread_reads_the_thread_but_not_the_room() {
+    let scene = Scene::new().await;
+    let Scene { ann, bob, question, .. } = &scene;
+    scene.mention(ann).await;
+    let body = json!({ "text": "a", "thread": true, "mentions": { "users": [ann.id] } });
+    for (author, unread) in [(bob, [true, true]), (ann, [false, true])] {
+        scene.post(author, "reply", Some(*question), body.clone()).await;
+        let page = scene.page(ann, "").await;
+        assert_eq!([0, 1].map(|place| page["items"][place]["unread"] == true), unread, "{page}");
+    }
+}
+
+#[tokio::test]
+async fn the_inbox_goes_on_beyond_one_read_of_the_store() {
+    let scene = Scene::new().await;
+    let (mention, records) =
+        (scene.mention(&scene.ann).await, Records::<InboxRecord>::new(&*scene.server.store));
+    let oldest = records.list(scene.ann.id.as_u128()).await.unwrap()[0];
+    let reaction = Some(ReactionChange { key: 1, is_removal: true });
+    for later in 1..=MAX_DOCUMENTS as u64 {
+        records.create(&InboxRecord { at: oldest.at + later, reaction, ..oldest }).await.unwrap();
+    }
+    assert_eq!(scene.inbox(&scene.ann).await, json!([["mention", mention]]));
 }

@@ -17,7 +17,7 @@ pub struct LogCounts {
     pub read: MessageCounts,
     /// The last entry that is not stored any more, if the earlier entry is gone, too; otherwise 0.
     pub removed_upto: Seq,
-    /// The deleted messages among the others.
+    /// The deleted and erased messages among the others.
     pub deleted: DeletedMessages,
     /// The read marks that follow from the newest entries, in order. They may not be stored yet.
     pub authors: Vec<AuthorMark>,

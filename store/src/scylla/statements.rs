@@ -310,6 +310,17 @@ statements! {
     put_bucket_index: Upsert =
         "INSERT INTO {ks}.bucket_index (room, bucket, upto, last_message) VALUES (?, ?, ?, ?) USING TIMESTAMP ?";
     drop_bucket_index: Upsert = "DELETE FROM {ks}.bucket_index WHERE room = ? AND bucket = ?";
+    timeline_layouts: Read =
+        "SELECT bucket, upto, places FROM {ks}.timeline_bucket WHERE room = ? AND bucket >= ? AND bucket <= ?";
+    timeline_positions: Read = "SELECT bucket, upto FROM {ks}.timeline_bucket WHERE room = ? AND bucket >= ?";
+    put_timeline_layout: Upsert =
+        "INSERT INTO {ks}.timeline_bucket (room, bucket, upto, places) VALUES (?, ?, ?, ?) USING TIMESTAMP ?";
+    drop_timeline_layout: Upsert = "DELETE FROM {ks}.timeline_bucket WHERE room = ? AND bucket = ?";
+    timeline_changes: Read =
+        "SELECT target, source, changes FROM {ks}.timeline_change WHERE room = ? AND bucket = ? AND target IN ?";
+    put_timeline_change: Upsert =
+        "INSERT INTO {ks}.timeline_change (room, bucket, target, source, changes) VALUES (?, ?, ?, ?, ?) USING TIMESTAMP ?";
+    drop_timeline_changes: Upsert = "DELETE FROM {ks}.timeline_change WHERE room = ? AND bucket = ?";
 
     // Threads.
     thread_entries: Read =
@@ -317,7 +328,7 @@ statements! {
     put_thread_entry: Upsert = "INSERT INTO {ks}.thread_entry (room, bucket, root, seq) VALUES (?, ?, ?, ?)";
     drop_threads: Upsert = "DELETE FROM {ks}.thread_entry WHERE room = ? AND bucket = ?";
     thread_followers: Read =
-        "SELECT user, following FROM {ks}.thread_follower WHERE room = ? AND root = ? LIMIT ?";
+        "SELECT user, following FROM {ks}.thread_follower WHERE room = ? AND root = ?";
     put_thread_follower: Upsert =
         "UPDATE {ks}.thread_follower USING TIMESTAMP ? SET following = ? WHERE room = ? AND root = ? AND user = ?";
     threads_in: Read =
@@ -373,7 +384,7 @@ statements! {
     // Read marks, last-seen times and the audit log.
     read_marks: Read = "SELECT room, seq FROM {ks}.read_mark WHERE user = ? AND room IN ?";
     mentions: Read = "SELECT room, seq FROM {ks}.mention WHERE user = ? LIMIT ?";
-    mentions_in: Read = "SELECT seq FROM {ks}.mention WHERE user = ? AND room = ? LIMIT ?";
+    mentions_in: Read = "SELECT seq FROM {ks}.mention WHERE user = ? AND room = ? ORDER BY room DESC, seq DESC LIMIT ?";
     put_mention: Upsert = "INSERT INTO {ks}.mention (user, room, seq) VALUES (?, ?, ?) USING TIMESTAMP ?";
     drop_mentions: Upsert =
         "DELETE FROM {ks}.mention USING TIMESTAMP ? WHERE user = ? AND room = ? AND seq <= ?";
@@ -419,7 +430,7 @@ statements! {
     put_room_notification: Upsert =
         "INSERT INTO {ks}.room_notification (user, room, level, muted_until) VALUES (?, ?, ?, ?)";
     drop_room_notification: Upsert = "DELETE FROM {ks}.room_notification WHERE user = ? AND room = ?";
-    notified_of_all: Read = "SELECT user, wants_all FROM {ks}.notified_of_all WHERE room = ? LIMIT 5000";
+    notified_of_all: Read = "SELECT user, wants_all FROM {ks}.notified_of_all WHERE room = ?";
     put_notified_of_all: Upsert = "INSERT INTO {ks}.notified_of_all (room, user, wants_all) VALUES (?, ?, ?)";
     push_subscriptions: Read =
         "SELECT device, id, endpoint, public_key, secret, created_at FROM {ks}.push_subscription

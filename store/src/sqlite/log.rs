@@ -1,6 +1,6 @@
 //! Room logs in SQLite.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use async_trait::async_trait;
 use protocol::{Body, Millis, RoomId, Seq, WriterId};
@@ -10,8 +10,8 @@ use super::{
     SqliteStore,
     codec::{RowExt, SqliteError, int},
     log_tables::{
-        all_rows_after, bucket_header, create_bucket, erase, has_deletions, head, rows_after, rows_before,
-        with_last_append, writer_marks,
+        all_rows_after, bucket_header, create_bucket, erase, has_deletions, has_erasures, head, rows_after,
+        rows_before, with_last_append, writer_marks,
     },
     members::put_derived,
     query::ConnectionExt,
@@ -27,7 +27,7 @@ use crate::{
         check_erasure,
     },
     members::DerivedUpdates,
-    unread::DeletionSearch,
+    unread::{DeletionSearch, erased},
 };
 
 /// Rooms whose messages are counted in one query: some 5 ms, for which other readers may wait.
@@ -123,6 +123,30 @@ impl RoomLog for SqliteStore {
         self.read(move |db| all_rows_after(db, room, (after, upto), limit, &ids)).await
     }
 
+    async fn rows_at(&self, room: RoomId, seqs: &BTreeSet<Seq>) -> Result<Vec<Row>, StoreError> {
+        let seqs: Vec<Seq> = seqs.range(1..).copied().collect();
+        if seqs.is_empty() {
+            return Ok(Vec::new());
+        }
+        let buffered = |run: &[Seq]| {
+            let (first, last) = (run[0], run[run.len() - 1]);
+            (
+                (first - 1, last),
+                run.len(),
+                self.write_buffer.ids(room, first..=last, run.len(), RowSelection::Lowest),
+            )
+        };
+        let runs: Vec<_> = seqs.chunk_by(|one, next| one + 1 == *next).map(buffered).collect();
+        let read_all = move |db: &Connection| {
+            let mut rows = Vec::new();
+            for (range, limit, ids) in &runs {
+                rows.extend(all_rows_after(db, room, *range, *limit, ids)?);
+            }
+            Ok(rows)
+        };
+        self.read(move |db| in_snapshot(db, || read_all(db))).await
+    }
+
     /// In one transaction: each would take locks, and read the file's pages again if anything was written meanwhile.
     async fn rows_after_each(
         &self,
@@ -212,17 +236,24 @@ impl RoomLog for SqliteStore {
                 let from = (mark.saturating_sub(1), Seq::MAX >> 1);
                 let first = with_buffered_rows(db, *room, first, |db| rows_after(db, *room, from, 1))?;
                 let log = LogCounts::of(newest.last(), first.first(), *mark);
+                let has_erasures = log.unread().messages > 0 && has_erasures(db, *room, *mark)?;
                 match DeletionSearch::of(*room, &log, first.first(), *mark) {
-                    Some(search) if has_deletions(db, *room, search.after)? => Ok((log, Some(search))),
-                    Some(_) | None => Ok((log, None)),
+                    Some(search) if has_deletions(db, *room, search.after)? => {
+                        Ok((log, Some(search), has_erasures))
+                    }
+                    Some(_) | None => Ok((log, None, has_erasures)),
                 }
             };
-            let part: Vec<(LogCounts, Option<DeletionSearch>)> =
+            let part: Vec<(LogCounts, Option<DeletionSearch>, bool)> =
                 self.read(move |db| logs.iter().map(|log| count(db, log)).collect()).await?;
-            for (mut log, search) in part {
+            for ((mut log, search, has_erasures), (room, mark)) in part.into_iter().zip(marks) {
                 if let Some(search) = search {
                     // Deletions are written together with their rows.
                     log.deleted = search.run(self, &[]).await?;
+                }
+                if has_erasures {
+                    let erased = erased::among(self, *room, &log, *mark).await?;
+                    log.deleted.merge(&erased);
                 }
                 counts.push(log);
             }

@@ -22,6 +22,13 @@ pub(super) fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result
     db.exists("SELECT 1 FROM mask WHERE room = ?1 AND target > ?2", (room.to_bytes(), position(after)))
 }
 
+/// Whether a message after this entry may be erased.
+pub(super) fn has_erasures(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
+    let (kind, bucket) = (crate::kinds::Kind::ErasedMessages, u128::from(crate::log::bucket_of(after + 1)));
+    let sql = "SELECT 1 FROM document WHERE kind = ?1 AND parent = ?2 AND id >= ?3";
+    db.exists(sql, (kind.name(), room.as_u128().to_be_bytes(), bucket.to_be_bytes()))
+}
+
 /// As [`rows_after`], followed by the buffered rows with these ids.
 pub(super) fn all_rows_after(
     db: &Connection,

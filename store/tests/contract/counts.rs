@@ -11,6 +11,7 @@ use rookery_store::{
     members::{DerivedUpdates, Mention},
     owner,
     scylla::ScyllaStore,
+    unread::erased,
 };
 use serde_json::json;
 
@@ -113,6 +114,22 @@ pub(crate) async fn deleted_messages_behind_the_mark_are_not_unread(store: Arc<d
     assert_eq!(unread(&*store, &marks).await, expected, "without their bodies");
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     assert_eq!(unread(&*store, &[0]).await[0].messages, 1, "what retention has removed is subtracted once");
+}
+
+pub(crate) async fn erased_messages_behind_the_mark_are_not_unread(store: Arc<dyn Store>) {
+    let ownership = owner_of(&*store, ROOM).await;
+    let epoch = ownership.epoch();
+    let mut rows = talk(1, epoch, 8);
+    rows.iter_mut().for_each(|row| row.from = if row.seq % 2 == 0 { BOB } else { ALICE });
+    drop(committed(ownership.append(&*store, batch(rows, &mut SeededRandom(1))).await));
+    for (after, upto) in [(0, 3), (3, 8), (0, 8)] {
+        erased::record(&*store, ROOM, BOB, after, upto).await.unwrap();
+        erasure::run(&*store, ROOM, epoch, BOB, after, upto).await.unwrap();
+    }
+    assert_eq!(
+        unread(&*store, &[0, 2, 6, 7]).await,
+        [counts(3, 1), counts(2, 1), counts(1, 0), counts(0, 0)]
+    );
 }
 
 pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {

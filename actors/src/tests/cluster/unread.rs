@@ -3,6 +3,7 @@
 mod faults;
 mod latest;
 mod lists;
+mod many_rooms;
 mod marks;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -125,7 +126,7 @@ impl Cluster {
     /// Bob's counts as REST gives them, from the store.
     async fn stored_counts(&self) -> Counts {
         let mut counts = Counts::new();
-        for mine in joined_rooms(&*self.net.store, BOB, |_| true).await.unwrap().items {
+        for mine in joined_rooms(&*self.net.store, BOB, |_| true).await.unwrap() {
             let position = self.at(1).rooms.read_position(BOB, &mine).await.unwrap();
             counts.insert(mine.room.room, (position.unread, position.mentions));
         }
@@ -241,4 +242,21 @@ async fn a_mark_before_what_the_owner_has_read_is_looked_up_once() {
     assert_eq!(cluster.device(1, BOB).await.counts(), right);
     let (bob, reads) = cluster.reads(cluster.device(2, BOB)).await;
     assert_eq!((bob.counts(), reads), (right, READS_OF_A_USER));
+}
+
+#[tokio::test(start_paused = true)]
+async fn erased_messages_stop_counting_on_all_nodes() {
+    let cluster = Cluster::with_rooms(1).await;
+    // More than a summary reads of the log's end.
+    for _ in 0..120 {
+        cluster.say(room(0), mention(BOB)).await;
+    }
+    let devices = [cluster.device(1, BOB).await, cluster.device(2, BOB).await];
+    assert_eq!(devices[0].counts()[&room(0)], (121, 121));
+    cluster.at(3).rooms.erase(room(0), ANN).await.unwrap();
+    sleep(SETTLE).await;
+    let [first, second] = devices.map(|device| device.counts());
+    for counts in [first, second, cluster.first_counts(3).await, cluster.stored_counts().await] {
+        assert_eq!(counts[&room(0)], (0, 0));
+    }
 }

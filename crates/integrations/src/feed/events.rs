@@ -14,6 +14,8 @@ use store::{
     readable::Readable,
 };
 
+use super::recipients::Search;
+
 /// A batch ends after so many events or items of the journal.
 const BATCH_EVENTS: usize = 100;
 /// Or after the event that passes so many bytes. Web frameworks often accept only 100 kB.
@@ -157,7 +159,7 @@ impl<'a> EventReader<'a> {
                 break;
             }
             for entry in entries {
-                after = entry.seq;
+                after = if item.unread_by.is_some() { item.upto } else { entry.seq };
                 self.add(item, entry).await?;
                 if self.is_full() {
                     break;
@@ -175,11 +177,10 @@ impl<'a> EventReader<'a> {
             self.deleted_rooms.extend(record.filter(|room| room.deleted).map(|room| room.room));
         }
         let Some(log) = self.logs[&item.room] else { return Ok(Vec::new()) };
-        let mut entries = log.range(after, item.upto, limit).await?;
-        if item.unread_by.is_some() && !entries.is_empty() {
-            // A notification must not quote what was edited away.
-            entries = log.messages(&[item.upto]).await?.into_iter().map(|message| message.entry).collect();
-        }
+        let mut entries = match item.unread_by {
+            Some(user) => Vec::from_iter(self.unread_message(log, item, user).await?),
+            None => log.range(after, item.upto, limit).await?,
+        };
         if self.deleted_rooms.contains(&item.room) {
             for entry in
                 entries.iter_mut().filter(|entry| !matches!(entry.kind, Kind::Room | Kind::Membership))
@@ -188,6 +189,23 @@ impl<'a> EventReader<'a> {
             }
         }
         Ok(entries)
+    }
+
+    /// The message of an `unread` event as it is now: a notification must not quote what was edited away. If its content is gone,
+    /// the newest earlier message of the item that still notifies.
+    async fn unread_message(
+        &self,
+        log: Readable<'a>,
+        item: &FeedItem,
+        user: UserId,
+    ) -> Result<Option<Entry>, StoreError> {
+        let newest = log.messages(&[item.upto]).await?.pop().map(|message| message.entry);
+        let Some(gone) = newest.as_ref().filter(|entry| entry.body.is_none()) else { return Ok(newest) };
+        let due = gone.at + Millis::from(self.backend.unread_after_s) * 1_000;
+        let member = self.store.member(item.room, user).await?.filter(|member| member.is_joined());
+        let search = Search { store: self.store, log, after: item.after, upto: item.upto - 1, now: due };
+        let Some((_, seq)) = search.run(member.as_slice()).await?.pop() else { return Ok(None) };
+        Ok(log.messages(&[seq]).await?.pop().map(|message| message.entry))
     }
 
     async fn add(&mut self, item: &FeedItem, entry: Entry) -> Result<(), StoreError> {

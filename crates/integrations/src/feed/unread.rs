@@ -8,10 +8,9 @@ use std::{
 };
 
 use actors::ChangedRooms;
-use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{Entry, Millis, RoomId, UserId};
+use protocol::{Entry, Millis, RoomId, Seq, UserId};
 use store::{
-    Store, StoreError,
+    StoreError,
     backends::{Backend, BackendId},
     documents::Records,
     feed::{FeedItem, FeedRoom, Journal},
@@ -21,7 +20,7 @@ use store::{
 };
 use tokio::time::{Instant, sleep_until};
 
-use super::{CONCURRENT, OWN_PAUSE};
+use super::{CONCURRENT, OWN_PAUSE, recipients::Search};
 use crate::outgoing::OutgoingParts;
 
 /// Entries or members that are read at once.
@@ -72,17 +71,18 @@ async fn check(parts: &OutgoingParts, room: RoomId) -> Result<Option<Duration>, 
         return Ok(None);
     };
     let (now, delay) = (parts.clock.now(), Millis::from(backend.unread_after_s) * 1_000);
-    let (newest, waiting) = newest_message(store, &feed, now.saturating_sub(delay)).await?;
+    let is_there = store.room(room).await?.is_some_and(|room| !room.deleted);
+    let log = Readable::unrestricted(store, room).await?.filter(|_| is_there);
+    let (newest, waiting) = match log {
+        Some(log) => newest_message(log, &feed, now.saturating_sub(delay)).await?,
+        None => (None, None),
+    };
     let mut items = Vec::new();
-    if let Some(message) = newest {
-        let item = |user| FeedItem {
-            room,
-            id: feed.id.clone(),
-            after: message.seq - 1,
-            upto: message.seq,
-            unread_by: Some(user),
-        };
-        items.extend(members_who_have_not_read(store, room, &message).await?.into_iter().map(item));
+    if let Some((log, newest)) = log.zip(newest) {
+        let after = feed.checked;
+        let notified = notified_members(Search { store, log, after, upto: newest.seq, now }).await?;
+        let item = |(user, upto)| FeedItem { room, id: feed.id.clone(), after, upto, unread_by: Some(user) };
+        items.extend(notified.into_iter().map(item));
     }
     if !items.is_empty() {
         Journal::of(store, backend.id).append(&items, now).await?;
@@ -103,14 +103,10 @@ async fn check(parts: &OutgoingParts, room: RoomId) -> Result<Option<Duration>, 
 
 /// The newest unchecked message up to a time, and the first one after it.
 async fn newest_message(
-    store: &dyn Store,
+    log: Readable<'_>,
     feed: &FeedRoom,
     until: Millis,
 ) -> Result<(Option<Entry>, Option<Entry>), StoreError> {
-    let is_there = store.room(feed.room).await?.is_some_and(|room| !room.deleted);
-    let Some(log) = Readable::unrestricted(store, feed.room).await?.filter(|_| is_there) else {
-        return Ok((None, None));
-    };
     let (mut newest, mut after) = (None, feed.checked);
     loop {
         let entries = log.range(after, feed.upto, PAGE).await?;
@@ -125,33 +121,14 @@ async fn newest_message(
     }
 }
 
-/// The backend's enabled users who were in the room for this message, and have not read it. Its author has read all earlier ones, too.
-async fn members_who_have_not_read(
-    store: &dyn Store,
-    room: RoomId,
-    message: &Entry,
-) -> Result<Vec<UserId>, StoreError> {
-    let (mut behind, mut pager) = (Vec::new(), Pager::default());
+/// The backend's users whom one of these messages notifies, each with the newest such message.
+async fn notified_members(search: Search<'_>) -> Result<Vec<(UserId, Seq)>, StoreError> {
+    let (room, mut notified, mut pager) = (search.log.room(), Vec::new(), Pager::default());
     while pager.has_more() {
-        let members =
-            pager.advance(store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?);
-        let users =
-            members.into_iter().filter(|member| member.joined_seq < message.seq).map(|member| member.user);
-        let users =
-            Vec::from_iter(users.filter(|user| BackendId::of_user(*user).is_some() && *user != message.from));
-        let mark = |user| async move { Ok::<_, StoreError>((user, store.read_marks(user, &[room]).await?)) };
-        let marks: Vec<_> = stream::iter(users).map(mark).buffered(CONCURRENT).try_collect().await?;
-        let is_behind = |marks: &[u64]| marks.iter().all(|read| *read < message.seq);
-        let users =
-            Vec::from_iter(marks.into_iter().filter(|(_, marks)| is_behind(marks)).map(|(user, _)| user));
-        behind.extend(
-            store
-                .users(&users)
-                .await?
-                .iter()
-                .filter(|account| account.may_receive())
-                .map(|account| account.user),
-        );
+        let mut members =
+            pager.advance(search.store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?);
+        members.retain(|member| BackendId::of_user(member.user).is_some());
+        notified.extend(search.run(&members).await?);
     }
-    Ok(behind)
+    Ok(notified)
 }

@@ -6,8 +6,10 @@ use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::Serialize;
 use store::{
     StoreError,
-    members::MemberState,
-    notifications::{NotificationSettings, PushSubscription},
+    members::UserRoom,
+    notifications::{NotificationLevel, PushSubscription},
+    notify::NotificationRule,
+    read_state::ReadState,
     strangers::is_from_stranger,
 };
 use tokio::time::sleep;
@@ -15,7 +17,6 @@ use tokio::time::sleep;
 use super::{
     Notifier,
     candidates::{Candidate, NewMessage},
-    decision::is_wanted,
 };
 use crate::{
     counters::PushOutcome,
@@ -109,22 +110,25 @@ impl Notifier {
         rooms: &Rooms,
     ) -> Result<Option<Notification>, LookupError> {
         let Candidate { user, room, is_conversation, .. } = candidate;
-        let settings = self.store.notification_settings(*user).await?;
-        let Some((message, current)) = self.choose(candidate, &settings, rooms).await? else {
+        let rule = NotificationRule::load(&*self.store, *user, self.clock.now()).await?;
+        if rule.level(*room, *is_conversation) == NotificationLevel::Nothing {
+            return Ok(None);
+        }
+        let member = self.store.member(*room, *user).await?.filter(|member| member.is_joined());
+        let (Some(record), Some(member)) = (self.store.room(*room).await?, member) else { return Ok(None) };
+        let mine = UserRoom { room: record, member };
+        let read = ReadState::load(&*self.store, *user, *room, mine.unread_after()).await?;
+        let Some((message, current)) = Self::choose(candidate, &rule, read, rooms).await? else {
             return Ok(None);
         };
-        let (Some(record), Some(author)) =
-            (self.store.room(*room).await?, self.store.user(message.from).await?)
-        else {
-            return Ok(None);
-        };
-        let text = current.plain_text().filter(|_| settings.user.shows_text);
+        let Some(author) = self.store.user(message.from).await? else { return Ok(None) };
+        let text = current.plain_text().filter(|_| rule.settings.user.shows_text);
         let text: Option<String> = text.map(|text| text.chars().take(TEXT_CHARS).collect());
         let mut payload = Payload {
             kind: "message",
             user: *user,
             room: *room,
-            room_name: &record.name,
+            room_name: &mine.room.name,
             seq: message.seq,
             at: message.at,
             from: message.from,
@@ -145,57 +149,37 @@ impl Notifier {
             encoded = encode(&payload);
         }
         let urgency = if *is_conversation || is_meant(&message) { Urgency::High } else { Urgency::Normal };
-        let member = if payload.is_direct { self.store.member(*room, *user).await? } else { None };
-        let is_from_stranger = match member {
-            Some(member) => is_from_stranger(&*self.store, &record, &member, message.from).await?,
-            None => false,
-        };
+        let is_from_stranger = payload.is_direct
+            && is_from_stranger(&*self.store, &mine.room, &mine.member, message.from).await?;
         Ok(Some(Notification { payload: encoded, urgency, is_from_stranger }))
     }
 
-    /// The best message that the user wants to know of, has not read yet and may read, as it is now.
+    /// The best message that notifies the user, as it is now.
     async fn choose(
-        &self,
         candidate: &Candidate,
-        settings: &NotificationSettings,
+        rule: &NotificationRule,
+        mut read: ReadState<'_>,
         rooms: &Rooms,
     ) -> Result<Option<(NewMessage, CurrentMessage)>, LookupError> {
         let Candidate { user, room, is_conversation, messages } = candidate;
+        let seqs: Vec<Seq> = messages.iter().map(|message| message.seq).collect();
+        let found = match rooms.messages(*user, *room, &seqs).await {
+            Err(Refusal {
+                code: ErrorCode::NotFound | ErrorCode::NotAMember | ErrorCode::Banned, ..
+            }) => return Ok(None),
+            found => found?,
+        };
         for message in messages {
-            if !is_wanted(settings, *room, (*is_conversation, is_meant(message)), self.clock.now())
-                || !self.is_new_to(*user, *room, message).await?
-            {
-                continue;
-            }
-            let current = match rooms.messages(*user, *room, &[message.seq]).await {
-                Err(Refusal {
-                    code: ErrorCode::NotFound | ErrorCode::NotAMember | ErrorCode::Banned,
-                    ..
-                }) => break,
-                found => found?.pop(),
-            };
             // An ephemeral room that has restarted has another message under the same number.
-            let is_same = |now: &CurrentMessage| (now.entry.at, now.entry.from) == (message.at, message.from);
-            if let Some(current) = current.filter(|now| is_same(now) && now.entry.masked.is_none()) {
-                return Ok(Some((*message, current)));
+            let sent = (message.seq, message.at, message.from);
+            let current = found.iter().find(|now| (now.entry.seq, now.entry.at, now.entry.from) == sent);
+            if let Some(current) = current
+                && rule.notifies(&mut read, *is_conversation, &current.entry).await?
+            {
+                return Ok(Some((*message, current.clone())));
             }
         }
         Ok(None)
-    }
-
-    /// Whether the user is a member, has not read the message yet, has not blocked its author, and may receive notifications.
-    async fn is_new_to(&self, user: UserId, room: RoomId, message: &NewMessage) -> Result<bool, StoreError> {
-        let member = self.store.member(room, user).await?;
-        if member.is_none_or(|member| member.state != MemberState::Joined) {
-            return Ok(false);
-        }
-        let read = match message.thread {
-            Some(root) => self.store.thread_of(user, room, root).await?.read,
-            None => self.store.read_marks(user, &[room]).await?.first().copied().unwrap_or(0),
-        };
-        Ok(read < message.seq
-            && !self.store.blocked_by(user).await?.contains(&message.from)
-            && self.store.user(user).await?.is_some_and(|account| account.may_receive()))
     }
 
     /// The user's newest subscriptions. Deletes those whose sign-in has expired.

@@ -45,6 +45,9 @@ struct InboxItemView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::Entry>, nullable = false)]
     target: Option<CurrentMessage>,
+    /// Whether the entry is after your read mark in its room or thread. Version 0.2.0 leaves it out.
+    #[schema(required = false)]
+    unread: bool,
 }
 
 impl From<InboxItem> for InboxItemView {
@@ -54,7 +57,7 @@ impl From<InboxItem> for InboxItemView {
             Reason::Reply => InboxKind::Reply,
             Reason::Reaction => InboxKind::Reaction,
         };
-        Self { kind, room: item.room, entry: item.entry, target: item.target }
+        Self { kind, room: item.room, entry: item.entry, target: item.target, unread: item.is_unread }
     }
 }
 
