@@ -37,6 +37,22 @@ def test_a_user_is_changed_field_by_field_and_erased_for_good(chat):
     assert (refusal_of(chat.get_user, 42), refusal_of(chat.put_user, 42)) == ("not_found", "conflict")
 
 
+def test_messages_come_in_pages_as_they_are_now(chat):
+    chat.put_user(42, name="Ada")
+    chat.put_room("help", members=[42])
+    question = chat.send("help", "Why?", from_=42)
+    answer = chat.send("help", "…", reply_to=question)
+    aside = chat.send("help", "Aside", reply_to=question, thread=True)
+    chat.edit("help", answer, text="Because")
+    page = chat.messages("help", limit=1)
+    assert [(one.text, one.system, one.from_) for one in page.items] == [("Because", True, None)]
+    older = chat.messages("help", before=page.older)
+    assert [(one.text, one.from_, one.from_name, one.replies) for one in older.items] == [("Why?", "42", "Ada", 1)]
+    assert (older.items, older.older) == (page.quoted, None)
+    thread = chat.messages("help", thread=question)
+    assert (thread.root, [one.seq for one in thread.items]) == (older.items[0], [aside])
+
+
 def test_a_room_is_changed_field_by_field_and_deleted_for_good(chat):
     created = chat.put_room("order/17", name="Order 17", topic="Boots", data={"a": 1}, trusted={"paid": True})
     chat.put_room("order/17", archived=True)

@@ -66,6 +66,7 @@ mod server;
 mod server_views;
 pub mod settings;
 mod sign_in;
+pub(crate) mod timeline_schema;
 mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};

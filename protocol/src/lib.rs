@@ -7,6 +7,7 @@
 //! * [`entry`]: entries of a room's log; [`moderation`]: those that only administrators cause; [`mentions`]: whom a message mentions;
 //!   [`threads`]: replies beside the room; [`files`]: files in messages; [`markup`]: what their text means;
 //!   [`current`]: messages after their edits; [`cards`]: structured messages of bots; [`encryption`]: sealed messages;
+//! * [`timeline`]: pages of messages with their edits, reactions and threads;
 //! * [`client`] and [`server`]: the frames, one enum for each direction;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
 //! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
@@ -48,6 +49,7 @@ pub mod mentions;
 pub mod moderation;
 pub mod server;
 pub mod threads;
+pub mod timeline;
 mod value;
 
 pub use client::ClientFrame;

@@ -4,11 +4,14 @@
 //! adds that to the index. So it is right whichever version has written the log, and may be lost or left out of a copy. An
 //! owner that has written a whole bucket adds it at once ([`BucketIndexer`]). The index holds sequence numbers only.
 
+mod timeline;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
 use protocol::{Entry, Kind, RoomId, Seq, threads::ThreadReply};
 
+pub use self::timeline::{BucketLayout, Change, ChangeList, Place};
 use crate::{
     Store, StoreError,
     log::{BUCKET_ROWS, Row, bucket_of},
@@ -17,11 +20,11 @@ use crate::{
 /// Edits of one message that are read: its newest ones. If all of them are deleted, it is shown as it was sent.
 pub const MAX_EDITS: usize = 200;
 /// So many rows are cheaper to read again than to look up in the index, or to add to it.
-const FEW_ROWS: usize = 64;
+pub(crate) const FEW_ROWS: usize = 64;
 /// The newest rows, among which most rooms have their newest message.
 const NEWEST_ROWS: usize = 4;
 /// Rows per query.
-const PAGE_ROWS: usize = 1_000;
+pub(crate) const PAGE_ROWS: usize = 1_000;
 
 /// An edit of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,6 +77,28 @@ pub trait LogIndex: Send + Sync {
         room: RoomId,
         index: BucketIndex,
         edits: &[EditRecord],
+    ) -> Result<(), StoreError>;
+
+    /// The stored layouts of the buckets from `first` to `last`, in order.
+    async fn timeline_layouts(
+        &self,
+        room: RoomId,
+        first: u64,
+        last: u64,
+    ) -> Result<Vec<BucketLayout>, StoreError>;
+
+    /// The bucket and `upto` of each stored layout from `first` on, in order.
+    async fn timeline_positions(&self, room: RoomId, first: u64) -> Result<Vec<(u64, Seq)>, StoreError>;
+
+    /// The stored changes of these messages, in any order. Read the layouts or positions first.
+    async fn timeline_changes(&self, room: RoomId, targets: &[Seq]) -> Result<Vec<ChangeList>, StoreError>;
+
+    /// Stores the changes in a bucket, and then its layout. Each record replaces only one that was stored with a lower `upto`.
+    async fn put_timeline(
+        &self,
+        room: RoomId,
+        layout: &BucketLayout,
+        lists: &[ChangeList],
     ) -> Result<(), StoreError>;
 }
 

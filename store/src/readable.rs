@@ -1,7 +1,7 @@
 //! Whether a user may read an entry, and messages as they are now. Whatever shows a message apart from its room reads it
 //! here.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use protocol::{
     Body, Entry, Kind, RoomId, Seq, UserId,
@@ -156,24 +156,6 @@ impl<'a> Readable<'a> {
             .collect())
     }
 
-    /// A message as it was sent, and then its newest [`MAX_EDITS`](log_index::MAX_EDITS) edits that are not deleted. Empty if the message
-    /// is deleted, or the user may not read it.
-    ///
-    /// # Errors
-    /// When the store fails.
-    pub async fn versions(&self, seq: Seq) -> Result<Vec<Entry>, StoreError> {
-        if !self.contains(seq) {
-            return Ok(Vec::new());
-        }
-        let edits = log_index::edits_of(self.store, self.room, &[seq].into(), self.head()).await?;
-        let newest = edits.iter().rev().take(log_index::MAX_EDITS).map(|edit| edit.seq);
-        let mut entries = self.entries(&newest.chain([seq]).collect::<Vec<_>>()).await?;
-        entries.retain(|_, entry| entry.body.is_some());
-        let author =
-            entries.get(&seq).filter(|message| message.kind.is_message()).map(|message| message.from);
-        Ok(entries.into_values().filter(|entry| Some(entry.from) == author).collect())
-    }
-
     /// The newest message that the room shows and the user may read, as it is now.
     ///
     /// # Errors
@@ -194,7 +176,20 @@ impl<'a> Readable<'a> {
         self.store.rows_at(self.room, &wanted).await
     }
 
-    fn entry(&self, row: &Row) -> Entry {
+    pub(crate) const fn store(&self) -> &'a dyn Store {
+        self.store
+    }
+
+    pub(crate) const fn user(&self) -> Option<UserId> {
+        self.user
+    }
+
+    /// Deleted entries, among them all of `seqs` that are deleted themselves.
+    pub(crate) async fn deleted(&self, seqs: Vec<Seq>) -> Result<HashSet<Seq>, StoreError> {
+        deleted_among(self.store, self.room, seqs, self.end).await
+    }
+
+    pub(crate) fn entry(&self, row: &Row) -> Entry {
         to_entry(row, self.user.or(Some(row.from)))
     }
 

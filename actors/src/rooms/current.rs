@@ -1,10 +1,14 @@
 //! Messages as they are now: from the store, or from the memory of an ephemeral room's owner.
 
 use protocol::{
-    Entry, RoomId, Seq, UserId, current::CurrentMessage, entry::Durability, limits::PAGE_ENTRIES,
+    Entry, RoomId, Seq, UserId,
+    current::CurrentMessage,
+    entry::Durability,
+    limits::PAGE_ENTRIES,
     threads::ThreadReply,
+    timeline::{TimelinePage, TimelineQuery},
 };
-use store::{members::UserRoom, readable::Readable, reader::ReadAs};
+use store::{members::UserRoom, readable::Readable, reader::ReadAs, timeline};
 
 use super::{Rooms, unreadable};
 use crate::{
@@ -32,6 +36,23 @@ impl Rooms {
         let first_times = seqs.iter().enumerate().filter(|(place, seq)| !seqs[..*place].contains(seq));
         let found = first_times.filter_map(|(_, seq)| entries.iter().find(|entry| entry.seq == *seq));
         Ok(found.filter(|entry| entry.kind.is_message()).map(|message| current(message, &entries)).collect())
+    }
+
+    /// A page of messages as they are now. `None` if the thread does not begin with a message that the user may read.
+    ///
+    /// # Errors
+    /// As [`Self::page`].
+    pub async fn timeline(
+        &self,
+        user: UserId,
+        room: RoomId,
+        query: TimelineQuery,
+    ) -> Result<Option<TimelinePage>, Refusal> {
+        if self.durability(room).await? == Durability::Durable {
+            let readable = self.readable(user, room).await?;
+            return timeline::page(&readable, query).await.map_err(|error| store_is_away(&error));
+        }
+        Ok(timeline::page_of_entries(&self.page(user, room, None, PAGE_ENTRIES).await?, user, query))
     }
 
     /// How far a member has read, and the newest message that the room shows to them.

@@ -10,7 +10,7 @@ Calls block. In an asynchronous program, run them with `asyncio.to_thread`.
 from .backend import Backend
 from .bot import Bot, Message
 from .errors import InvalidSignature, Refusal
-from .models import Answer, Batch, Event, Id, Member, Room, Unread, User, Webhook
+from .models import Answer, Batch, CurrentMessage, Event, Id, Member, MessagePage, Room, Unread, User, Webhook
 from .webhooks import verify_webhook
 
 __all__ = [
@@ -18,11 +18,13 @@ __all__ = [
     "Backend",
     "Batch",
     "Bot",
+    "CurrentMessage",
     "Event",
     "Id",
     "InvalidSignature",
     "Member",
     "Message",
+    "MessagePage",
     "Refusal",
     "Room",
     "Unread",

@@ -8,7 +8,7 @@ from uuid import uuid4
 
 from . import listener, tokens
 from .listener import MAX_WAIT, Handler
-from .models import Answer, Batch, Event, Id, Json, Member, Role, Room, Unread, User, Webhook, parse
+from .models import Answer, Batch, Event, Id, Json, Member, MessagePage, Role, Room, Unread, User, Webhook, parse
 from .transport import Transport, given, path, text_of_id
 
 
@@ -135,6 +135,23 @@ class Backend:
             data=answer.data,
             trusted=answer.trusted,
         )
+
+    def messages(
+        self,
+        room: Id,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        around: int | None = None,
+        thread: int | None = None,
+        limit: int = 50,
+    ) -> MessagePage:
+        """A page of up to 100 messages as they are now: the newest, or those before, after or around a `seq`.
+
+        `thread` is the `seq` of a thread's first message. Servers before 0.3.0 refuse this call as `not_found`.
+        """
+        query = given(before=before, after=after, around=around, thread=thread, limit=limit)
+        return MessagePage.from_json(self._call("GET", "rooms", room, "timeline", query=query))
 
     def entries(self, room: Id, *, after: int = 0, limit: int = 100) -> list[Event]:
         """A page of a room's log, beginning after this `seq`."""

@@ -118,6 +118,68 @@ class Batch:
         return parse(cls, {**value, "events": [parse(Event, event) for event in value["events"]]})
 
 
+@dataclass(frozen=True, kw_only=True)
+class CurrentMessage:
+    """A message or reply after its edits, reactions and deletion. Fields that `Event` also has mean the same."""
+
+    seq: int
+    at: int
+    from_: str | None = None
+    from_id: str
+    from_name: str = ""
+    system: bool = False
+    target: int | None = None
+    body: Json = field(default_factory=dict)
+    masked: str | None = None
+    edited_at: int | None = None
+    reactions: dict[str, int] = field(default_factory=dict)
+    """The number of users for each emoji."""
+    reactions_truncated: bool = False
+    """Older reactions are missing, because those of the page exceed 8 MiB."""
+    replies: int = 0
+    """The size of its thread."""
+
+    @property
+    def text(self) -> str:
+        """The text of the body, or an empty string."""
+        return text_of(self.body)
+
+
+@dataclass(frozen=True, kw_only=True)
+class MessagePage:
+    items: list[CurrentMessage]
+    """Oldest first."""
+    quoted: list[CurrentMessage]
+    """The other messages that replies in the page refer to."""
+    root: CurrentMessage | None = None
+    """In a thread: its first message."""
+    head: int
+    """The page reflects the room's events up to this `seq`."""
+    older: int | None = None
+    """`before` of the previous page, if there is one."""
+    newer: int | None = None
+    """`after` of the next page, if there is one."""
+
+    @classmethod
+    def from_json(cls, value: Json) -> "MessagePage":
+        users = {user["id"]: user for user in value["users"]}
+
+        def message(item: Json) -> CurrentMessage:
+            author = users.get(item["from"], {})
+            derived = {
+                "from": author.get("external_id"),
+                "from_id": item["from"],
+                "from_name": author.get("display_name"),
+                "system": author.get("system"),
+                "reactions": {one["emoji"]: one["count"] for one in item.get("reactions", [])},
+                "replies": item.get("thread", {}).get("replies"),
+            }
+            return parse(CurrentMessage, item | derived)
+
+        lists = {name: [message(item) for item in value[name]] for name in ("items", "quoted")}
+        return parse(cls, {**value, **lists, "root": message(value["root"]) if "root" in value else None})
+
+
 @dataclass(frozen=True)
 class Answer:
     """An answer with more than a text. The fields are those of `Backend.send`."""

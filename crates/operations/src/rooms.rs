@@ -14,6 +14,7 @@ use protocol::{
     client::HistoryFrom,
     entry::{HistoryAccess, Visibility},
     server::Page,
+    timeline::{TimelinePage, TimelineQuery},
 };
 use serde::Serialize;
 use store::{backends::BackendId, members::RoomRecord};
@@ -84,6 +85,21 @@ impl Operations {
         limit: usize,
     ) -> Result<Page, Error> {
         Ok(self.rooms.page(caller.user, room, from, limit).await?)
+    }
+
+    /// A page of messages as they are now. `None` if the thread does not begin with a message that the caller may read.
+    pub async fn timeline_page(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+        query: TimelineQuery,
+    ) -> Result<Option<TimelinePage>, Error> {
+        let mut page = self.rooms.timeline(caller.user, room, query).await?;
+        if let (Some(page), Some(root)) = (&mut page, query.thread) {
+            let thread = self.store.thread_of(caller.user, room, root).await?;
+            (page.following, page.read_seq) = (Some(thread.following == Some(true)), Some(thread.read));
+        }
+        Ok(page)
     }
 
     /// Advances a member's read mark.

@@ -1,12 +1,13 @@
 //! Reading, sending and finding messages.
 
-mod current;
+pub(super) mod current;
 pub(super) mod entries;
 mod followed_threads;
 mod inbox;
 mod pins;
 mod search;
 mod threads;
+pub(super) mod timeline;
 mod unread;
 
 use super::context::Routes;
@@ -14,6 +15,7 @@ use super::context::Routes;
 pub(super) fn routes() -> Routes {
     entries::routes()
         .merge(current::routes())
+        .merge(timeline::routes())
         .merge(unread::routes())
         .merge(pins::routes())
         .merge(threads::routes())

@@ -9,9 +9,11 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
+    Store, StoreError,
     accounts::{AccountKind, AccountState, SignIn, UserRecord},
     backends::{DataObject, UserDetails, is_system_user},
     bots::{Bot, Scope},
+    documents::{Record, Records},
     members::{InviteRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
@@ -102,6 +104,9 @@ pub(crate) struct Profile {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(crate) external: bool,
+    /// The product's id for a backend's user. Only in the pages of messages that this backend reads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) external_id: Option<String>,
     /// Whether it is the bot that writes the system messages of a backend. Absent otherwise.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
@@ -141,6 +146,7 @@ impl From<UserRecord> for Profile {
             guest: kind == AccountKind::Guest,
             external: kind == AccountKind::BackendUser,
             system: is_system_user(id),
+            external_id: None,
             picture: None,
             data: None,
             trusted: None,
@@ -159,32 +165,41 @@ pub(crate) struct StatusView {
     pub(crate) until: Option<Millis>,
 }
 
+/// The profiles of a few users with all fields.
+pub(crate) async fn complete_profiles(
+    store: &dyn Store,
+    users: Vec<UserRecord>,
+    now: Millis,
+) -> Result<Vec<Profile>, StoreError> {
+    let ids: Vec<UserId> = users.iter().map(|user| user.user).collect();
+    let statuses = store.status_texts(&ids).await?.into_iter().map(|status| {
+        let status = status.filter(|status| status.until.is_none_or(|until| until > now))?;
+        Some(StatusView { text: status.text, until: status.until })
+    });
+    let profiles = users.into_iter().map(Profile::from).zip(statuses);
+    let mut profiles: Vec<Profile> =
+        profiles.map(|(profile, status)| Profile { status, ..profile }).collect();
+    for profile in profiles.iter_mut().filter(|profile| profile.bot) {
+        let bot = Records::<Bot>::new(store).get((profile.id.as_u128(), 0)).await?;
+        profile.room_bot = bot.as_ref().is_some_and(|bot| bot.room.is_some());
+        profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
+    }
+    let external = profiles.iter_mut().filter(|profile| profile.external);
+    try_join_all(external.map(|profile| add_details(store, profile))).await?;
+    Ok(profiles)
+}
+
+async fn add_details(store: &dyn Store, profile: &mut Profile) -> Result<(), StoreError> {
+    let none = UserDetails::empty(profile.id);
+    let UserDetails { picture, own, .. } = Records::new(store).get(none.key()).await?.unwrap_or(none);
+    (profile.picture, profile.data, profile.trusted) = (picture, own.data, own.trusted);
+    Ok(())
+}
+
 impl RestContext {
     /// The profiles of a few users, with what they want others to know now.
     pub(crate) async fn profiles(&self, users: Vec<UserRecord>) -> Result<Vec<Profile>, Problem> {
-        let ids: Vec<UserId> = users.iter().map(|user| user.user).collect();
-        let now = self.clock.now();
-        let statuses = self.store.status_texts(&ids).await?.into_iter().map(|status| {
-            let status = status.filter(|status| status.until.is_none_or(|until| until > now))?;
-            Some(StatusView { text: status.text, until: status.until })
-        });
-        let profiles = users.into_iter().map(Profile::from).zip(statuses);
-        let mut profiles: Vec<Profile> =
-            profiles.map(|(profile, status)| Profile { status, ..profile }).collect();
-        for profile in profiles.iter_mut().filter(|profile| profile.bot) {
-            let bot = self.records::<Bot>().get((profile.id.as_u128(), 0)).await?;
-            profile.room_bot = bot.as_ref().is_some_and(|bot| bot.room.is_some());
-            profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
-        }
-        let external = profiles.iter_mut().filter(|profile| profile.external);
-        try_join_all(external.map(|profile| self.add_details(profile))).await?;
-        Ok(profiles)
-    }
-
-    async fn add_details(&self, profile: &mut Profile) -> Result<(), Problem> {
-        let UserDetails { picture, own, .. } = self.user_details(profile.id).await?;
-        (profile.picture, profile.data, profile.trusted) = (picture, own.data, own.trusted);
-        Ok(())
+        Ok(complete_profiles(&*self.store, users, self.clock.now()).await?)
     }
 
     /// The same for one user.

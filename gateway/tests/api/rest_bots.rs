@@ -36,7 +36,7 @@ async fn each_scope_allows_its_routes_and_no_others() {
     const ALWAYS: &str = "GET /v1/me, GET /v1/users, POST /v1/users/query, GET /v1/users/{user}";
     let server = server().await;
     let (ann, room) = server.ann_and_room().await;
-    let read = "GET /v1/users/{user}/rooms, GET /v1/rooms, GET ROOM, GET ROOM/members, GET ROOM/entries, GET ROOM/messages, \
+    let read = "GET /v1/users/{user}/rooms, GET /v1/rooms, GET /v1/me/rooms, GET ROOM, GET ROOM/members, GET ROOM/entries, GET ROOM/messages, GET ROOM/timeline, \
         GET ROOM/entries/{seq}/versions, PUT ROOM/read, GET ROOM/unread, GET /v1/search, GET /v1/threads, GET ROOM/threads, GET ROOM/threads/{seq}, \
         PUT ROOM/threads/{seq}, GET ROOM/pins, POST /v1/feed, GET ROOM/position, PUT ROOM/position, \
         GET /v1/me/keys, PUT /v1/me/keys, PUT /v1/me/keys/approvals, POST /v1/me/keys/packages, GET /v1/me/keys/rooms, \

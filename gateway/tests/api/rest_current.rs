@@ -114,7 +114,9 @@ async fn an_owner_indexes_the_bucket_that_it_fills() {
         server.actors.rooms.post(room, entry).await.unwrap();
     }
     let indexed = async {
-        while server.store.bucket_indexes(room, 0).await.unwrap().is_empty() {
+        while server.store.bucket_indexes(room, 0).await.unwrap().is_empty()
+            || server.store.timeline_positions(room, 0).await.unwrap().is_empty()
+        {
             tokio::task::yield_now().await;
         }
     };

@@ -66,6 +66,27 @@ async fn send(device: &mut TestDevice, room: RoomId, edits: Option<Seq>, body: V
 }
 
 #[tokio::test]
+async fn a_page_has_each_sealed_message_with_its_newest_edit_and_its_reactions() {
+    let server = server().await;
+    let (mut ann, _, room) = ann_and_bob(&server).await;
+    let (path, seq) =
+        (format!("/v1/rooms/{room}"), send(&mut ann, room, None, json!({ "text": "At 8" })).await);
+    for text in ["At 9", "At 10"] {
+        send(&mut ann, room, Some(seq), json!({ "text": text })).await;
+    }
+    for emoji in ["👍", "🍋"] {
+        let body = protocol::Body::new(&json!({ "emoji": emoji })).unwrap();
+        let draft = Draft { id: emoji.to_owned(), kind: Kind::Reaction, target: Some(seq), body };
+        let body = ann.keys.seal(room, &draft, true).await.unwrap();
+        let entry = json!({ "kind": "reaction", "target": seq, "body": body });
+        ann.call("POST", &format!("{path}/entries"), entry).await.unwrap();
+    }
+    let mut log = ann.get(&format!("{path}/entries?after={}", seq - 1)).await["entries"].take();
+    log[0]["changes"] = json!([log[2], log[3], log[4]]);
+    assert_eq!(ann.get(&format!("{path}/timeline")).await["items"], json!([log[0]]));
+}
+
+#[tokio::test]
 async fn members_read_each_other_and_only_messages_count_as_unread() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;

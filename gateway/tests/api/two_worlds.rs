@@ -33,6 +33,7 @@ const REVEALING: &[&str] = &[
     "GET /v1/rooms/{room}/messages",
     "GET /v1/rooms/{room}/pins",
     "GET /v1/rooms/{room}/threads/{seq}",
+    "GET /v1/rooms/{room}/timeline",
     "GET /v1/search",
     "GET /v1/threads",
     "POST /v1/feed",

@@ -142,6 +142,7 @@ async fn messages(site: &mut Installation) {
         Probe::Succeeds(Call::new(ANONYMOUS, &format!("GET /v1/avatars/{avatar}"))),
     ]);
     site.watch("ann", "/v1", &["/inbox", "/threads"]);
+    site.watch("ann", &room, &["/timeline?after=0&events=true", &format!("/timeline?thread={root}")]);
     site.watch("ann", &room, &["/pins", "/invites", "/reports", &format!("/threads/{root}")]);
     site.watch(
         "gus",

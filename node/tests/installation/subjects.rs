@@ -243,7 +243,8 @@ pub(crate) async fn old_messages(site: &mut Installation) -> Subject {
         }
         within("the acknowledgements", client.wait_settled()).await.unwrap();
     }
-    // Fills the index of edits.
+    // Fills the indexes of the log.
+    site.ask("ann", &format!("GET /v1/rooms/{room}/timeline?around={first}")).await;
     site.ask("ann", &format!("GET /v1/rooms/{room}/messages?seqs={first}")).await;
     // On CQL, retention spares a bucket until a later append has recorded that the bucket's writer marks are stored.
     let mut dump = Dump::new();

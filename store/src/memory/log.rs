@@ -262,6 +262,8 @@ impl RoomLog for MemoryStore {
         state.thread_entries.retain(|(of, entry)| *of != room || entry.root > last);
         state.edits.retain(|(of, edit)| *of != room || edit.target > last);
         state.bucket_indexes.remove(&(room, bucket));
+        state.change_lists.retain(|(of, target, _), _| *of != room || *target > last);
+        state.layouts.remove(&(room, bucket));
         state.file_uses.retain(|(of, used)| *of != room || used.seq > last);
         Ok(())
     }

@@ -50,6 +50,8 @@ impl Core {
         self.upsert(&self.statements.drop_threads, (room.to_bytes(), int(bucket))).await?;
         self.upsert(&self.statements.drop_edits, (room.to_bytes(), int(bucket))).await?;
         self.upsert(&self.statements.drop_bucket_index, (room.to_bytes(), int(bucket))).await?;
+        self.upsert(&self.statements.drop_timeline_changes, (room.to_bytes(), int(bucket))).await?;
+        self.upsert(&self.statements.drop_timeline_layout, (room.to_bytes(), int(bucket))).await?;
         self.drop_file_uses(room, bucket).await?;
         let next = int(bucket + 1);
         self.upsert(&self.statements.put_emptied, (next, next, room.to_bytes())).await

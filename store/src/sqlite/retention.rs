@@ -47,6 +47,8 @@ pub(super) fn delete_some_rows(db: &Connection, room: RoomId, bucket: u64) -> Re
     db.run("DELETE FROM thread_entry WHERE room = ?1 AND root <= ?2", (room, int(last)))?;
     db.run("DELETE FROM edit WHERE room = ?1 AND target <= ?2", (room, int(last)))?;
     db.run("DELETE FROM bucket_index WHERE room = ?1 AND bucket <= ?2", (room, int(bucket)))?;
+    db.run("DELETE FROM timeline_change WHERE room = ?1 AND target <= ?2", (room, int(last)))?;
+    db.run("DELETE FROM timeline_bucket WHERE room = ?1 AND bucket <= ?2", (room, int(bucket)))?;
     db.run("DELETE FROM file_use WHERE room = ?1 AND seq <= ?2", (room, int(last)))?;
     db.run("UPDATE room_kept SET emptied = ?2 WHERE room = ?1", (room, int(bucket + 1)))?;
     Ok(true)

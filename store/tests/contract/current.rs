@@ -21,14 +21,14 @@ use serde_json::{Value, json};
 use crate::support::{ALICE, BOB, ROOM, SeededRandom, batch, committed, message, owner_of, record};
 
 /// A public room that Alice writes in.
-struct Room {
+pub(super) struct Room {
     store: Arc<dyn Store>,
     owner: Option<Box<Ownership>>,
     random: SeededRandom,
 }
 
 impl Room {
-    async fn new(store: Arc<dyn Store>) -> Self {
+    pub(super) async fn new(store: Arc<dyn Store>) -> Self {
         let member =
             MemberRecord { state: MemberState::Joined, changed_seq: 1, ..MemberRecord::non_member(ALICE) };
         let derived = DerivedUpdates {
@@ -41,7 +41,7 @@ impl Room {
     }
 
     /// Appends so many rows like this one, and returns the last one's number.
-    async fn append(&mut self, count: u64, like: Row) -> Seq {
+    pub(super) async fn append(&mut self, count: u64, like: Row) -> Seq {
         let mut owner = self.owner.take().unwrap();
         let end = owner.head() + count;
         while owner.head() < end {
@@ -53,7 +53,7 @@ impl Room {
         end
     }
 
-    async fn readable(&self) -> Readable<'_> {
+    pub(super) async fn readable(&self) -> Readable<'_> {
         Readable::of(&*self.store, ALICE, ReadAs::Member, ROOM).await.unwrap()
     }
 
@@ -66,11 +66,11 @@ impl Room {
     }
 }
 
-fn row(kind: Kind, target: Option<Seq>, body: &Value) -> Row {
+pub(super) fn row(kind: Kind, target: Option<Seq>, body: &Value) -> Row {
     Row { kind, target, body: Some(Body::new(body).unwrap()), ..message(1, 1, 1) }
 }
 
-fn saying(kind: Kind, target: Option<Seq>, text: &str) -> Row {
+pub(super) fn saying(kind: Kind, target: Option<Seq>, text: &str) -> Row {
     row(kind, target, &json!({ "text": text }))
 }
 

@@ -17,7 +17,7 @@ use rookery_store::{
     files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
     inventory::{RowCounts, StoredDocument},
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
-    log_index::{BucketIndex, EditRecord},
+    log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
     members::{
         DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
     },
@@ -83,6 +83,10 @@ pass_on! { LogIndex:
     fn bucket_indexes(room: RoomId, first: u64) -> Vec<BucketIndex>;
     fn edits(room: RoomId, targets: &[Seq]) -> Vec<EditRecord>;
     fn put_bucket_index(room: RoomId, index: BucketIndex, edits: &[EditRecord]) -> ();
+    fn timeline_layouts(room: RoomId, first: u64, last: u64) -> Vec<BucketLayout>;
+    fn timeline_positions(room: RoomId, first: u64) -> Vec<(u64, Seq)>;
+    fn timeline_changes(room: RoomId, targets: &[Seq]) -> Vec<ChangeList>;
+    fn put_timeline(room: RoomId, layout: &BucketLayout, lists: &[ChangeList]) -> ();
 }
 
 pass_on! { Members:

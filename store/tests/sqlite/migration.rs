@@ -32,6 +32,7 @@ pub(crate) fn age(folder: &Path) {
         include_str!("../../src/sqlite/schema/5.sql"),
         include_str!("../../src/sqlite/schema/6.sql"),
         include_str!("../../src/sqlite/schema/8.sql"),
+        include_str!("../../src/sqlite/schema/9.sql"),
     ];
     for table in
         added.iter().flat_map(|step| step.lines()).filter_map(|line| line.strip_prefix("CREATE TABLE "))
@@ -46,6 +47,10 @@ pub(crate) fn age(folder: &Path) {
          ALTER TABLE room DROP COLUMN avatar;
          ALTER TABLE room DROP COLUMN encryption;
          ALTER TABLE schema_version DROP COLUMN incarnation_offset;
+         ALTER TABLE account DROP COLUMN kind;
+         ALTER TABLE account DROP COLUMN state;
+         ALTER TABLE account DROP COLUMN protected;
+         ALTER TABLE room DROP COLUMN archived;
          UPDATE schema_version SET version = 1",
     )
     .unwrap();

@@ -85,7 +85,15 @@ pub(crate) async fn session(options: &ScyllaOptions) -> Session {
 }
 
 /// Tables with timestamps of their own. A deletion that an earlier test has left there would hide new rows.
-const OWN_TIMESTAMPS: [&str; 5] = ["last_seen", "bucket_index", "file_use", "file_in_bucket", "owned_file"];
+const OWN_TIMESTAMPS: [&str; 7] = [
+    "last_seen",
+    "bucket_index",
+    "timeline_bucket",
+    "timeline_change",
+    "file_use",
+    "file_in_bucket",
+    "owned_file",
+];
 
 /// Truncates all tables. Safe here, because there is a single node and nothing is being written.
 async fn empty(session: &Session, keyspace: &str) {

@@ -30,7 +30,7 @@ pub(crate) const UNIT: Selection = Except(&[
 
 /// The quick tests of Rust's other programs. A program that is not listed is quick.
 pub(crate) const PROGRAMS: &[(&str, Selection)] = &[
-    ("api", Except(&["rest_authorisation::every_route", "two_worlds::"])),
+    ("api", Except(&["rest_authorisation::every_route", "two_worlds::", "_on_cql", "_across_buckets"])),
     ("black_box", Only(&["crash::nothing_acknowledged_is_lost"])),
     ("cassandra", NONE),
     ("cluster", Only(&["failover::rooms_of_a_killed_node", "traces::one_message_is_one_trace"])),

@@ -98,7 +98,9 @@ impl Operations {
         // Only one edit follows each version, because it has that version's writer. So simultaneous edits don't undo each other.
         let mut previous = 0;
         for _ in 0..EDIT_TRIES {
-            let newest = self.backend_log(room).await?.versions(seq).await?.pop().ok_or_else(no_message)?;
+            let (mut versions, _) =
+                store::timeline::versions(&self.backend_log(room).await?, seq, Seq::MAX).await?;
+            let newest = versions.pop().ok_or_else(no_message)?;
             let Some(body) = edited(backend, &newest, change.clone())? else { return Ok(()) };
             let writer = backend.derive("edit", &[&room.to_bytes(), &newest.seq.max(previous).to_be_bytes()]);
             previous =

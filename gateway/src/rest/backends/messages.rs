@@ -1,12 +1,16 @@
 //! The messages of a backend's rooms.
 
 use axum::{Json as Answer, extract::State};
+use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::feed::{FeedEvent, read_room};
 use operations::backends::{BackendCaller, MessageChange, NewMessage};
 use protocol::Seq;
 use serde::{Deserialize, Serialize};
-use store::backends::{DataObject, KeyScope, OwnData};
+use store::{
+    backends::{DataObject, KeyScope, OwnData},
+    readable::Readable,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -14,9 +18,14 @@ use super::ids::{self, JsonId, PathId};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
+    messages::{
+        current::no_such_message,
+        timeline::{Timeline, TimelineParams, members_in},
+    },
     problem::Problem,
     routes::{Access, Permission},
-    schema,
+    schema, timeline_schema,
+    views::Profile,
 };
 
 /// Most entries of one page.
@@ -26,6 +35,7 @@ pub(super) fn routes() -> Routes {
     let write = Access::of(Permission::Backend(KeyScope::Write));
     Routes::default()
         .add(routes!(list), Access::of(Permission::Backend(KeyScope::Read)).compressed())
+        .add(routes!(timeline), Access::of(Permission::Backend(KeyScope::Read)).compressed())
         .add(routes!(send), write)
         .add(routes!(edit), write)
         .add(routes!(delete), write)
@@ -104,6 +114,34 @@ async fn list(
     rest.named_room(caller.room(&room)).await?;
     let (after, limit) = (query.after.unwrap_or(0), query.limit.unwrap_or(PAGE).clamp(1, PAGE));
     Ok(Answer(BackendEntries { items: read_room(&*rest.store, &caller, &room, after, limit).await? }))
+}
+
+/// Read a page of a room or a thread: messages as they are now, with their reactions, threads, quoted messages and authors. Scope
+/// `read`. Users have the server's ids; `external_id` in `users` is yours.
+#[utoipa::path(get, path = "/v1/backend/rooms/{room}/timeline", tag = "backends", operation_id = "get_backend_timeline",
+    security(("api_key" = [])), params(("room" = String, Path), TimelineParams), responses((status = 200, body = timeline_schema::Timeline)))]
+async fn timeline(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path(PathId(room)): Path<PathId>,
+    Query(params): Query<TimelineParams>,
+) -> Result<Answer<Timeline>, Problem> {
+    let room = rest.named_room(caller.room(&room)).await?.room;
+    let log = Readable::unrestricted(&*rest.store, room).await?.ok_or_else(no_such_message)?;
+    let mut page = store::timeline::page(&log, params.checked()?).await?.ok_or_else(no_such_message)?;
+    for item in page.items.iter_mut().chain(&mut page.quoted).chain(&mut page.root) {
+        // Only its sender sees an entry's idempotency key.
+        for entry in item.changes.iter_mut().chain([&mut item.entry]) {
+            (entry.writer, entry.n) = (None, None);
+        }
+    }
+    // Without the users' data, which needs the scope `users`.
+    let users = rest.store.users(&Vec::from_iter(members_in(&page))).await?;
+    let subjects: Vec<_> = users.iter().map(|user| caller.subject_of(&*rest.store, user.user)).collect();
+    let subjects = try_join_all(subjects).await?;
+    let users =
+        users.into_iter().zip(subjects).map(|(user, external_id)| Profile { external_id, ..user.into() });
+    Ok(Answer(Timeline { page, users: users.collect() }))
 }
 
 /// Send a message, once. Scope `write`. The first request with an `id` in a room is stored. Later ones store nothing, whatever their

@@ -7,7 +7,7 @@ use protocol::{
     current::{CurrentMessage, MAX_MESSAGES},
 };
 use serde::{Deserialize, Serialize};
-use store::{bots::Scope, readable::Readable, reader::ReadAs};
+use store::{bots::Scope, readable::Readable, reader::ReadAs, timeline};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -67,20 +67,32 @@ struct VersionList {
     /// The message as it was sent, and then its newest 200 edits.
     #[schema(value_type = Vec<schema::Entry>)]
     items: Vec<Entry>,
+    /// `before` of the page with earlier edits; null if there are none.
+    older: Option<Seq>,
+}
+
+/// Which versions to read.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct VersionsQuery {
+    /// Only edits before this sequence number.
+    before: Option<Seq>,
 }
 
 /// Read a message of a durable room as it was sent, and its edits.
 #[utoipa::path(get, path = "/v1/rooms/{room}/entries/{seq}/versions", tag = "entries", operation_id = "get_message_versions",
-    params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 200, body = VersionList)))]
+    params(("room" = String, Path), ("seq" = u64, Path), VersionsQuery), responses((status = 200, body = VersionList)))]
 async fn versions(
     State(rest): State<Rest>,
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
     Item(seq): Item<Seq>,
+    Query(VersionsQuery { before }): Query<VersionsQuery>,
 ) -> Result<Answer<VersionList>, Problem> {
     let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
-    let items = readable.ok_or_else(no_such_message)?.versions(seq).await?;
-    if items.is_empty() { Err(no_such_message()) } else { Ok(Answer(VersionList { items })) }
+    let log = readable.ok_or_else(no_such_message)?;
+    let (items, older) = timeline::versions(&log, seq, before.unwrap_or(Seq::MAX)).await?;
+    if items.is_empty() { Err(no_such_message()) } else { Ok(Answer(VersionList { items, older })) }
 }
 
 /// The answer for a message that does not exist, or that the user may not read.

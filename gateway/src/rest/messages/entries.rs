@@ -80,6 +80,21 @@ struct ReadMarkRequest {
     seq: Seq,
 }
 
+/// The position of a page, from the parameters of a request.
+pub(super) fn position(
+    before: Option<Seq>,
+    after: Option<Seq>,
+    around: Option<Seq>,
+) -> Result<Option<HistoryFrom>, Problem> {
+    Ok(match (before, after, around) {
+        (None, None, None) => None,
+        (Some(seq), None, None) => Some(HistoryFrom::Before(seq)),
+        (None, Some(seq), None) => Some(HistoryFrom::After(seq)),
+        (None, None, Some(seq)) => Some(HistoryFrom::Around(seq)),
+        _ => return Err(Problem::new(ErrorCode::Invalid, "use only one of before, after and around")),
+    })
+}
+
 /// Read a page of the log.
 #[utoipa::path(get, path = "/v1/rooms/{room}/entries", tag = "entries", operation_id = "list_entries",
     params(("room" = String, Path), EntriesQuery), responses((status = 200, body = schema::Page)))]
@@ -89,13 +104,7 @@ async fn page(
     Checked(room): Checked<DeferredRoom>,
     Query(query): Query<EntriesQuery>,
 ) -> Result<Answer<Page>, Problem> {
-    let from = match (query.before, query.after, query.around) {
-        (None, None, None) => None,
-        (Some(seq), None, None) => Some(HistoryFrom::Before(seq)),
-        (None, Some(seq), None) => Some(HistoryFrom::After(seq)),
-        (None, None, Some(seq)) => Some(HistoryFrom::Around(seq)),
-        _ => return Err(Problem::new(ErrorCode::Invalid, "use only one of before, after and around")),
-    };
+    let from = position(query.before, query.after, query.around)?;
     let limit = query.limit.unwrap_or(limits::PAGE_DEFAULT).clamp(1, limits::PAGE_ENTRIES);
     Ok(Answer(rest.history_page(caller, room, from, limit).await?))
 }

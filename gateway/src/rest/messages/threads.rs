@@ -10,6 +10,7 @@ use store::{
     readable::Readable,
     reader::ReadAs,
     threads::{self, FollowedThread, ThreadEntry},
+    timeline::thread_replies,
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -26,10 +27,6 @@ use crate::rest::{
 
 /// The maximum number of messages whose threads are asked for at once.
 const RANGE: Seq = 1_000;
-/// Replies of one thread that are counted, and replies per query.
-pub(crate) const COUNTED: usize = 10_000;
-/// Most queries for the threads of one range.
-const QUERIES: usize = 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -109,25 +106,12 @@ async fn in_range(
     if to < from || to - from >= RANGE || to > limits::MAX_COUNTER {
         return Err(Problem::field("to", format!("0 to {} later than from", RANGE - 1)));
     }
-    let mut items = Vec::new();
-    let Some(readable) = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await? else {
-        return Ok(Answer(All { items }));
+    let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
+    let Some(from) = readable.map(|readable| from.max(readable.first())).filter(|from| *from <= to) else {
+        return Ok(Answer(All { items: Vec::new() }));
     };
-    let mut from = from.max(readable.first());
-    for _ in 0..QUERIES {
-        if from > to {
-            break;
-        }
-        let mut replies = rest.store.thread_entries(room, from, to, COUNTED).await?;
-        from = match replies[..] {
-            // The last thread may have more replies: the next query begins with it, unless it has filled this one alone.
-            [first, .., last] if replies.len() == COUNTED => last.root.max(first.root + 1),
-            _ => to + 1,
-        };
-        replies.retain(|reply| reply.root < from);
-        items.extend(sizes(&threads::without_deleted(&*rest.store, room, replies).await?));
-    }
-    Ok(Answer(All { items }))
+    let replies = thread_replies(&*rest.store, room, from, to).await?;
+    Ok(Answer(All { items: sizes(&threads::without_deleted(&*rest.store, room, replies).await?) }))
 }
 
 fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
@@ -150,7 +134,7 @@ async fn show(
     Query(page): Query<ThreadPage>,
 ) -> Result<Answer<Thread>, Problem> {
     let root = rest.message(caller.user, room, seq).await?;
-    let all = rest.store.thread_entries(room, seq, seq, COUNTED).await?;
+    let all = thread_replies(&*rest.store, room, seq, seq).await?;
     let after = page.after.unwrap_or(0);
     let mut wanted: Vec<Seq> = all.iter().map(|reply| reply.seq).filter(|seq| *seq > after).collect();
     let size = page_size(page.limit);
@@ -183,8 +167,7 @@ async fn change(
         rest.store.follow_thread(user, room, seq, following, rest.clock.now()).await?;
     }
     if let Some(read) = read {
-        let newest =
-            rest.store.thread_entries(room, seq, seq, COUNTED).await?.last().map_or(0, |last| last.seq);
+        let newest = thread_replies(&*rest.store, room, seq, seq).await?.last().map_or(0, |last| last.seq);
         let read = read.min(newest);
         rest.store.put_thread_mark(user, room, seq, read).await?;
         rest.users.thread_read(user, room, seq, read);

@@ -224,3 +224,23 @@ CREATE TABLE IF NOT EXISTS document (
 CREATE TABLE IF NOT EXISTS conversion (
     name text PRIMARY KEY
 ) WITH {small} AND gc_grace_seconds = 864000;
+
+-- Where the entries in a bucket of the log are shown, up to `upto`. The timestamp is `upto`.
+CREATE TABLE IF NOT EXISTS timeline_bucket (
+    room blob,
+    bucket bigint,
+    upto bigint,
+    places blob,
+    PRIMARY KEY (room, bucket)
+) WITH {overwritten} AND gc_grace_seconds = 864000;
+
+-- The edits, reactions and thread replies of a message that are in the bucket `source`. `bucket` is that of the message. The timestamp
+-- is the entry up to which the list is complete.
+CREATE TABLE IF NOT EXISTS timeline_change (
+    room blob,
+    bucket bigint,
+    target bigint,
+    source bigint,
+    changes blob,
+    PRIMARY KEY ((room, bucket), target, source)
+) WITH {overwritten} AND gc_grace_seconds = 864000;

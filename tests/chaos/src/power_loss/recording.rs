@@ -392,6 +392,11 @@ fn make_older(file: &Path) -> Result<()> {
     Ok(Connection::open(file)?.execute_batch(
         "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index; DROP TABLE document;
          DROP TABLE conversion; ALTER TABLE room DROP COLUMN encryption; ALTER TABLE schema_version DROP COLUMN incarnation_offset;
+         ALTER TABLE account DROP COLUMN kind;
+         ALTER TABLE account DROP COLUMN state;
+         ALTER TABLE account DROP COLUMN protected;
+         ALTER TABLE room DROP COLUMN archived;
+         DROP TABLE timeline_bucket; DROP TABLE timeline_change;
          UPDATE schema_version SET version = 4",
     )?)
 }

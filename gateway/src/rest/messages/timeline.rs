@@ -1,0 +1,128 @@
+//! Pages of messages as they are now, with everything that a screen shows.
+
+use std::collections::BTreeSet;
+
+use axum::{Json as Answer, extract::State};
+use operations::{SignedIn, access::DeferredRoom};
+use protocol::{
+    Kind, Seq, UserId,
+    entry::MembershipChange,
+    timeline::{TimelinePage, TimelineQuery},
+};
+use serde::{Deserialize, Serialize};
+use store::{backends::BackendId, bots::Scope};
+use utoipa::IntoParams;
+use utoipa_axum::routes;
+
+use super::{current::no_such_message, entries::position};
+use crate::rest::{
+    context::{Rest, RestContext, Routes},
+    extract::Query,
+    guard::Checked,
+    problem::Problem,
+    routes::{Access, Permission},
+    timeline_schema,
+    views::{Profile, page_size},
+};
+
+/// The users of each reaction whose profiles come with a page. A client looks up the others when it lists them.
+const NAMED_REACTORS: usize = 3;
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
+}
+
+/// Which page. Without `before`, `after` and `around`: the newest messages.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct TimelineParams {
+    /// The newest messages before this sequence number. Excludes `after` and `around`.
+    before: Option<Seq>,
+    /// The oldest messages after this sequence number. Excludes `before` and `around`.
+    after: Option<Seq>,
+    /// Half of the messages before this sequence number, and the rest from it on. Excludes `before` and `after`.
+    around: Option<Seq>,
+    /// The maximum number of messages, 1 to 100. Default: 50.
+    limit: Option<usize>,
+    /// The first message of a thread, to read its replies instead of the room.
+    thread: Option<Seq>,
+    /// Whether a room's page also has the entries that the server creates, such as joins. They don't count towards `limit`.
+    events: Option<bool>,
+    /// Whether a room's page also has all thread replies.
+    replies: Option<bool>,
+}
+
+impl TimelineParams {
+    pub(crate) fn checked(self) -> Result<TimelineQuery, Problem> {
+        Ok(TimelineQuery {
+            from: position(self.before, self.after, self.around)?,
+            limit: page_size(self.limit),
+            thread: self.thread,
+            events: self.events.unwrap_or(false),
+            replies: self.replies.unwrap_or(false),
+        })
+    }
+}
+
+/// A page with the profiles of its users.
+#[derive(Serialize)]
+pub(crate) struct Timeline {
+    #[serde(flatten)]
+    pub(crate) page: TimelinePage,
+    pub(crate) users: Vec<Profile>,
+}
+
+/// Read a page of a room or a thread: messages as they are now, with their reactions, threads, quoted messages and authors.
+#[utoipa::path(get, path = "/v1/rooms/{room}/timeline", tag = "entries", operation_id = "get_timeline",
+    params(("room" = String, Path), TimelineParams), responses((status = 200, body = timeline_schema::Timeline)))]
+async fn page(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Checked(room): Checked<DeferredRoom>,
+    Query(params): Query<TimelineParams>,
+) -> Result<Answer<Timeline>, Problem> {
+    let page = rest.timeline_page(caller, room, params.checked()?).await?.ok_or_else(no_such_message)?;
+    let users = rest.store.users(&rest.known_in_page(caller, &page).await?).await?;
+    Ok(Answer(Timeline { page, users: rest.profiles(users).await? }))
+}
+
+impl RestContext {
+    /// The users of a page whose profiles the caller may see.
+    async fn known_in_page(&self, caller: SignedIn, page: &TimelinePage) -> Result<Vec<UserId>, Problem> {
+        let mut known = members_in(page);
+        let others: BTreeSet<UserId> =
+            page.items.iter().map(|item| item.entry.from).filter(|user| !known.contains(user)).collect();
+        let all: Vec<UserId> = known.union(&others).copied().collect();
+        let is_open = |user: UserId| !caller.rights.is_restricted() && BackendId::of_user(user).is_none();
+        if all.iter().copied().all(is_open) {
+            return Ok(all);
+        }
+        if !self.store.member(page.room, caller.user).await?.is_some_and(|member| member.is_joined()) {
+            return Ok(self.known_among(caller, all).await?);
+        }
+        // A member knows everybody who was in the room. An event may also come from an administrator of the server.
+        for user in others {
+            if is_open(user) || self.store.member(page.room, user).await?.is_some() {
+                known.insert(user);
+            }
+        }
+        Ok(known.into_iter().collect())
+    }
+}
+
+/// The present and former members whom a page names.
+pub(crate) fn members_in(page: &TimelinePage) -> BTreeSet<UserId> {
+    let mut users = BTreeSet::new();
+    for item in page.all_items() {
+        let entry = &item.entry;
+        users.extend(entry.kind.is_message().then_some(entry.from));
+        let membership = entry.body.as_ref().filter(|_| entry.kind == Kind::Membership);
+        users.extend(
+            membership.and_then(|body| body.parse().ok()).map(|change: MembershipChange| change.user),
+        );
+        let reactors = item.reactions.iter().flat_map(|reaction| reaction.users.iter().take(NAMED_REACTORS));
+        users.extend(reactors.map(|reactor| reactor.user));
+    }
+    users
+}
