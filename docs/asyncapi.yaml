@@ -77,6 +77,7 @@ channels:
       client.status: { $ref: '#/components/messages/client.status' }
       client.refresh: { $ref: '#/components/messages/client.refresh' }
       client.ping: { $ref: '#/components/messages/client.ping' }
+      client.authors: { $ref: '#/components/messages/client.authors' }
       server.welcome: { $ref: '#/components/messages/server.welcome' }
       server.opened: { $ref: '#/components/messages/server.opened' }
       server.closed: { $ref: '#/components/messages/server.closed' }
@@ -93,6 +94,8 @@ channels:
       server.status: { $ref: '#/components/messages/server.status' }
       server.changed: { $ref: '#/components/messages/server.changed' }
       server.latest: { $ref: '#/components/messages/server.latest' }
+      server.totals: { $ref: '#/components/messages/server.totals' }
+      server.profiles: { $ref: '#/components/messages/server.profiles' }
       server.refreshed: { $ref: '#/components/messages/server.refreshed' }
       server.pong: { $ref: '#/components/messages/server.pong' }
       server.goodbye: { $ref: '#/components/messages/server.goodbye' }
@@ -169,6 +172,15 @@ operations:
     reply:
       channel: { $ref: '#/channels/socket' }
       messages: [{ $ref: '#/channels/socket/messages/server.pong' }]
+  authors:
+    action: receive
+    channel: { $ref: '#/channels/socket' }
+    messages: [{ $ref: '#/channels/socket/messages/client.authors' }]
+    reply:
+      channel: { $ref: '#/channels/socket' }
+      messages:
+        - { $ref: '#/channels/socket/messages/server.profiles' }
+        - { $ref: '#/channels/socket/messages/server.error' }
   tell:
     action: receive
     summary: Frames that the server does not answer.
@@ -195,6 +207,7 @@ operations:
       - { $ref: '#/channels/socket/messages/server.status' }
       - { $ref: '#/channels/socket/messages/server.changed' }
       - { $ref: '#/channels/socket/messages/server.latest' }
+      - { $ref: '#/channels/socket/messages/server.totals' }
       - { $ref: '#/channels/socket/messages/server.goodbye' }
       - { $ref: '#/channels/socket/messages/server.error' }
 
@@ -214,6 +227,7 @@ components:
           client: { type: string, description: "Name and version of the client, which operators see." }
           changes: { type: boolean, description: Asks for the frame `changed`. }
           latest: { type: boolean, description: Asks for the frame `latest`. }
+          totals: { type: boolean, description: Asks for the frame `totals`. }
           resume:
             type: object
             description: The position of the client in each room.
@@ -313,6 +327,17 @@ components:
         properties:
           type: { const: watch }
           users: { $ref: '#/components/schemas/Users' }
+    client.authors:
+      name: authors
+      summary: Get the profiles of users who are or were in an open room. Answered with `profiles`.
+      payload:
+        type: object
+        required: [type, id, room, users]
+        properties:
+          type: { const: authors }
+          id: { $ref: '#/components/schemas/RequestId' }
+          room: { $ref: '#/components/schemas/RoomId' }
+          users: { type: array, maxItems: 20, items: { $ref: '#/components/schemas/UserId' } }
     client.unwatch:
       name: unwatch
       summary: Stop receiving the presence of these users.
@@ -551,6 +576,33 @@ components:
           type: { const: latest }
           room: { $ref: '#/components/schemas/RoomId' }
           entries: { type: array, minItems: 1, maxItems: 100, items: { $ref: '#/components/schemas/Entry' } }
+    server.totals:
+      name: totals
+      summary: >-
+        The sums over all rooms that the user has joined. Only after `identify` with `totals`, for a user in more than 100 rooms.
+        It replaces the first `heads`, and comes again when a number changes.
+      payload:
+        type: object
+        required: [type, rooms, unread_rooms, unread, mentions]
+        properties:
+          type: { const: totals }
+          rooms: { type: integer, minimum: 0 }
+          unread_rooms: { type: integer, minimum: 0 }
+          unread: { type: integer, minimum: 0 }
+          mentions: { type: integer, minimum: 0 }
+    server.profiles:
+      name: profiles
+      summary: The answer to `authors`.
+      payload:
+        type: object
+        required: [type, id, users]
+        properties:
+          type: { const: profiles }
+          id: { $ref: '#/components/schemas/RequestId' }
+          users:
+            type: array
+            description: Profiles as in `POST /v1/users/query`, without users who never were in the room.
+            items: { type: object }
     server.refreshed:
       name: refreshed
       summary: The server has accepted the new access token.

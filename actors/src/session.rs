@@ -8,7 +8,7 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
-    server::{Changed, Latest},
+    server::{Changed, Latest, Totals},
 };
 use serde::{Deserialize, Serialize};
 use store::StoreError;
@@ -41,6 +41,14 @@ pub trait Outbox: Send + Sync + 'static {
     fn wants_latest(&self) -> bool {
         false
     }
+
+    /// Whether the client has asked for `totals` frames.
+    fn wants_totals(&self) -> bool {
+        false
+    }
+
+    /// Pushes a `totals` as [`FrameClass::Answer`].
+    fn push_totals(&self, _totals: Totals) {}
 
     /// Removes a send from the session's unanswered ones. `false` if it was not among them; then the answer is not
     /// pushed.

@@ -213,7 +213,17 @@ async fn start_users(
         leaving: Mutex::default(),
     });
     let (sign_in_checks, closed, socket_reports) = (Arc::default(), Arc::default(), Arc::default());
-    Ok(Users { map, environment, remote, presence, unread, sign_in_checks, closed, socket_reports })
+    Ok(Users {
+        map,
+        environment,
+        remote,
+        presence,
+        unread,
+        sign_in_checks,
+        closed,
+        socket_reports,
+        author_profiles: Arc::default(),
+    })
 }
 
 async fn sweep(rooms: Rooms) {

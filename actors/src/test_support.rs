@@ -12,7 +12,7 @@ use bytes::Bytes;
 use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
-    server::{Changed, Latest},
+    server::{Changed, Latest, Totals},
 };
 use telemetry::TraceContext;
 
@@ -129,6 +129,10 @@ pub(crate) struct RecordingOutbox {
     pub(crate) changes: Mutex<Vec<Changed>>,
     /// `None` unless it asks for them.
     pub(crate) latest: Mutex<Option<Vec<Latest>>>,
+    /// `None` unless it asks for them.
+    pub(crate) totals: Mutex<Option<Vec<Totals>>>,
+    /// Whether it drops ephemeral frames.
+    pub(crate) is_slow: Mutex<bool>,
     notices: Mutex<Vec<Notice>>,
 }
 
@@ -137,7 +141,10 @@ impl Outbox for RecordingOutbox {
         Encoding::Json
     }
 
-    fn push(&self, frames: &[Bytes], _: FrameClass) -> PushOutcome {
+    fn push(&self, frames: &[Bytes], class: FrameClass) -> PushOutcome {
+        if class == FrameClass::Ephemeral && *self.is_slow.lock().unwrap() {
+            return PushOutcome::Full;
+        }
         for bytes in frames {
             match Encoding::Json.decode_server(bytes) {
                 Ok(frame) => self.frames.lock().unwrap().push(frame),
@@ -155,6 +162,14 @@ impl Outbox for RecordingOutbox {
 
     fn wants_latest(&self) -> bool {
         self.latest.lock().unwrap().is_some()
+    }
+
+    fn wants_totals(&self) -> bool {
+        self.totals.lock().unwrap().is_some()
+    }
+
+    fn push_totals(&self, totals: Totals) {
+        self.totals.lock().unwrap().as_mut().unwrap().push(totals);
     }
 
     fn push_changed(&self, changed: &Changed) {

@@ -8,6 +8,7 @@ mod home;
 pub(crate) mod last_seen;
 pub(crate) mod pending_marks;
 pub(crate) mod presence;
+mod profiles;
 pub(crate) mod sign_in_checks;
 pub(crate) mod socket_reports;
 pub(crate) mod threads;
@@ -27,6 +28,7 @@ use self::{
     closed_sessions::ClosedSessions,
     home::AddedSession,
     presence::{PresenceHandle, PresenceMessage, WatchAccess},
+    profiles::AuthorProfiles,
     sign_in_checks::SignInChecks,
     socket_reports::SocketReports,
     unread::UnreadHandle,
@@ -55,6 +57,7 @@ pub struct Users {
     pub(crate) sign_in_checks: Arc<SignInChecks>,
     pub(crate) closed: Arc<ClosedSessions>,
     pub(crate) socket_reports: Arc<SocketReports>,
+    pub(crate) author_profiles: Arc<AuthorProfiles>,
 }
 
 impl Users {

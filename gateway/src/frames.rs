@@ -6,7 +6,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use protocol::{
     Encoding, ServerFrame,
     limits::Rates,
-    server::{Changed, Latest, Welcome},
+    server::{Changed, Latest, Profiles, Totals, Welcome},
 };
 
 /// The first byte: the flag of a final fragment, and the opcode.
@@ -36,6 +36,14 @@ impl Frames {
     /// The first frame of a session.
     pub(crate) fn welcome(self, welcome: &Welcome, rates: &Rates, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_welcome(welcome, rates))
+    }
+
+    pub(crate) fn totals(self, totals: Totals, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_totals(totals))
+    }
+
+    pub(crate) fn profiles(self, profiles: &Profiles, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_profiles(profiles))
     }
 
     pub(crate) fn changed(self, changed: &Changed, encoding: Encoding) -> Bytes {

@@ -36,7 +36,11 @@ use actors::{
     session::{FrameClass, PushOutcome},
 };
 use bytes::Bytes;
-use protocol::{CloseCode, Encoding, RoomId, WriterId, client::Features, server::Changed};
+use protocol::{
+    CloseCode, Encoding, RoomId, WriterId,
+    client::Features,
+    server::{Changed, Totals},
+};
 use telemetry::Span;
 use tokio::net::TcpStream;
 
@@ -422,6 +426,14 @@ impl Outbox for SocketOutbox {
 
     fn wants_latest(&self) -> bool {
         self.lock().features.latest
+    }
+
+    fn wants_totals(&self) -> bool {
+        self.lock().features.totals
+    }
+
+    fn push_totals(&self, totals: Totals) {
+        let _ = self.push(&[crate::Frames.totals(totals, self.encoding)], FrameClass::Answer); // if it is full, the connection closes
     }
 
     fn request_report(&self) {

@@ -67,7 +67,7 @@ mod server_views;
 pub mod settings;
 mod sign_in;
 pub(crate) mod timeline_schema;
-mod views;
+pub(crate) mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};
 pub use context::{MessageSearch, RestParts};

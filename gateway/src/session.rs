@@ -9,9 +9,10 @@
 //! ```
 //!
 //! In reading order: [`socket`], [`identify`], [`waiting`], [`messages`], [`state`], and this
-//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`lookups`] and [`one_room`].
+//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`lookups`], [`authors`] and [`one_room`].
 //! [`registry`] lists all sockets; [`reports`], with `diagnostics`, shows those of one user.
 
+mod authors;
 mod diagnostics;
 mod gateway_context;
 mod identify;
@@ -291,6 +292,7 @@ impl ActiveSession {
     fn input(&mut self, now: Now, event: SocketEvent) -> Result<SessionInput, SocketEnd> {
         match event {
             SocketEvent::Frame(frame) => Ok(SessionInput::Frame(frame)),
+            SocketEvent::Authors(request) => Ok(SessionInput::Authors(request)),
             SocketEvent::Control => Ok(SessionInput::ControlFrame),
             SocketEvent::Pong(payload) if !self.diagnostics.pong(now.uptime, &payload) => {
                 Ok(SessionInput::ControlFrame)

@@ -98,6 +98,30 @@ pub struct Features {
     /// Asks for [`crate::server::Latest`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub latest: bool,
+    /// Asks for [`crate::server::Totals`] instead of the first heads, if the user is in many rooms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub totals: bool,
+}
+
+/// Asks for the profiles of users who are or were in an open room. Answered with [`crate::server::Profiles`].
+///
+/// It is no [`ClientFrame`], because a new variant would break programs that match all of them. See
+/// [`crate::Encoding::encode_authors`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Authors {
+    /// The client's number for this request.
+    pub id: RequestId,
+    /// The room.
+    pub room: RoomId,
+    /// At most [`Self::MAX_USERS`].
+    pub users: Vec<UserId>,
+}
+
+impl Authors {
+    /// The `type` of the frame.
+    pub const KIND: &str = "authors";
+    /// Most users in one request.
+    pub const MAX_USERS: usize = 20;
 }
 
 /// The position of a client in one room.

@@ -18,11 +18,11 @@ use serde::{
 
 use crate::{
     Body, ClientFrame, ErrorCode, Incarnation, RoomId, ServerFrame, WriterId,
-    client::{Features, HistoryFrom, Identify, RequestId},
+    client::{Authors, Features, HistoryFrom, Identify, RequestId},
     entry::BodyError,
     input,
     limits::{self, Rates},
-    server::{Changed, Latest, Welcome},
+    server::{Changed, Latest, Profiles, Totals, Welcome},
 };
 
 /// Initial capacity of the output: most frames fit, and need no second allocation.
@@ -96,6 +96,46 @@ impl Encoding {
         Some(latest.into_owned())
     }
 
+    /// Encodes a `totals`.
+    pub fn encode_totals(self, totals: Totals) -> Vec<u8> {
+        self.encode(&OptionalFrame::Totals(totals))
+    }
+
+    /// Decodes a `totals`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_totals(self, bytes: &[u8]) -> Option<Totals> {
+        let OptionalFrame::Totals(totals) = self.decode(bytes).ok()? else { return None };
+        Some(totals)
+    }
+
+    /// Encodes a `profiles`.
+    pub fn encode_profiles(self, profiles: &Profiles) -> Vec<u8> {
+        self.encode(&OptionalFrame::Profiles(Cow::Borrowed(profiles)))
+    }
+
+    /// Decodes a `profiles`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_profiles(self, bytes: &[u8]) -> Option<Profiles> {
+        let OptionalFrame::Profiles(profiles) = self.decode(bytes).ok()? else { return None };
+        Some(profiles.into_owned())
+    }
+
+    /// Encodes an `authors`.
+    pub fn encode_authors(self, authors: &Authors) -> Vec<u8> {
+        self.encode(&OptionalRequest::Authors(Cow::Borrowed(authors)))
+    }
+
+    /// Decodes an `authors`, which [`Self::decode_client`] calls unsupported.
+    ///
+    /// # Errors
+    /// When the frame is malformed, or of another kind.
+    pub fn decode_authors(self, bytes: &[u8]) -> Result<Authors, DecodeError> {
+        let invalid = |reason| self.explain(bytes, reason, |kind| kind == Authors::KIND);
+        let OptionalRequest::Authors(authors) = self.decode(bytes).map_err(invalid)?;
+        if authors.id > limits::MAX_COUNTER {
+            return Err(invalid(format!("request ids are at most {}", limits::MAX_COUNTER)));
+        }
+        Ok(authors.into_owned())
+    }
+
     /// Encodes an `identify` that asks for optional frames.
     pub fn encode_identify(self, identify: &Identify, features: Features) -> Vec<u8> {
         self.encode(&IdentifyWithFeatures { kind: "identify", identify, features })
@@ -105,7 +145,7 @@ impl Encoding {
     pub fn decode_features(self, identify: &[u8]) -> Features {
         // Clients that ask for none need not be parsed twice.
         let has = |name: &[u8]| identify.windows(name.len()).any(|word| word == name);
-        if has(b"changes") || has(b"latest") {
+        if has(b"changes") || has(b"latest") || has(b"totals") {
             self.decode(identify).unwrap_or_default()
         } else {
             Features::default()
@@ -239,6 +279,18 @@ enum OptionalFrame<'a> {
     Changed(Cow<'a, Changed>),
     #[serde(deserialize_with = "input::object")]
     Latest(Cow<'a, Latest>),
+    #[serde(deserialize_with = "input::object")]
+    Totals(Totals),
+    #[serde(deserialize_with = "input::object")]
+    Profiles(Cow<'a, Profiles>),
+}
+
+/// A frame of a client that [`ClientFrame`] lacks.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum OptionalRequest<'a> {
+    #[serde(deserialize_with = "input::object")]
+    Authors(Cow<'a, Authors>),
 }
 
 /// The fields that are needed to answer a frame that can't be decoded. Other fields are skipped, so that a text which is

@@ -339,6 +339,44 @@ pub struct Latest {
     pub entries: Vec<Entry>,
 }
 
+/// The sums over all rooms that the user has joined. Only for connections that ask for it ([`crate::client::Features`]), and only for
+/// users in more than [`Self::FEW_ROOMS`] rooms. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
+/// [`crate::Encoding::decode_totals`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Totals {
+    /// The number of rooms.
+    pub rooms: u64,
+    /// Those of them with unread messages.
+    pub unread_rooms: u64,
+    /// The sum of [`Head::unread`].
+    pub unread: u64,
+    /// The sum of [`Head::mentions`].
+    pub mentions: u64,
+}
+
+impl Totals {
+    /// Up to this many rooms, a connection receives the heads of all, and the client adds them up.
+    pub const FEW_ROOMS: usize = 100;
+
+    /// Counts one more room.
+    pub fn add_room(&mut self, unread: u64, mentions: u64) {
+        self.rooms += 1;
+        self.unread_rooms += u64::from(unread > 0);
+        self.unread += unread;
+        self.mentions += mentions;
+    }
+}
+
+/// The answer to [`crate::client::Authors`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
+/// [`crate::Encoding::decode_profiles`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Profiles {
+    /// The request that it answers.
+    pub id: RequestId,
+    /// Profiles as REST returns them, without users who never were in the room.
+    pub users: Vec<serde_json::Value>,
+}
+
 /// The server has accepted the new access token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refreshed {

@@ -303,7 +303,7 @@ fn null_is_absent_in_every_field_of_every_frame() {
 
 #[test]
 fn null_is_absent_in_a_changed_frame() {
-    let [_, changed, _] = optional_fixtures().map(|fixture| fixture.json());
+    let [_, changed, ..] = optional_fixtures().map(|fixture| fixture.json());
     for encoding in Encoding::ALL {
         let decode = |frame: &Value| encoding.decode_changed(&write(encoding, frame));
         assert!(decode(&changed).is_some());

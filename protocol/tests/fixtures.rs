@@ -112,7 +112,7 @@ fn a_server_frame_is_written_as_it_was_read_in_both_encodings() {
 
 #[test]
 fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do_not_ask() {
-    let [identify, changed, _] = optional_fixtures();
+    let [identify, changed, ..] = optional_fixtures();
     let (json, packed) = (Encoding::Json, Encoding::MessagePack);
     let features = json.decode_features(identify.text.as_bytes());
     assert!(features.changes);
@@ -142,7 +142,8 @@ fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do
 
 #[test]
 fn latest_is_an_optional_frame_too() {
-    let ([_, changed, latest], json, packed) = (optional_fixtures(), Encoding::Json, Encoding::MessagePack);
+    let ([_, changed, latest, ..], json, packed) =
+        (optional_fixtures(), Encoding::Json, Encoding::MessagePack);
     let features = json.decode_features(br#"{"type":"identify","latest":true}"#);
     assert!(features.latest && !features.changes);
     let frame = json.decode_latest(latest.text.as_bytes()).unwrap();
@@ -152,6 +153,24 @@ fn latest_is_an_optional_frame_too() {
     assert_eq!(packed.decode_latest(&bytes), Some(frame));
     assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
     assert_eq!((json.decode_latest(changed.text.as_bytes()), packed.decode_changed(&bytes)), (None, None));
+}
+
+#[test]
+fn totals_authors_and_profiles_are_written_as_they_were_read() {
+    let ([.., totals, authors, profiles], json) = (optional_fixtures(), Encoding::Json);
+    assert!(json.decode_features(br#"{"type":"identify","totals":true}"#).totals);
+    let sums = json.decode_totals(totals.text.as_bytes()).unwrap();
+    let request = json.decode_authors(authors.text.as_bytes()).unwrap();
+    let answer = json.decode_profiles(profiles.text.as_bytes()).unwrap();
+    let write =
+        |to: Encoding| [to.encode_totals(sums), to.encode_authors(&request), to.encode_profiles(&answer)];
+    let expected = [totals, authors, profiles].map(|fixture| fixture.json());
+    assert_eq!(write(json).map(|bytes| serde_json::from_slice::<Value>(&bytes).unwrap()), expected);
+    let packed = write(Encoding::MessagePack);
+    assert_eq!(Encoding::MessagePack.decode_authors(&packed[1]).unwrap(), request);
+    assert_eq!(packed.map(|bytes| rmp_serde::from_slice::<Value>(&bytes).unwrap()), expected);
+    let incomplete = json.decode_authors(br#"{"type":"authors","id":3}"#);
+    assert!(matches!(incomplete, Err(DecodeError::Invalid { id: Some(3), .. })));
 }
 
 #[test]

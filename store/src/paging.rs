@@ -12,8 +12,6 @@ use crate::{
 const BATCH: usize = 500;
 /// Most items that are examined for one page. Beyond it the page ends early, and the next one continues.
 pub const MAX_EXAMINED: usize = 10_000;
-/// Most rooms of a user in [`joined_rooms`].
-pub const MAX_JOINED: usize = 1_000;
 
 /// The position in a list that is read to its end, a page at a time.
 #[derive(Debug, Default)]
@@ -89,7 +87,7 @@ pub async fn visible_page<T: Listed, F: Future<Output = Result<Listing<T>, Store
     Ok(Listing { items, next: cursor })
 }
 
-/// Up to [`MAX_JOINED`] of the rooms that a user has joined and that are wanted. Invitations take none of these places.
+/// All rooms that a user has joined and that are wanted, by id.
 ///
 /// # Errors
 /// When the store fails.
@@ -97,10 +95,28 @@ pub async fn joined_rooms(
     store: &dyn Store,
     user: UserId,
     is_wanted: impl Fn(&UserRoom) -> bool,
+) -> Result<Vec<UserRoom>, StoreError> {
+    let (mut rooms, mut pager) = (Vec::new(), Pager::default());
+    while pager.has_more() {
+        let page = pager.advance(store.rooms_of(user, pager.cursor(), BATCH).await?);
+        rooms.extend(page.into_iter().filter(|one| one.member.is_joined() && is_wanted(one)));
+    }
+    Ok(rooms)
+}
+
+/// The first `limit` of [`joined_rooms`]. Unless `next` is `None`, there may be more.
+///
+/// # Errors
+/// When the store fails.
+pub async fn first_joined_rooms(
+    store: &dyn Store,
+    user: UserId,
+    limit: usize,
+    is_wanted: impl Fn(&UserRoom) -> bool,
 ) -> Result<Listing<UserRoom>, StoreError> {
     let read =
         |cursor: Option<String>, limit| async move { store.rooms_of(user, cursor.as_deref(), limit).await };
-    visible_page(None, MAX_JOINED, read, |one: &UserRoom| one.member.is_joined() && is_wanted(one)).await
+    visible_page(None, limit, read, |one: &UserRoom| one.member.is_joined() && is_wanted(one)).await
 }
 
 #[cfg(test)]

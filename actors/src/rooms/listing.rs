@@ -7,7 +7,7 @@ use protocol::{RoomId, UserId, current::CurrentMessage, entry::Durability};
 use store::{
     Listing, StoreError,
     bots::is_bot,
-    members::{MemberRecord, UserRoom},
+    members::{MemberRecord, MemberState, UserRoom},
     overview::{RoomOverview, read_people},
     paging::{Listed, MAX_EXAMINED},
 };
@@ -20,6 +20,12 @@ use crate::{
 
 /// Rooms without an overview that are read from the store at the same time.
 const CONCURRENT: usize = 8;
+/// Rooms in a page of [`Rooms::survey`].
+const SURVEYED: usize = 500;
+/// Rooms whose overviews are requested together, so that they usually fit into the answer of one node.
+const OVERVIEWS_AT_ONCE: usize = 250;
+
+type Memberships = Listing<(RoomId, MemberRecord)>;
 
 /// A room as one user's list shows it.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,6 +42,8 @@ pub struct ListedRoom {
 
 /// What is known of some rooms of a user.
 struct Known {
+    /// Whether the overviews may stand in for what the user would read from the store.
+    uses_overviews: bool,
     positions: HashMap<RoomId, ReadPosition>,
     overviews: HashMap<RoomId, Arc<RoomOverview>>,
 }
@@ -54,7 +62,8 @@ impl Rooms {
         let (mut items, mut next) = (Vec::new(), cursor.map(str::to_owned));
         // Deleted rooms take none of the places. One more room shows that there is a next page.
         for _ in 0..MAX_EXAMINED.div_ceil(limit + 1) {
-            let part = self.list_part(user, next.as_deref(), limit + 1).await?;
+            let read = || self.context.environment.store.memberships_of(user, next.as_deref(), limit + 1);
+            let part = self.list_part(user, read, overviews_suffice(user)).await?;
             items.extend(part.items);
             next = part.next;
             if items.len() > limit {
@@ -69,26 +78,68 @@ impl Rooms {
         Ok(Listing { items, next })
     }
 
-    async fn list_part(
+    /// A large page of a user's rooms by id, for choosing among all of them. Pass the chosen ones to [`Self::for_display`].
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn survey(&self, user: UserId, cursor: Option<&str>) -> Result<Listing<ListedRoom>, ListError> {
+        self.list_part(user, || self.context.environment.store.memberships_of(user, cursor, SURVEYED), true)
+            .await
+    }
+
+    /// As [`Self::survey`], for those of a few rooms that the user has joined or is invited to.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn survey_of(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<ListedRoom>, ListError> {
+        Ok(self.list_part(user, || self.memberships_in(user, rooms), true).await?.items)
+    }
+
+    /// Removes from surveyed rooms what their user may not read.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn for_display(
         &self,
         user: UserId,
-        cursor: Option<&str>,
-        limit: usize,
+        rooms: Vec<ListedRoom>,
+    ) -> Result<Vec<ListedRoom>, Refusal> {
+        if overviews_suffice(user) {
+            return Ok(rooms);
+        }
+        stream::iter(rooms).map(|listed| self.describe(listed.mine)).buffered(CONCURRENT).try_collect().await
+    }
+
+    async fn memberships_in(&self, user: UserId, rooms: &[RoomId]) -> Result<Memberships, StoreError> {
+        let reads: Vec<_> =
+            rooms.iter().map(|room| self.context.environment.store.member(*room, user)).collect();
+        let members: Vec<_> = stream::iter(reads).buffered(CONCURRENT).try_collect().await?;
+        let known = rooms.iter().zip(members).filter_map(|(room, member)| Some((*room, member?)));
+        let items =
+            known.filter(|(_, member)| matches!(member.state, MemberState::Joined | MemberState::Invited));
+        Ok(Listing { items: items.collect(), next: None })
+    }
+
+    async fn list_part<F: Future<Output = Result<Memberships, StoreError>>>(
+        &self,
+        user: UserId,
+        read: impl Fn() -> F,
+        uses_overviews: bool,
     ) -> Result<Listing<ListedRoom>, ListError> {
-        let (store, unread) = (&self.context.environment.store, &self.context.unread);
-        let before = store.memberships_of(user, cursor, limit).await?.items;
+        let (before, unread) = (read().await?.items, &self.context.unread);
         // In this order, so that a room's settings and last message are not older than its head.
-        let mut positions = unread.positions(user, &before).await?;
-        let overviews = unread.overviews(&Vec::from_iter(before.iter().map(|(room, _)| *room))).await?;
-        let overviews =
-            overviews.into_iter().map(|overview| (overview.rules.record.room, overview)).collect();
+        let (mut positions, mut overviews) = (unread.positions(user, &before).await?, HashMap::new());
+        for part in before.chunks(OVERVIEWS_AT_ONCE) {
+            let found = unread.overviews(&Vec::from_iter(part.iter().map(|(room, _)| *room))).await?;
+            overviews.extend(found.into_iter().map(|overview| (overview.rules.record.room, overview)));
+        }
         // Again, so that nobody gets a message that followed their removal.
-        let Listing { items: memberships, next } = store.memberships_of(user, cursor, limit).await?;
-        positions.retain(|room, _| {
-            let own = |all: &[(RoomId, MemberRecord)]| all.iter().find(|(other, _)| other == room).copied();
-            own(&before) == own(&memberships)
-        });
-        let known = &Known { positions, overviews };
+        let Listing { items: memberships, next } = read().await?;
+        let before: HashMap<RoomId, MemberRecord> = before.into_iter().collect();
+        for (room, _) in memberships.iter().filter(|(room, member)| before.get(room) != Some(member)) {
+            positions.remove(room);
+        }
+        let known = &Known { uses_overviews, positions, overviews };
         let rooms = stream::iter(memberships).map(|(room, member)| self.listed(room, member, known));
         let rooms: Vec<_> = rooms.buffered(CONCURRENT).try_collect().await?;
         Ok(Listing { items: rooms.into_iter().flatten().collect(), next })
@@ -107,8 +158,7 @@ impl Rooms {
             None => self.context.environment.store.room(room).await?,
         };
         let Some(record) = record.filter(|record| !record.deleted) else { return Ok(None) };
-        // What a bot may read depends on its owner, too.
-        let is_simple = record.durability == Durability::Durable && !is_bot(member.user);
+        let is_simple = record.durability == Durability::Durable && known.uses_overviews;
         let (mine, position) = (UserRoom { room: record, member }, known.positions.get(&room).copied());
         Ok(Some(match overview {
             Some(overview) if !member.is_joined() || (is_simple && position.is_some()) => ListedRoom {
@@ -140,6 +190,11 @@ impl Rooms {
         };
         Ok(ListedRoom { mine, position: Some(position), last, people })
     }
+}
+
+/// What a bot may read depends on its owner, too.
+fn overviews_suffice(user: UserId) -> bool {
+    !is_bot(user)
 }
 
 /// Why a list of rooms can't be read.

@@ -9,7 +9,7 @@ use crate::{
 };
 
 impl Users {
-    /// Tells the user's own sessions, and those that watch the user and may see them.
+    /// Tells the user's own sessions, those that watch the user and may see them, and readers who know the user as an author.
     pub fn profile_changed(&self, user: UserId) {
         self.show_changed_profile(user);
         self.remote.broadcast(Priority::BestEffort, &PeerMessage::ProfileChanged { user: RawId(user) });
@@ -22,6 +22,8 @@ impl Users {
     }
 
     pub(crate) fn show_changed_profile(&self, user: UserId) {
+        self.author_profiles.forget(user);
+        self.unread.profile_changed(user);
         self.show_change(user, &Changed { profiles: vec![user], preferences: false });
         self.presence.cast(PresenceMessage::ProfileChanged(user));
     }

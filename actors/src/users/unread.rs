@@ -41,7 +41,7 @@ use self::{
     losses::Losses,
     overview_calls::OverviewCalls,
     owners::Owners,
-    passes::{Due, Passes, Write},
+    passes::{Due, Passes, Unsent, Write},
     query::{Answer, Sources},
     state::{Output, UnreadState},
     summaries::Summaries,
@@ -94,6 +94,10 @@ enum UnreadMessage {
     Thread { users: Vec<UserId>, thread: ThreadHead },
     /// A user's membership has changed.
     Member { user: UserId, room: RoomId, state: MemberState, head: Seq },
+    /// A reader of the room has asked for this user's profile.
+    Author { user: UserId, room: RoomId },
+    /// This user's profile has changed.
+    ProfileChanged(UserId),
     /// This node may have missed something of any user.
     Outdated,
     /// This node may have missed read marks of a user.
@@ -102,8 +106,8 @@ enum UnreadMessage {
     Answer(Answer),
     /// Send the collected heads.
     Notify,
-    /// The tasks of a pass have written everything.
-    PassEnded,
+    /// The tasks of a pass have written everything but these heads.
+    PassEnded(Vec<Unsent>),
     /// Send the collected heads to other nodes now, and say so.
     Flush(oneshot::Sender<()>),
 }
@@ -196,6 +200,14 @@ impl UnreadHandle {
         self.tell(UnreadMessage::Thread { users, thread });
     }
 
+    pub(crate) fn add_author(&self, user: UserId, room: RoomId) {
+        self.tell(UnreadMessage::Author { user, room });
+    }
+
+    pub(crate) fn profile_changed(&self, user: UserId) {
+        self.tell(UnreadMessage::ProfileChanged(user));
+    }
+
     pub(crate) fn member(&self, user: UserId, room: RoomId, state: MemberState, head: Seq) {
         if user == EVERYBODY {
             self.summaries().deleted(room);
@@ -269,6 +281,8 @@ impl Actor for UnreadActor {
             UnreadMessage::Thread { users, thread } => state.thread(&users, thread, out),
             UnreadMessage::Member { user: EVERYBODY, room, .. } => state.room_deleted(room, out),
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
+            UnreadMessage::Author { user, room } => state.add_author(user, room),
+            UnreadMessage::ProfileChanged(user) => state.profile_changed(user, out),
             UnreadMessage::Outdated => state.outdate(now),
             UnreadMessage::MarksOutdated(user) => state.outdate_marks(user, now),
             UnreadMessage::Answer(answer) => {
@@ -278,14 +292,17 @@ impl Actor for UnreadActor {
                 state.answered(answer, out);
             }
             UnreadMessage::Notify => self.tick(state, passes, now, out),
-            UnreadMessage::PassEnded => passes.ended(now),
+            UnreadMessage::PassEnded(unsent) => {
+                passes.ended(now);
+                state.add_to_backlog(unsent);
+            }
             UnreadMessage::Flush(done) => {
                 exchange::broadcast_heads(&self.remote, state.take_for_others());
                 let _ = done.send(()); // the caller has stopped waiting
             }
         }
         out.drain(..).for_each(|output| self.act(&myself, passes, output, &starting));
-        self.write(&myself, passes.due(now));
+        self.write(&myself, state, passes.due(now));
         Ok(())
     }
 }
@@ -303,18 +320,24 @@ impl UnreadActor {
         state.look_up_deletions(out);
         if passes.take_news(now) {
             state.send_news(out);
+            state.send_totals(out);
+            state.send_backlog(out);
         }
         state.reload_outdated(now, out);
     }
 
-    fn write(&self, myself: &ActorRef<UnreadMessage>, due: Due) {
+    fn write(&self, myself: &ActorRef<UnreadMessage>, state: &mut UnreadState, due: Due) {
         match due {
-            Due::Few(writes) => writes.into_iter().for_each(|write| write.perform(&*self.environment.encode)),
+            Due::Few(writes) => {
+                state.add_to_backlog(
+                    writes.into_iter().filter_map(|write| write.perform(&*self.environment.encode)),
+                );
+            }
             Due::Pass(shares) => {
                 let (encoder, myself) = (Arc::clone(&self.environment.encode), myself.clone());
                 tokio::spawn(async move {
-                    passes::run(shares, encoder).await;
-                    let _ = myself.cast(UnreadMessage::PassEnded); // fails only while the node stops
+                    let unsent = passes::run(shares, encoder).await;
+                    let _ = myself.cast(UnreadMessage::PassEnded(unsent)); // fails only while the node stops
                 });
             }
         }
@@ -330,6 +353,8 @@ impl UnreadActor {
         match output {
             Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
             Output::PushLatest(session, latest, heads) => passes.add(Write::Latest(session, latest, heads)),
+            Output::PushTotals(session, totals) => passes.add(Write::Totals(session, totals)),
+            Output::PushChanged(session, user) => passes.add(Write::Changed(session, user)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());

@@ -6,10 +6,15 @@ pub(super) mod invites;
 mod listed;
 pub(super) mod management;
 mod members;
+mod recent;
 mod strangers;
 
 use super::context::Routes;
 
 pub(super) fn routes() -> Routes {
-    management::routes().merge(groups::routes()).merge(members::routes()).merge(invites::routes())
+    management::routes()
+        .merge(recent::routes())
+        .merge(groups::routes())
+        .merge(members::routes())
+        .merge(invites::routes())
 }

@@ -79,7 +79,9 @@ impl UnidentifiedSocket {
         loop {
             match self.socket.next().await {
                 SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => return Ok(request),
-                SocketEvent::Frame(_) => return Err(SocketEnd::Close(CloseCode::ProtocolError)),
+                SocketEvent::Frame(_) | SocketEvent::Authors(_) => {
+                    return Err(SocketEnd::Close(CloseCode::ProtocolError));
+                }
                 SocketEvent::Control | SocketEvent::Pong(_) if controls < EARLY_CONTROLS => controls += 1,
                 SocketEvent::Control | SocketEvent::Pong(_) => {
                     return Err(SocketEnd::Close(CloseCode::Flood));

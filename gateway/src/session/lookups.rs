@@ -7,6 +7,7 @@ use operations::auth::Credential;
 use protocol::{ErrorCode, client::History, limits};
 
 use super::{
+    authors,
     messages::{Work, WorkResult},
     one_room,
     session_context::SessionContext,
@@ -41,6 +42,10 @@ impl SessionContext {
             }),
             Work::Watch(users) => Box::pin(async move {
                 WorkResult::Watch(in_time(deadline, gateway.users.watch(&session, &users)).await)
+            }),
+            Work::Authors(request) => Box::pin(async move {
+                let id = request.id;
+                WorkResult::Authors(id, in_time(deadline, authors::answer(&gateway, &session, request)).await)
             }),
             Work::Refresh(refresh) => Box::pin(async move {
                 let identified = async {

@@ -7,7 +7,7 @@ use actors::{Notice, session::Refusal, users::Allowance};
 use operations::auth::Identity;
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
-    client::{History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
+    client::{Authors, History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
     server::{self, Closed, Goodbye, Page, Refused},
 };
 
@@ -18,6 +18,8 @@ pub(super) enum SessionInput {
     Welcomed(BTreeMap<RoomId, Resume>),
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
+    /// The client sent `authors`.
+    Authors(Authors),
     /// The client sent a WebSocket ping or pong.
     ControlFrame,
     /// An actor tells the session something.
@@ -98,6 +100,8 @@ pub(crate) enum Work {
     Mark(Read),
     /// Watch the status of these users.
     Watch(Vec<UserId>),
+    /// Send the profiles of users of an open room.
+    Authors(Authors),
     /// Check a new access token.
     Refresh(Refresh),
     /// Register with the user's home again.
@@ -111,6 +115,7 @@ pub(crate) enum WorkResult {
     CatchUp { room: RoomId, at: Seq, read: Result<Page, Refusal> },
     Mark(RoomId, Result<(), Refusal>),
     Watch(Result<(), Refusal>),
+    Authors(RequestId, Result<(), Refusal>),
     Refresh(RequestId, Result<Identity, ErrorCode>),
     Connect(Result<Arc<Allowance>, Refusal>),
 }

@@ -9,7 +9,7 @@ use std::{
 
 use actors::{FrameEncoder, Notice, Outbox, session::FrameClass};
 use bytes::Bytes;
-use protocol::{ClientFrame, CloseCode, DecodeError, Encoding, ServerFrame};
+use protocol::{ClientFrame, CloseCode, DecodeError, Encoding, ServerFrame, client::Authors};
 use tokio_tungstenite::tungstenite::{
     Error as WebSocketError, Message, error::CapacityError, protocol::CloseFrame,
 };
@@ -30,6 +30,8 @@ use crate::{
 pub(super) enum SocketEvent {
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
+    /// The client sent `authors`.
+    Authors(Authors),
     /// A ping, or a pong without payload.
     Control,
     /// A pong with this payload.
@@ -158,6 +160,10 @@ impl SessionSocket {
         let frame = encoding.decode_client(bytes);
         if matches!(frame, Ok(ClientFrame::Identify(_))) {
             self.outbox.set_features(encoding.decode_features(bytes));
+        }
+        if matches!(&frame, Err(DecodeError::Unsupported { kind, .. }) if kind == Authors::KIND) {
+            let request = encoding.decode_authors(bytes);
+            return request.map_or_else(|error| SocketEvent::Frame(Err(error)), SocketEvent::Authors);
         }
         SocketEvent::Frame(frame)
     }

@@ -89,6 +89,7 @@ impl SessionState {
         match input {
             SessionInput::Welcomed(resume) => self.resume(resume),
             SessionInput::Frame(frame) => self.frame(now, frame),
+            SessionInput::Authors(request) => self.authors(now, request),
             SessionInput::ControlFrame => self.control_frame(now),
             SessionInput::Notice(notice) => self.notice(now, notice),
             SessionInput::OpenRefused { room, refusal } => self.open_refused(now, room, refusal),

@@ -70,6 +70,32 @@ async fn who_takes_part_in_a_thread_follows_it_until_they_stop() {
 }
 
 #[tokio::test]
+async fn the_list_can_be_limited_to_unread_threads_or_to_one() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let (bob, mut roots) = (server.new_member(&ann, room, "bob").await, Vec::new());
+    for (author, replier) in [(&ann, &ann), (&bob, &bob), (&ann, &bob)] {
+        let root = server.send_message(author, room, "Who waters?").await;
+        reply(&server, replier, room, root, "I do").await;
+        roots.push(root);
+    }
+    while mine(&server, &ann).await.len() < 2 {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    for (query, expected) in [
+        ("unread=true".to_owned(), vec![roots[2]]),
+        (format!("room={room}"), vec![roots[2], roots[0]]),
+        (format!("room={room}&root={}", roots[0]), vec![roots[0]]),
+        (format!("room={room}&root={}", roots[1]), vec![]),
+    ] {
+        let page = server.get(&format!("/v1/threads?{query}")).by(&ann).send().await.expect(200).json();
+        let listed = page["items"].as_array().unwrap().iter().map(|one| one["root"]["seq"].as_u64().unwrap());
+        assert_eq!(Vec::from_iter(listed), expected, "{query}");
+    }
+    server.get("/v1/threads?root=1").by(&ann).send().await.expect(400);
+}
+
+#[tokio::test]
 async fn deleted_replies_are_not_counted() {
     let server = server().await;
     let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);

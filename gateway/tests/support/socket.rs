@@ -266,10 +266,14 @@ pub struct SocketClient<S = TcpStream> {
 impl SocketClient {
     /// A client that the gateway has welcomed.
     pub async fn identified(gateway: &Gateway, token: &str) -> Self {
+        Self::identified_by(gateway, json!({ "type": "identify", "token": token })).await
+    }
+
+    pub async fn identified_by(gateway: &Gateway, identify: Value) -> Self {
         let (address, url) = (gateway.local_addr(), format!("ws://{}/v1/socket", gateway.local_addr()));
         let mut client =
             Self::new(client_async(url, TcpStream::connect(address).await.unwrap()).await.unwrap().0, 1);
-        client.send_frame(json!({ "type": "identify", "token": token })).await;
+        client.send_frame(identify).await;
         client.receive("welcome").await;
         client
     }

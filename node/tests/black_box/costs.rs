@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{
     HIGH_LIMITS, POLL, Server, TestRandom,
     browser::{Browser, room_list},
+    busy_user::{Action, BusyUser, REST_LIMITS},
     programs::{ask_until_done, create, create_key, say},
     within,
 };
@@ -16,7 +17,10 @@ use crate::support::{
 const READS: &str = "rookery_store_read_seconds_count";
 
 fn server() -> Server {
-    Server::start(&[HIGH_LIMITS, &[("ADMIN__LISTEN", "127.0.0.1:0"), ("SEARCH__ENABLED", "false")]].concat())
+    Server::start(
+        &[HIGH_LIMITS, REST_LIMITS, &[("ADMIN__LISTEN", "127.0.0.1:0"), ("SEARCH__ENABLED", "false")]]
+            .concat(),
+    )
 }
 
 /// The lowest of several counts of an action's reads, because timers and the indexer read too.
@@ -127,4 +131,24 @@ async fn a_message_reaches_the_feed_of_a_backend_with_fewer_reads_than_it_has_ro
     };
     let reads = within("the messages in the feed", reads(&server, send_and_hear)).await;
     assert!(reads < ROOMS / 2, "{reads}");
+}
+
+#[tokio::test]
+async fn the_actions_of_a_busy_user_take_few_reads_also_at_ten_times_the_size() {
+    for (factor, limits) in [(1, [40, 10, 10, 11, 20, 3]), (10, [40, 30, 10, 83, 20, 3])] {
+        let server = server();
+        let mut user = BusyUser::create(&server, factor).await;
+        for (action, most) in Action::ALL.into_iter().zip(limits) {
+            let mut lowest = u64::MAX;
+            // Timers and the indexer read too.
+            for _ in 0..5 {
+                user.change_author().await;
+                let before = server.metric(READS).await;
+                user.act(action).await;
+                lowest = lowest.min(server.metric(READS).await - before);
+            }
+            println!("{action:?} at size {factor}: {lowest} reads");
+            assert!(lowest <= most, "{action:?} at size {factor}: {lowest}");
+        }
+    }
 }

@@ -13,8 +13,9 @@ use tokio::time::{Instant, sleep};
 use crate::{
     nodes::Nodes,
     support::{
-        PATIENCE, TestRandom,
+        HIGH_LIMITS, PATIENCE, TestRandom,
         browser::{Browser, get, room_list},
+        busy_user::{Action, BusyUser, REST_LIMITS},
         on,
         programs::say,
     },
@@ -100,8 +101,10 @@ async fn reconnect(ada: &Rest, open: RoomId, random: &mut TestRandom) -> Browser
     get(ada, "/v1/gateway").await;
     let mut browser = Browser::connect(ada, random.writer()).await;
     browser.open(open).await;
-    let others = join_all(["/v1/threads", "/v1/me", "/v1/me/preferences"].map(|path| get(ada, path)));
-    let (rooms, _) = tokio::join!(room_list(ada), others);
+    let others =
+        join_all(["/v1/threads?unread=true", "/v1/me", "/v1/me/preferences"].map(|path| get(ada, path)));
+    let (rooms, _) = tokio::join!(get(ada, "/v1/me/rooms?limit=100"), others);
+    let rooms = rooms["items"].as_array().unwrap();
     assert_eq!(rooms.iter().filter(|room| room["last"]["body"].is_object()).count(), ROOMS);
     let peers: Vec<&Value> = rooms.iter().filter_map(|room| room["peer"].get("id")).collect();
     assert_eq!(peers.len(), PEOPLE);
@@ -178,4 +181,25 @@ async fn the_actions_of_a_web_client_take_few_requests() {
         meter.assert(action, (6, 1), page).await;
     }
     assert_eq!(meter.database.refusals(), [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "takes minutes: make test-long"]
+async fn the_actions_of_a_busy_user_take_few_requests_also_at_ten_times_the_size() {
+    for (factor, limits) in [(1, [60, 10, 10, 11, 20, 3]), (10, [60, 30, 10, 83, 20, 3])] {
+        let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
+        let address = database.address().to_string();
+        let settings = [LIMITS, HIGH_LIMITS, REST_LIMITS, &[("SCYLLA__CONTACT_POINTS", &address)]].concat();
+        let nodes = Nodes::three_with(&settings).await;
+        let mut user = BusyUser::create(&nodes.servers[0], factor).await;
+        let meter = Meter { database, rooms: user.rooms.clone() };
+        meter.assert("an idle connection", (0, 0), async || {}).await;
+        for (action, most) in Action::ALL.into_iter().zip(limits) {
+            user.act(action).await;
+            user.change_author().await;
+            meter
+                .assert(&format!("{action:?} at size {factor}"), (most, 1), async || user.act(action).await)
+                .await;
+        }
+    }
 }

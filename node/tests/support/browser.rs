@@ -5,7 +5,7 @@ use client::{
     net::{Message, Received, Socket},
     rest::HttpMethod,
 };
-use protocol::{DecodeError, Encoding, RoomId, Seq, ServerFrame, WriterId};
+use protocol::{DecodeError, Encoding, RoomId, Seq, ServerFrame, UserId, WriterId};
 use serde_json::{Value, json};
 
 use super::{clients::frame, within};
@@ -62,6 +62,23 @@ impl Browser {
     pub(crate) async fn open(&mut self, room: RoomId) {
         self.send(json!({ "type": "open", "id": 1, "room": room })).await;
         self.expect(|frame| matches!(frame, ServerFrame::Opened(_)).then_some(())).await;
+    }
+
+    /// Asks for the profile of an author in an open room.
+    pub(crate) async fn load_author(&mut self, room: RoomId, author: UserId) {
+        self.send(json!({ "type": "authors", "id": 3, "room": room, "users": [author] })).await;
+        within("a profile", async {
+            loop {
+                match self.socket.receive().await {
+                    Received::Unreadable(DecodeError::Unsupported { kind, .. }) if kind == "profiles" => {
+                        return;
+                    }
+                    Received::End(end) => panic!("{end:?}"),
+                    _ => {}
+                }
+            }
+        })
+        .await;
     }
 
     /// Types and sends a message. All of them must go to one room.

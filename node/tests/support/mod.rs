@@ -3,7 +3,7 @@
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
 //! * [`administrators`]: administrators of the server; [`sign_in`]: an identity provider, and an authenticator app;
-//! * [`browser`]: the requests and frames of the web client;
+//! * [`browser`]: the requests and frames of the web client; [`busy_user`]: a user with many rooms and threads;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers; [`manual`]: the commands of the manual;
@@ -11,6 +11,7 @@
 
 pub(crate) mod administrators;
 pub(crate) mod browser;
+pub(crate) mod busy_user;
 mod clients;
 pub(crate) mod keys;
 pub(crate) mod manual;

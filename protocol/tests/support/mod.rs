@@ -86,14 +86,20 @@ pub(crate) fn all_fixtures() -> Vec<Fixture> {
 }
 
 /// An `identify` that asks for an optional frame, and these frames. `ClientFrame` and `ServerFrame` can't hold them.
-pub(crate) fn optional_fixtures() -> [Fixture; 3] {
-    [(Direction::Client, "identify"), (Direction::Server, "changed"), (Direction::Server, "latest")].map(
-        |(direction, name)| Fixture {
-            direction,
-            name: name.to_owned(),
-            text: fs::read_to_string(root().join(format!("optional/{name}.json"))).expect("a readable file"),
-        },
-    )
+pub(crate) fn optional_fixtures() -> [Fixture; 6] {
+    [
+        (Direction::Client, "identify"),
+        (Direction::Server, "changed"),
+        (Direction::Server, "latest"),
+        (Direction::Server, "totals"),
+        (Direction::Client, "authors"),
+        (Direction::Server, "profiles"),
+    ]
+    .map(|(direction, name)| Fixture {
+        direction,
+        name: name.to_owned(),
+        text: fs::read_to_string(root().join(format!("optional/{name}.json"))).expect("a readable file"),
+    })
 }
 
 /// Every value inside `value`, itself included, with its JSON pointer.

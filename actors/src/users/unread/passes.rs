@@ -4,7 +4,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use protocol::ServerFrame;
+use bytes::Bytes;
+use protocol::{
+    RoomId, ServerFrame, SessionId, UserId,
+    server::{Changed, Totals},
+};
 use tokio::{
     task::{JoinSet, yield_now},
     time::Instant,
@@ -21,43 +25,88 @@ const MAX_SHARES: usize = 16;
 const TURN: usize = 32;
 /// After a pass that takes longer, news pause for three times as long as it took.
 const SLOW_PASS: Duration = Duration::from_millis(250);
+/// Rooms in one `heads` frame: some 80 KB, which fit into the smallest outbox.
+pub(super) const MAX_HEADS: usize = 1_000;
+
+/// Rooms whose heads a session has not received.
+pub(crate) struct Unsent {
+    pub(super) user: UserId,
+    pub(super) session: SessionId,
+    pub(super) rooms: Vec<RoomId>,
+}
 
 /// Something for one session.
 pub(super) enum Write {
     Frame(Session, ServerFrame, FrameClass),
     /// Entries, and then heads.
     Latest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
+    Totals(Session, Totals),
+    /// This user's profile has changed.
+    Changed(Session, UserId),
     Notice(Session, Notice),
 }
 
 impl Write {
-    pub(super) fn perform(self, encoder: &dyn FrameEncoder) {
+    pub(super) fn perform(self, encoder: &dyn FrameEncoder) -> Option<Unsent> {
         match self {
-            Self::Frame(session, frame, class) => {
-                let bytes = encoder.encode(&frame, session.outbox.encoding());
-                let _ = session.outbox.push(&[bytes], class); // if it is full, the next heads say more
-            }
-            Self::Latest(Session { outbox, .. }, latest, heads) => {
-                let encoding = outbox.encoding();
-                let mut frames: Vec<_> =
-                    latest.iter().map(|frame| frame.encoded(encoder, encoding)).collect();
-                frames.extend(heads.map(|heads| encoder.encode(&heads, encoding)));
-                // Together, or else the entries could take the place of the heads.
-                if outbox.push(&frames, FrameClass::Ephemeral) == PushOutcome::Full
-                    && frames.len() > latest.len()
-                {
-                    let _ = outbox.push(&frames[latest.len()..], FrameClass::Ephemeral); // the next heads say more
+            Self::Frame(session, frame, class) => return push(&session, Vec::new(), frame, class, encoder),
+            Self::Latest(session, latest, heads) => {
+                let encoding = session.outbox.encoding();
+                let entries: Vec<_> = latest.iter().map(|frame| frame.encoded(encoder, encoding)).collect();
+                match heads {
+                    Some(heads) => return push(&session, entries, heads, FrameClass::Ephemeral, encoder),
+                    None => _ = session.outbox.push(&entries, FrameClass::Ephemeral), // best effort
                 }
+            }
+            Self::Totals(session, totals) => session.outbox.push_totals(totals),
+            Self::Changed(session, user) => {
+                session.outbox.push_changed(&Changed { profiles: vec![user], preferences: false });
             }
             Self::Notice(session, notice) => session.outbox.notify(notice),
         }
+        None
     }
 
     fn share(&self, shares: usize) -> usize {
-        let (Self::Frame(session, ..) | Self::Latest(session, ..) | Self::Notice(session, _)) = self;
+        let (Self::Frame(session, ..)
+        | Self::Latest(session, ..)
+        | Self::Totals(session, _)
+        | Self::Changed(session, _)
+        | Self::Notice(session, _)) = self;
         let id = session.id.as_u128();
         ((id ^ (id >> 64)) % shares as u128) as usize
     }
+}
+
+/// Pushes a frame, after `latest` frames if these fit too.
+fn push(
+    session: &Session,
+    mut latest: Vec<Bytes>,
+    mut frame: ServerFrame,
+    class: FrameClass,
+    encoder: &dyn FrameEncoder,
+) -> Option<Unsent> {
+    let (outbox, mut rooms) = (&session.outbox, Vec::new());
+    if let ServerFrame::Heads(heads) = &mut frame
+        && heads.rooms.len() > MAX_HEADS
+    {
+        // Unread rooms come first.
+        heads.rooms.sort_by_key(|head| head.unread == 0);
+        rooms.extend(heads.rooms.drain(MAX_HEADS..).map(|head| head.room));
+    }
+    let bytes = encoder.encode(&frame, outbox.encoding());
+    // Together, or else the entries could take the place of the heads.
+    let is_pushed = !latest.is_empty() && {
+        latest.push(bytes.clone());
+        outbox.push(&latest, class) != PushOutcome::Full
+    };
+    if !is_pushed
+        && outbox.push(&[bytes], class) == PushOutcome::Full
+        && let ServerFrame::Heads(heads) = frame
+    {
+        rooms.extend(heads.rooms.iter().map(|head| head.room));
+    }
+    (!rooms.is_empty()).then_some(Unsent { user: session.user, session: session.id, rooms })
 }
 
 /// Decides when what is written.
@@ -122,20 +171,26 @@ impl Passes {
 }
 
 /// Writes the shares of a pass at the same time.
-pub(super) async fn run(shares: Vec<Vec<Write>>, encoder: Arc<dyn FrameEncoder>) {
+pub(super) async fn run(shares: Vec<Vec<Write>>, encoder: Arc<dyn FrameEncoder>) -> Vec<Unsent> {
     let mut tasks = JoinSet::new();
     for share in shares {
         let encoder = Arc::clone(&encoder);
         tasks.spawn(async move {
+            let mut unsent = Vec::new();
             for (number, write) in share.into_iter().enumerate() {
-                write.perform(&*encoder);
+                unsent.extend(write.perform(&*encoder));
                 if (number + 1).is_multiple_of(TURN) {
                     yield_now().await;
                 }
             }
+            unsent
         });
     }
-    while tasks.join_next().await.is_some() {}
+    let mut unsent = Vec::new();
+    while let Some(share) = tasks.join_next().await {
+        unsent.extend(share.unwrap_or_default());
+    }
+    unsent
 }
 
 #[cfg(test)]

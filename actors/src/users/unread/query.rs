@@ -13,7 +13,7 @@ use store::{
     log::LogCounts,
     marks,
     members::MemberRecord,
-    paging::{MAX_EXAMINED, MAX_JOINED, Pager, joined_rooms},
+    paging::{Pager, joined_rooms},
 };
 use tokio::time::{sleep, timeout};
 
@@ -85,8 +85,6 @@ pub(super) struct DeletionLookup {
 /// The rooms of a user.
 pub(super) struct LoadedRooms {
     pub(super) rooms: Vec<LoadedRoom>,
-    /// Whether the user is in no other rooms.
-    pub(super) are_all: bool,
     /// The messages that mention the user by name.
     pub(super) mentions: Vec<(RoomId, Seq)>,
 }
@@ -106,13 +104,6 @@ struct SortedRooms {
     /// Durable ones that the store has to count, with the marks.
     uncounted: Vec<(RoomId, Seq)>,
     ephemeral: Vec<RoomId>,
-    are_all: bool,
-}
-
-impl SortedRooms {
-    fn len(&self) -> usize {
-        self.counted.len() + self.uncounted.len() + self.ephemeral.len()
-    }
 }
 
 /// The rooms among these that the user has joined, each with the sequence number of the join.
@@ -235,7 +226,7 @@ impl Sources {
 
     async fn rooms_of(&self, user: UserId) -> Result<LoadedRooms, StoreError> {
         let store = &*self.store;
-        let SortedRooms { counted: mut rooms, uncounted, ephemeral, are_all } =
+        let SortedRooms { counted: mut rooms, uncounted, ephemeral } =
             match self.owners.summaries.is_enabled() {
                 true => self.sort_by_owners(user).await?,
                 false => self.sort_by_store(user).await?,
@@ -247,36 +238,33 @@ impl Sources {
                 rooms.push(LoadedRoom { room, mark, log, is_ephemeral: false });
             }
         }
-        let ids: Vec<RoomId> = rooms.iter().map(|loaded| loaded.room).collect();
+        let ids: Vec<RoomId> =
+            rooms.iter().filter(|loaded| loaded.log.head > loaded.mark).map(|loaded| loaded.room).collect();
         let mentions =
-            if ids.is_empty() { Vec::new() } else { marks::mentions_in_rooms(store, user, &ids).await? };
-        rooms.extend(self.ask_owners(user, ephemeral).await);
-        Ok(LoadedRooms { rooms, are_all, mentions })
+            if rooms.is_empty() { Vec::new() } else { marks::mentions_in_rooms(store, user, &ids).await? };
+        for part in ephemeral.chunks(MAX_ROOMS) {
+            rooms.extend(self.ask_owners(user, part).await);
+        }
+        Ok(LoadedRooms { rooms, mentions })
     }
 
     async fn sort_by_store(&self, user: UserId) -> Result<SortedRooms, StoreError> {
-        let listing = joined_rooms(&*self.store, user, |_| true).await?;
+        let rooms = joined_rooms(&*self.store, user, |_| true).await?;
         let (ephemeral, durable): (Vec<_>, Vec<_>) =
-            listing.items.into_iter().partition(|item| item.room.durability == Durability::Ephemeral);
+            rooms.into_iter().partition(|item| item.room.durability == Durability::Ephemeral);
         let joins = durable.iter().map(|item| (item.room.room, item.unread_after())).collect();
         Ok(SortedRooms {
             counted: Vec::new(),
             uncounted: self.marks(user, joins).await?,
             ephemeral: ephemeral.iter().map(|item| item.room.room).collect(),
-            are_all: listing.next.is_none(),
         })
     }
 
     /// Reads only what belongs to the user, unless the owner of a room does not say what it is.
     async fn sort_by_owners(&self, user: UserId) -> Result<SortedRooms, StoreError> {
         let (mut sorted, mut pager) = (SortedRooms::default(), Pager::default());
-        // Invitations and deleted rooms take none of the places.
-        for _ in 0..MAX_EXAMINED / MAX_ROOMS {
-            let limit = MAX_ROOMS.min(MAX_JOINED - sorted.len());
-            if limit == 0 || !pager.has_more() {
-                break;
-            }
-            let page = pager.advance(self.store.memberships_of(user, pager.cursor(), limit).await?);
+        while pager.has_more() {
+            let page = pager.advance(self.store.memberships_of(user, pager.cursor(), MAX_ROOMS).await?);
             let marks = self.marks(user, joins_in(&page)).await?;
             let mut unknown = Vec::new();
             for (&(room, mark), counted) in marks.iter().zip(self.owners.count(user, &marks).await?) {
@@ -291,7 +279,7 @@ impl Sources {
             }
             self.sort_by_records(unknown, &mut sorted).await?;
         }
-        Ok(SortedRooms { are_all: !pager.has_more(), ..sorted })
+        Ok(sorted)
     }
 
     async fn sort_by_records(
@@ -325,12 +313,12 @@ impl Sources {
     }
 
     /// Asks all owners at the same time. A room whose owner does not answer is new to the user until something happens in it.
-    async fn ask_owners(&self, user: UserId, ephemeral: Vec<RoomId>) -> Vec<LoadedRoom> {
+    async fn ask_owners(&self, user: UserId, ephemeral: &[RoomId]) -> Vec<LoadedRoom> {
         let ask = |room: RoomId| {
             let position = self.rooms.get().map(|rooms| rooms.ephemeral_position(user, room));
             (room, position.map(|position| tokio::spawn(timeout(OWNER_TIMEOUT, position))))
         };
-        let asked: Vec<_> = ephemeral.into_iter().map(ask).collect();
+        let asked: Vec<_> = ephemeral.iter().copied().map(ask).collect();
         let mut rooms = Vec::with_capacity(asked.len());
         for (room, answer) in asked {
             let position = match answer {

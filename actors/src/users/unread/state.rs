@@ -2,13 +2,18 @@
 //! difference of the two.
 //!
 //! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more. [`latest`]: the
-//! entries that precede heads.
+//! entries that precede heads. [`untold_marks`]: read marks that have to wait. [`backlog`]: heads that a session could not take yet. [`totals`]: sums for users in many rooms.
+//! [`authors`]: which readers hear of a changed profile.
 
+mod authors;
+mod backlog;
 mod deletions;
 mod latest;
 mod loading;
 #[cfg(test)]
 mod tests;
+mod totals;
+mod untold_marks;
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet, hash_map::Entry},
@@ -17,13 +22,14 @@ use std::{
 
 use protocol::{
     ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId,
-    server::{Head, Heads, ReadMark, ThreadHead},
+    server::{Head, Heads, ReadMark, ThreadHead, Totals},
 };
 use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 
 use self::{
     latest::FramesOfUsers,
     loading::{Load, Outdated},
+    totals::UserTotals,
 };
 use super::{
     latest_frame::LatestFrame,
@@ -43,6 +49,9 @@ pub(super) enum Output {
     Push(Session, ServerFrame, FrameClass),
     /// Entries, and the heads that announce them unless all of these wait for a lookup.
     PushLatest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
+    PushTotals(Session, Totals),
+    /// This user's profile has changed.
+    PushChanged(Session, UserId),
     Notify(Session, Notice),
     /// Its answer goes to [`UnreadState::answered`].
     Query(Query),
@@ -67,6 +76,8 @@ pub(super) struct UnreadState {
     deletion_lookups: HashSet<RoomId>,
     /// News of threads that wait for the user's unread count in their room.
     untold_threads: Vec<(UserId, ThreadHead)>,
+    /// Rooms whose read marks some session has not been told: at most those that the user has read during a load.
+    untold_marks: HashMap<UserId, BTreeSet<RoomId>>,
     /// Unread messages that mention a user by name.
     mentions: HashMap<(UserId, RoomId), BTreeSet<Seq>>,
     /// What has changed in this node's rooms since the other nodes were told.
@@ -74,6 +85,11 @@ pub(super) struct UnreadState {
     /// What has changed lately, and before that, in rooms that nobody here was known to be in.
     unwatched: [HashMap<RoomId, HeadUpdate>; 2],
     outdated: Outdated,
+    /// Rooms whose heads a session still has to receive: at most those of its user.
+    backlog: HashMap<(UserId, SessionId), BTreeSet<RoomId>>,
+    totals: UserTotals,
+    /// Users whose profiles the readers of a room have asked for.
+    authors: BTreeSet<(UserId, RoomId)>,
     /// Counts connections and loads, to tell which came first.
     events: u64,
     /// Whether there are no other nodes, of which something could be missed.
@@ -83,6 +99,7 @@ pub(super) struct UnreadState {
 #[derive(Default)]
 struct ConnectedUser {
     sessions: Vec<UnreadSession>,
+    /// By room id.
     memberships: Vec<Membership>,
     /// Whether the user's rooms were loaded.
     is_loaded: bool,
@@ -95,6 +112,7 @@ struct UnreadSession {
     /// Rooms that the session has open.
     open: Vec<RoomId>,
     wants_latest: bool,
+    wants_totals: bool,
     /// When it connected, until it was told of its rooms.
     waits_since: Option<u64>,
     /// Kept for as long.
@@ -136,7 +154,8 @@ impl UnreadState {
         match answer {
             Answer::Rooms { user, number, loaded } => self.load_ended(user, number, loaded, out),
             Answer::Marks(lookups, Some(logs)) => {
-                lookups.into_iter().zip(logs).for_each(|(lookup, log)| self.mark_found(lookup, &log, out));
+                lookups.iter().zip(logs).for_each(|(lookup, log)| self.mark_found(*lookup, &log, out));
+                self.send_awaited_totals(&lookups, out);
             }
             Answer::Marks(mut lookups, None) => {
                 lookups.retain(|lookup| self.is_current(lookup));
@@ -175,7 +194,8 @@ impl UnreadState {
     }
 
     fn membership(&self, user: UserId, room: RoomId) -> Option<Membership> {
-        self.memberships(user).find(|membership| membership.room == room)
+        let connected = self.users.get(&user)?;
+        Some(connected.memberships[connected.place_of(room).ok()?])
     }
 
     /// The sessions of a user that were told of their rooms. The others may know more than this node does.
@@ -221,6 +241,7 @@ impl UnreadState {
             self.unwatched[0].entry(room).or_default().merge(update);
             return;
         };
+        self.totals.room_changed(room);
         let HeadUpdate { head, mentioned, .. } = update;
         if head.seq == watched.head.seq && watched.head.totals.is_some() && mentioned.is_empty() {
             return; // a new owner repeats what the last one has told
@@ -255,6 +276,7 @@ impl UnreadState {
 
     /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
     pub(super) fn send_news(&mut self, out: &mut Vec<Output>) {
+        self.tell_kept_marks(out);
         for (user, thread) in std::mem::take(&mut self.untold_threads) {
             self.tell_of_thread(user, thread, out);
         }
@@ -344,6 +366,7 @@ impl UnreadState {
 impl UnreadState {
     /// A user has read up to this entry. Their sessions are told now, or when the count was looked up.
     pub(super) fn mark_read(&mut self, user: UserId, room: RoomId, seq: Seq, out: &mut Vec<Output>) {
+        self.keep_mark_for_load(user, room);
         let Some((mark, had_mentions)) = self.advance_mark(user, room, seq) else { return };
         let knows_deletions =
             self.rooms.get(&room).is_some_and(|watched| !watched.lacks_deletions_after(mark));
@@ -360,9 +383,10 @@ impl UnreadState {
     fn advance_mark(&mut self, user: UserId, room: RoomId, seq: Seq) -> Option<(Seq, bool)> {
         let connected = self.users.get_mut(&user)?;
         if let Some(load) = &mut connected.load {
-            load.marks.insert(room, seq);
+            load.marks.entry(room).and_modify(|known| *known = seq.max(*known)).or_insert(seq);
         }
         let (head, mark) = (self.rooms.get(&room)?.head, connected.mark_in(room)?);
+        self.totals.user_changed(user);
         // Marks that two nodes have passed on may overtake each other.
         if seq > mark.seq {
             *mark = head.at(seq);
@@ -399,7 +423,7 @@ impl UnreadState {
         let Some(mark) = mark.filter(|mark| mark.seq == seq) else { return };
         mark.totals = Some(log.read);
         if is_new_mark {
-            let Some(frame) = self.mark_frame(user, room) else { return };
+            let Some(frame) = self.mark_frame(user, room) else { return self.keep_mark(user, room) };
             out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer)));
         } else if let Some(head) = self.unread(user, room) {
             let (frame, awaits_entries) = (heads_frame(vec![head]), self.awaits_entries(room));
@@ -472,7 +496,8 @@ impl UnreadState {
         let Some(connected) = self.users.get_mut(&user).filter(|it| !it.is_in(room)) else { return };
         let watched = self.rooms.entry(room).or_insert_with(|| WatchedRoom::after(head.saturating_sub(1)));
         watched.members.insert(user);
-        connected.memberships.push(Membership { room, mark: watched.head.at(head) });
+        connected.add(Membership { room, mark: watched.head.at(head) });
+        self.start_totals(user);
         self.news.insert(room);
         self.head_changed(room, HeadUpdate::new(RoomCounts::without_totals(head)));
     }
@@ -492,6 +517,7 @@ impl UnreadState {
 
     fn unwatch(&mut self, user: UserId, room: RoomId) {
         self.mentions.remove(&(user, room));
+        self.totals.user_changed(user);
         let Some(watched) = self.rooms.get_mut(&room) else { return };
         watched.members.remove(&user);
         if watched.members.is_empty() {
@@ -508,12 +534,28 @@ impl WatchedRoom {
 }
 
 impl ConnectedUser {
+    /// Where the membership is, or else where it belongs.
+    fn place_of(&self, room: RoomId) -> Result<usize, usize> {
+        self.memberships.binary_search_by_key(&room, |membership| membership.room)
+    }
+
+    fn add(&mut self, membership: Membership) {
+        if let Err(place) = self.place_of(membership.room) {
+            self.memberships.insert(place, membership);
+        }
+    }
+
+    fn has_many_rooms(&self) -> bool {
+        self.memberships.len() > Totals::FEW_ROOMS
+    }
+
     fn is_in(&self, room: RoomId) -> bool {
-        self.memberships.iter().any(|membership| membership.room == room)
+        self.place_of(room).is_ok()
     }
 
     fn mark_in(&mut self, room: RoomId) -> Option<&mut RoomCounts> {
-        Some(&mut self.memberships.iter_mut().find(|membership| membership.room == room)?.mark)
+        let place = self.place_of(room).ok()?;
+        Some(&mut self.memberships[place].mark)
     }
 }
 

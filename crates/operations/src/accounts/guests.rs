@@ -8,7 +8,7 @@ use store::{
     accounts::{AccountKind, UserRecord},
     backends::BackendId,
     members::MemberState,
-    paging::joined_rooms,
+    paging::{first_joined_rooms, joined_rooms},
 };
 
 use crate::{
@@ -18,6 +18,8 @@ use crate::{
     principal::{Principal, SignedIn},
 };
 
+/// Rooms of the caller that are read at first. They usually decide.
+const OWN_ROOMS: usize = 1_000;
 /// Rooms of another user that are read. Beyond them, the caller's rooms are asked for that user.
 const THEIR_ROOMS: usize = 200;
 /// Users who are looked up at the same time.
@@ -73,7 +75,7 @@ impl Operations {
         {
             return Ok(users);
         }
-        let joined = joined_rooms(&*self.store, caller.user, |_| true).await?;
+        let joined = first_joined_rooms(&*self.store, caller.user, OWN_ROOMS, |_| true).await?;
         let some = joined.items.iter().map(|one| one.room.room).collect();
         let own = &OwnRooms { user: caller.user, some, are_all: joined.next.is_none() };
         let known = stream::iter(users)
@@ -101,6 +103,13 @@ impl Operations {
         for room in theirs.items.iter().filter(|_| !own.are_all) {
             if self.store.member(*room, own.user).await?.is_some_and(|member| member.is_joined()) {
                 return Ok(true);
+            }
+        }
+        if !own.are_all && theirs.next.is_some() {
+            for one in joined_rooms(&*self.store, own.user, |one| !own.some.contains(&one.room.room)).await? {
+                if self.store.member(one.room.room, other).await?.is_some() {
+                    return Ok(true);
+                }
             }
         }
         Ok(false)

@@ -145,7 +145,7 @@ impl Operations {
     pub async fn account_details(&self, by: Principal, user: UserId) -> Result<AccountDetails, Error> {
         self.require_administrator(by).await?;
         let summary = self.summarise_account(self.person(user).await?).await?;
-        let mut rooms = joined_rooms(&*self.store, user, |one| is_named(&one.room)).await?.items;
+        let mut rooms = joined_rooms(&*self.store, user, |one| is_named(&one.room)).await?;
         rooms.sort_by_cached_key(|one| store::fold(&one.room.name));
         let mut devices = self.store.sign_ins(user).await?;
         devices.retain(|session| session.expires_at > self.clock.now());

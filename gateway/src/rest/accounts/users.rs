@@ -11,7 +11,7 @@ use serde::Deserialize;
 use store::{
     accounts::MAX_BLOCKS,
     bots::{Scope, owner_of},
-    paging::joined_rooms,
+    paging::{first_joined_rooms, joined_rooms},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -26,6 +26,8 @@ use crate::rest::{
 
 /// The maximum number of ids in one query.
 const QUERY_IDS: usize = 100;
+/// Rooms of another user that are read in any case. Beyond them, the caller's rooms are asked for that user.
+const THEIR_ROOMS: usize = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -110,9 +112,17 @@ async fn shared(
 ) -> Result<Answer<All<RoomView>>, Problem> {
     let mine =
         joined_rooms(&*rest.store, caller.user, |one| one.room.visibility != Visibility::Direct).await?;
-    let mine: HashSet<RoomId> = mine.items.iter().map(|one| one.room.room).collect();
-    let both = joined_rooms(&*rest.store, user, |one| mine.contains(&one.room.room)).await?;
-    Ok(Answer(All { items: both.items.into_iter().map(|one| one.room.into()).collect() }))
+    // The other user may be in far more rooms, such as the system user of a backend.
+    let theirs = first_joined_rooms(&*rest.store, user, THEIR_ROOMS.max(mine.len()), |_| true).await?;
+    let known: HashSet<RoomId> = theirs.items.iter().map(|one| one.room.room).collect();
+    let mut items = Vec::new();
+    for room in mine.into_iter().map(|one| one.room) {
+        let is_shared = known.contains(&room.room)
+            || (theirs.next.is_some()
+                && rest.store.member(room.room, user).await?.is_some_and(|member| member.is_joined()));
+        items.extend(is_shared.then(|| RoomView::from(room)));
+    }
+    Ok(Answer(All { items }))
 }
 
 /// List the users you have blocked.

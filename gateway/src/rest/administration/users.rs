@@ -88,7 +88,7 @@ impl From<AccountSummary> for AdminAccount {
 struct AccountDetailsView {
     #[serde(flatten)]
     account: AdminAccount,
-    /// At most 1,000 of its rooms, without direct rooms and group conversations.
+    /// Its rooms, without direct rooms and group conversations.
     rooms: Vec<AccountRoom>,
     /// Its devices that are signed in.
     devices: Vec<DeviceView>,

@@ -6,10 +6,7 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
-use store::{
-    bots::Scope,
-    paging::{MAX_JOINED, joined_rooms},
-};
+use store::{bots::Scope, paging::first_joined_rooms};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -24,6 +21,8 @@ use crate::rest::{
 /// An answer ends after so many rooms, or after the room that passes so many bytes of bodies.
 const MAX_ROOMS: usize = 20;
 const MAX_BYTES: usize = 1024 * 1024;
+/// An account in more rooms is refused: each request has a position for every room, and reads every head.
+const MAX_JOINED: usize = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
@@ -131,14 +130,14 @@ async fn feed(
 
 async fn durable_rooms(rest: &Rest, caller: SignedIn) -> Result<Vec<RoomId>, Problem> {
     let only = caller.rights.only_room();
-    let rooms = joined_rooms(&*rest.store, caller.user, |one| {
+    let rooms = first_joined_rooms(&*rest.store, caller.user, MAX_JOINED, |one| {
         one.room.durability == Durability::Durable && only.is_none_or(|only| only == one.room.room)
     });
     let rooms = rooms.await?;
     if rooms.next.is_some() {
         return Err(Problem::new(
             ErrorCode::TooMany,
-            format!("the feed can't be complete for more than {MAX_JOINED} rooms"),
+            format!("the feed can't be complete for more than {MAX_JOINED} rooms: use a WebSocket"),
         ));
     }
     Ok(rooms.items.into_iter().map(|one| one.room.room).collect())

@@ -1,18 +1,24 @@
 //! The list of the threads that a user follows.
 
-use std::{cmp::Reverse, collections::HashMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, HashMap},
+};
 
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use operations::SignedIn;
-use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage};
+use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
     bots::Scope,
+    paging::MAX_EXAMINED,
     readable::Readable,
     reader::ReadAs,
     threads::{self, FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    timeline::thread_replies,
+    unread::erased,
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -20,17 +26,17 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
-    messages::threads::COUNTED,
     problem::Problem,
     routes::{Access, Permission},
     schema,
-    views::Items,
 };
 
 /// The maximum number of threads in a page.
 const LISTED: usize = 100;
 /// Rooms, and threads of each, that are read from the store at the same time.
 const CONCURRENT: usize = 4;
+/// Threads that begin within such a part of the log are read together. It divides a bucket of the log.
+const NEIGHBOURS: Seq = 256;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
@@ -51,6 +57,26 @@ struct ThreadsQuery {
     limit: Option<usize>,
     /// `next` of the previous page.
     cursor: Option<String>,
+    /// `true`: only threads with unread replies.
+    unread: Option<bool>,
+    /// Only the threads of this room.
+    #[param(value_type = Option<String>)]
+    room: Option<RoomId>,
+    /// With `room`: only the thread that begins with this message.
+    root: Option<Seq>,
+}
+
+/// A page of your threads.
+#[derive(Serialize, ToSchema)]
+struct FollowedThreadPage {
+    /// In the list's order.
+    items: Vec<FollowedThreadView>,
+    /// The `cursor` of the next page; null on the last one.
+    next: Option<String>,
+    /// Whether you have so many threads that the list may lack older ones. The filters find more. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    truncated: bool,
 }
 
 /// A thread that you follow.
@@ -114,71 +140,115 @@ struct Summary<'a> {
 struct RoomThreads<'a> {
     readable: Readable<'a>,
     threads: Vec<FollowedThread>,
+    /// Whether the store may have left out older ones.
+    has_older: bool,
 }
 
 /// List the threads that you follow in your rooms. Those with unread replies are on the first pages; each page has those with the
 /// newest replies first. You follow a thread that you have begun, written in or been mentioned in, until you stop following it.
 /// A new mention makes you follow it again. Of more than 1,000 threads, the list has the newest of each room.
 #[utoipa::path(get, path = "/v1/threads", tag = "threads", operation_id = "list_followed_threads",
-    params(ThreadsQuery), responses((status = 200, body = Items<FollowedThreadView>)))]
+    params(ThreadsQuery), responses((status = 200, body = FollowedThreadPage)))]
 async fn mine(
     State(rest): State<Rest>,
     caller: SignedIn,
     Query(query): Query<ThreadsQuery>,
-) -> Result<Answer<Items<FollowedThreadView>>, Problem> {
+) -> Result<Answer<FollowedThreadPage>, Problem> {
     let invalid = || Problem::field("cursor", "belongs to another list");
-    let after = query.cursor.map(|cursor| Place::parse(&cursor).ok_or_else(invalid)).transpose()?;
+    let after = query.cursor.as_deref().map(|cursor| Place::parse(cursor).ok_or_else(invalid)).transpose()?;
     let limit = query.limit.unwrap_or(LISTED).clamp(1, LISTED);
-    let mut page = summaries(&*rest.store, caller.user).await?;
-    page.retain(|thread| Some(thread.place) > after);
+    if query.root.is_some_and(|root| query.room.is_none() || root > MAX_COUNTER) {
+        return Err(Problem::field("root", "a message of the room in `room`"));
+    }
+    let (mut page, truncated) = summaries(&*rest.store, caller.user, &query).await?;
+    page.retain(|thread| Some(thread.place) > after && (thread.unread > 0 || query.unread != Some(true)));
     page.sort_by_key(|thread| thread.place);
     let next = (page.len() > limit).then(|| page[limit - 1].place.cursor());
     page.truncate(limit);
     let mut items = views(page).await?;
     items.sort_by_key(|thread| Reverse((thread.last.entry.at, thread.room, thread.last.entry.seq)));
-    Ok(Answer(Items { items, next }))
+    Ok(Answer(FollowedThreadPage { items, next, truncated }))
 }
 
-/// The threads with replies that a user follows. Who has left a room keeps following its threads, in case they come back.
-async fn summaries(store: &dyn Store, user: UserId) -> Result<Vec<Summary<'_>>, StoreError> {
-    let mut lookups = Vec::new();
-    for room in store.rooms_with_threads(user).await? {
-        lookups.push(followed_in(store, user, room));
-    }
+/// The threads with replies that a user follows, and whether some are left out. Who has left a room keeps following its threads, in
+/// case they come back.
+async fn summaries<'a>(
+    store: &'a dyn Store,
+    user: UserId,
+    query: &ThreadsQuery,
+) -> Result<(Vec<Summary<'a>>, bool), StoreError> {
+    let ids = match query.room {
+        Some(room) => vec![room],
+        None => store.rooms_with_threads(user).await?,
+    };
+    let lookups: Vec<_> = ids.iter().map(|room| followed_in(store, user, *room, query)).collect();
     let rooms: Vec<_> = stream::iter(lookups).buffered(CONCURRENT).try_collect().await?;
     let rooms: Vec<_> = rooms.into_iter().flatten().collect();
     let share = fair_share(rooms.iter().map(|room| room.threads.len()).collect());
+    let is_truncated =
+        ids.len() >= MAX_EXAMINED || rooms.iter().any(|room| room.has_older || room.threads.len() > share);
     let mut lookups = Vec::new();
     for mut room in rooms {
         room.threads.truncate(share);
         lookups.push(summarise(store, room));
     }
-    stream::iter(lookups).buffered(CONCURRENT).try_concat().await
+    Ok((stream::iter(lookups).buffered(CONCURRENT).try_concat().await?, is_truncated))
 }
 
-async fn followed_in(
-    store: &dyn Store,
+async fn followed_in<'a>(
+    store: &'a dyn Store,
     user: UserId,
     room: RoomId,
-) -> Result<Option<RoomThreads<'_>>, StoreError> {
-    let mut threads = store.threads_in(user, room).await?;
+    query: &ThreadsQuery,
+) -> Result<Option<RoomThreads<'a>>, StoreError> {
+    let mut threads = match query.root {
+        Some(root) => vec![store.thread_of(user, room, root).await?],
+        None => store.threads_in(user, room).await?,
+    };
+    let has_older = threads.len() >= MAX_FOLLOWED;
     threads.retain(|thread| thread.following == Some(true));
-    if threads.is_empty() {
+    if query.unread == Some(true) {
+        // Most rooms have no unread thread, and need no further read.
+        let newest: HashMap<Seq, Seq> =
+            replies_in(store, &threads).await?.iter().map(|reply| (reply.root, reply.seq)).collect();
+        threads.retain(|thread| newest.get(&thread.root).is_some_and(|seq| *seq > thread.read));
+    }
+    if threads.is_empty() && !has_older {
         return Ok(None);
     }
     let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else { return Ok(None) };
     threads.retain(|thread| readable.contains(thread.root));
-    Ok(Some(RoomThreads { readable, threads }))
+    Ok(Some(RoomThreads { readable, threads, has_older }))
 }
 
-/// How many threads each room may have, so that all have at most [`MAX_FOLLOWED`] and no room takes the place of others.
+/// The replies in threads of one room, which are given newest first. Those of each thread are together and in order.
+async fn replies_in(store: &dyn Store, threads: &[FollowedThread]) -> Result<Vec<ThreadEntry>, StoreError> {
+    let part = |thread: &FollowedThread| thread.root.saturating_sub(1) / NEIGHBOURS;
+    let reads: Vec<_> = threads
+        .chunk_by(|one, next| part(one) == part(next))
+        .map(|near| replies_in_neighbours(store, near))
+        .collect();
+    stream::iter(reads).buffered(CONCURRENT).try_concat().await
+}
+
+async fn replies_in_neighbours(
+    store: &dyn Store,
+    threads: &[FollowedThread],
+) -> Result<Vec<ThreadEntry>, StoreError> {
+    let Some((newest, oldest)) = threads.first().zip(threads.last()) else { return Ok(Vec::new()) };
+    let mut replies = thread_replies(store, newest.room, oldest.root, newest.root).await?;
+    replies.retain(|reply| threads.iter().any(|thread| thread.root == reply.root));
+    Ok(replies)
+}
+
+/// How many threads each room may have, so that all have at most [`MAX_FOLLOWED`] and no room takes the place of others. At least one.
 fn fair_share(mut counts: Vec<usize>) -> usize {
     counts.sort_unstable();
     let mut left = MAX_FOLLOWED;
     for (place, count) in counts.iter().enumerate() {
         let share = left / (counts.len() - place);
         if *count > share {
-            return share;
+            return share.max(1);
         }
         left -= count;
     }
@@ -186,14 +256,18 @@ fn fair_share(mut counts: Vec<usize>) -> usize {
 }
 
 async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<Summary<'a>>, StoreError> {
-    let RoomThreads { readable, threads } = room;
+    let RoomThreads { readable, threads, .. } = room;
     let room = readable.room();
     let marks: HashMap<Seq, Seq> = threads.iter().map(|thread| (thread.root, thread.read)).collect();
-    let read = |thread: FollowedThread| store.thread_entries(room, thread.root, thread.root, COUNTED);
-    let mut replies: Vec<ThreadEntry> =
-        stream::iter(threads).map(read).buffered(CONCURRENT).try_concat().await?;
+    let mut replies = replies_in(store, &threads).await?;
     replies.retain(|reply| readable.contains(reply.seq));
     let replies = threads::without_deleted(store, room, replies).await?;
+    let is_new = |reply: &&ThreadEntry| marks.get(&reply.root).is_some_and(|read| reply.seq > *read);
+    let first_new = replies.iter().filter(is_new).map(|reply| reply.seq).min();
+    let erased = match first_new {
+        Some(seq) => erased::after(store, room, seq - 1).await?,
+        None => BTreeSet::new(),
+    };
     let threads: Vec<&[ThreadEntry]> = replies.chunk_by(|one, next| one.root == next.root).collect();
     let lasts: Vec<Seq> = threads.iter().filter_map(|thread| Some(thread.last()?.seq)).collect();
     let times: HashMap<Seq, Millis> =
@@ -201,7 +275,8 @@ async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<S
     let summary = |thread: &[ThreadEntry]| {
         let ThreadEntry { root, seq: last } = *thread.last()?;
         let read = *marks.get(&root)?;
-        let unread = thread.iter().filter(|reply| reply.seq > read).count() as u64;
+        let unread =
+            thread.iter().filter(|reply| reply.seq > read && !erased.contains(&reply.seq)).count() as u64;
         let place = Place { is_read: unread == 0, last_at: Reverse(*times.get(&last)?), room, root };
         Some(Summary { readable, place, replies: thread.len() as u64, unread, last, read })
     };
@@ -237,5 +312,6 @@ mod tests {
         assert_eq!(fair_share(vec![3, 400]), MAX_FOLLOWED);
         assert_eq!(fair_share(vec![1_000, 3, 7]), 990);
         assert_eq!(fair_share(vec![900, 900, 10]), 495);
+        assert_eq!(fair_share(vec![2; 1_001]), 1);
     }
 }

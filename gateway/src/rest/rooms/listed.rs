@@ -72,7 +72,7 @@ impl RestContext {
 }
 
 /// The people after whom a room is named. A room for notes to oneself is named after its only member.
-fn others(listed: &ListedRoom) -> impl Iterator<Item = UserId> {
+pub(super) fn others(listed: &ListedRoom) -> impl Iterator<Item = UserId> {
     let UserRoom { room, member } = &listed.mine;
     let is_own = room.visibility == Visibility::Direct && room.room == direct_room(member.user, member.user);
     listed.people.iter().copied().filter(move |other| is_own || *other != member.user)

@@ -6,7 +6,7 @@ use actors::session::Refusal;
 use operations::auth::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, ErrorCode, ServerFrame,
-    client::{History, HistoryFrom, RequestId},
+    client::{Authors, History, HistoryFrom, RequestId},
     server::{Page, Refreshed},
 };
 
@@ -52,6 +52,21 @@ impl SessionState {
         }
     }
 
+    pub(super) fn authors(&mut self, now: Now, request: Authors) -> Vec<SessionAction> {
+        let id = Some(request.id);
+        self.heard_at = now.uptime;
+        if let Err(wait) = self.frames.take(self.settings.frames, now.uptime) {
+            return self.abused(now).map_or_else(|| limited(id, wait), |end| vec![end]);
+        }
+        if request.users.len() > Authors::MAX_USERS {
+            return refused(id, ErrorCode::TooMany, format!("at most {} users at once", Authors::MAX_USERS));
+        }
+        if !self.rooms.is_subscribed(request.room) {
+            return refused(id, ErrorCode::Invalid, "the room is not open".into());
+        }
+        self.work(id, Work::Authors(request))
+    }
+
     pub(super) fn work_done(&mut self, now: Now, result: WorkResult) -> Vec<SessionAction> {
         match result {
             WorkResult::Page(history, Ok(page)) => {
@@ -64,7 +79,10 @@ impl SessionState {
             WorkResult::CatchUp { room, at, read } => self.catch_up_read(now, room, at, read),
             WorkResult::Mark(room, Err(refusal)) => vec![SessionAction::error(None, Some(room), refusal)],
             WorkResult::Watch(Err(refusal)) => vec![SessionAction::error(None, None, refusal)],
-            WorkResult::Mark(_, Ok(())) | WorkResult::Watch(Ok(())) => Vec::new(),
+            WorkResult::Authors(id, Err(refusal)) => vec![SessionAction::error(Some(id), None, refusal)],
+            WorkResult::Mark(_, Ok(())) | WorkResult::Authors(_, Ok(())) | WorkResult::Watch(Ok(())) => {
+                Vec::new()
+            }
             WorkResult::Refresh(id, Ok(identity)) => self.refreshed(id, &identity),
             WorkResult::Refresh(_, Err(ErrorCode::Disabled)) => {
                 vec![SessionAction::End(SocketEnd::Close(CloseCode::Disabled))]

@@ -49,6 +49,7 @@ impl UnreadState {
     /// Takes what the answer to a query says of a room. Returns whether it is news for members who are already here.
     pub(super) fn note_log(&mut self, room: RoomId, log: &LogCounts) -> bool {
         let Some(watched) = self.rooms.get_mut(&room) else { return false };
+        self.totals.room_changed(room);
         let is_new = watched.head.advance(RoomCounts::new(log.head, log.total));
         watched.deleted.discard_upto(log.removed_upto);
         let deleted = watched.add_deleted(&log.deleted);

@@ -84,20 +84,26 @@ impl UnreadState {
         let connected = self.users.entry(user).or_default();
         let waits_since = (!connected.is_loaded || !self.is_alone).then_some(self.events);
         connected.sessions.retain(|other| other.session.id != session.id);
+        let wants_totals = session.outbox.wants_totals();
+        let wants_heads = !(wants_totals && connected.has_many_rooms());
         // Most users have one session.
         connected.sessions.reserve_exact(1);
         connected.sessions.push(UnreadSession {
             session: session.clone(),
             open: Vec::new(),
             wants_latest: session.outbox.wants_latest(),
+            wants_totals,
             waits_since,
             starting: None,
         });
         if waits_since.is_some() {
             self.start_load(user, out);
-        } else if let Some(frame) = self.all_heads(user, &HashSet::new()) {
+            return;
+        }
+        if wants_heads && let Some(frame) = self.all_heads(user, &HashSet::new()) {
             out.push(Output::Push(session, frame, FrameClass::Answer));
         }
+        self.send_first_totals(user, out);
     }
 
     /// Keeps the guard until the session is told of its rooms.
@@ -121,6 +127,7 @@ impl UnreadState {
     /// Drops a user who has no sessions.
     pub(crate) fn left(&mut self, user: UserId) {
         if self.users.get(&user).is_some_and(|connected| connected.sessions.is_empty()) {
+            self.totals.forget(user);
             let memberships = self.users.remove(&user).into_iter().flat_map(|gone| gone.memberships);
             memberships.for_each(|membership| self.unwatch(user, membership.room));
         }
@@ -167,12 +174,11 @@ impl UnreadState {
             self.outdated.has_failed = true;
             return;
         };
-        let marked: Vec<RoomId> = load.marks.keys().copied().collect();
         let held_back = self.apply_load(user, *load, loaded, out);
         // The first counts, and then the marks that were set while the sessions waited.
-        let mut frames = Vec::from_iter(self.all_heads(user, &held_back));
-        frames.extend(marked.iter().filter_map(|room| self.mark_frame(user, *room)));
+        let frames = Vec::from_iter(self.all_heads(user, &held_back));
         self.serve_waiting(user, serves_before, &frames, out);
+        self.tell_kept_marks_of(user, out);
         let mut sessions = self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions);
         if sessions.any(|session| session.waits_since.is_some()) {
             self.start_load(user, out);
@@ -182,12 +188,17 @@ impl UnreadState {
     fn serve_waiting(&mut self, user: UserId, before: u64, frames: &[ServerFrame], out: &mut Vec<Output>) {
         let Some(connected) = self.users.get_mut(&user) else { return };
         connected.is_loaded = true;
+        let (has_many_rooms, mut has_served) = (connected.has_many_rooms(), false);
         for session in &mut connected.sessions {
             if session.waits_since.take_if(|since| *since < before).is_some() {
                 session.starting = None;
-                out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
+                has_served = true;
+                if !(session.wants_totals && has_many_rooms) {
+                    out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
+                }
             }
         }
+        if has_served { self.send_first_totals(user, out) } else { self.start_totals(user) }
     }
 
     /// Takes a user's rooms, then what has changed during the load, and corrects what sessions were shown before. Returns the rooms
@@ -202,13 +213,11 @@ impl UnreadState {
         let before = self.shown(user);
         let heads: Vec<_> = loaded.rooms.iter().map(|loaded| (loaded.room, loaded.log.head)).collect();
         let is_unchanged = |room: &RoomId| !load.joined_or_left.contains(room);
-        if loaded.are_all {
-            // The user may have left rooms without this node's knowledge.
-            let found: HashSet<RoomId> = loaded.rooms.iter().map(|loaded| loaded.room).collect();
-            let known = self.memberships(user).map(|membership| membership.room);
-            let gone: Vec<_> = known.filter(|room| !found.contains(room) && is_unchanged(room)).collect();
-            gone.into_iter().for_each(|room| self.removed(user, room, ErrorCode::NotAMember, out));
-        }
+        // The user may have left rooms without this node's knowledge.
+        let found: HashSet<RoomId> = loaded.rooms.iter().map(|loaded| loaded.room).collect();
+        let known = self.memberships(user).map(|membership| membership.room);
+        let gone: Vec<_> = known.filter(|room| !found.contains(room) && is_unchanged(room)).collect();
+        gone.into_iter().for_each(|room| self.removed(user, room, ErrorCode::NotAMember, out));
         let rooms = loaded.rooms.into_iter().filter(|loaded| is_unchanged(&loaded.room));
         let missed: Vec<_> = rooms.flat_map(|room| self.add_room(user, room)).collect();
         for (room, seq) in load.marks {
@@ -239,7 +248,7 @@ impl UnreadState {
         let watched = self.rooms.entry(room).or_default();
         let Some(connected) = self.users.get_mut(&user) else { return Vec::new() };
         if watched.members.insert(user) {
-            connected.memberships.push(Membership { room, mark });
+            connected.add(Membership { room, mark });
         } else {
             self.advance_mark(user, room, mark.seq);
             if let Some(known) = self.users.get_mut(&user).and_then(|connected| connected.mark_in(room)) {
@@ -258,7 +267,7 @@ impl UnreadState {
     }
 
     fn send_corrections(
-        &self,
+        &mut self,
         user: UserId,
         before: &Shown,
         held_back: &HashSet<RoomId>,
@@ -268,7 +277,10 @@ impl UnreadState {
         for (room, (head, mark)) in self.shown(user) {
             let (old_head, old_mark) = before.get(&room).copied().unwrap_or((None, mark));
             if mark != old_mark {
-                frames.extend(self.mark_frame(user, room));
+                match self.mark_frame(user, room) {
+                    Some(frame) => frames.push(frame),
+                    None => self.keep_mark(user, room),
+                }
             }
             heads.extend(head.filter(|head| old_head != Some(*head) && !held_back.contains(&room)));
         }
@@ -336,6 +348,7 @@ impl UnreadState {
         let mut loads = self.users.values().filter_map(|connected| connected.load.as_ref());
         if now - at >= MEMORY && loads.all(|load| load.number > event) {
             self.outdated.forgot_at = Some((now, self.events));
+            self.authors.retain(|(_, room)| self.rooms.contains_key(room));
             self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];
         }
     }

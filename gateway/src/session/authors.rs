@@ -1,0 +1,40 @@
+//! Answers `authors`. Unlike a REST request, it needs no read to authenticate the reader.
+
+use std::sync::Arc;
+
+use actors::{
+    Session,
+    session::{FrameClass, PushOutcome, Refusal},
+};
+use protocol::{ErrorCode, Millis, UserId, client::Authors, server::Profiles};
+use serde_json::Value;
+use store::{Store, StoreError};
+
+use super::gateway_context::GatewayContext;
+use crate::{Frames, rest::views::complete_profiles};
+
+/// Pushes the profiles to a session that has the room open.
+pub(super) async fn answer(
+    gateway: &GatewayContext,
+    session: &Session,
+    request: Authors,
+) -> Result<(), Refusal> {
+    let (mut profiles, now) = (Profiles { id: request.id, users: Vec::new() }, gateway.clock.now());
+    for user in request.users {
+        let profile = gateway.users.author_profile(request.room, user, move |store| read(store, user, now));
+        profiles.users.extend(profile.await?);
+    }
+    // It may be larger than the reserve for answers.
+    match session.outbox.push(&[Frames.profiles(&profiles, session.outbox.encoding())], FrameClass::Stream) {
+        PushOutcome::Taken | PushOutcome::Dead => Ok(()),
+        PushOutcome::Full => Err(Refusal::new(
+            ErrorCode::Overloaded,
+            "the profiles don't fit into the connection's buffer: use REST",
+        )),
+    }
+}
+
+async fn read(store: Arc<dyn Store>, user: UserId, now: Millis) -> Result<Option<Value>, StoreError> {
+    let profile = complete_profiles(&*store, store.users(&[user]).await?, now).await?.pop();
+    Ok(profile.and_then(|profile| serde_json::to_value(profile).ok()))
+}
