@@ -41,8 +41,7 @@ impl Operations {
     /// `conflict` for other users, unless they have no other way in because passwords are off and they are not linked.
     pub async fn create_sign_in_link(&self, user: UserId) -> Result<(String, Millis), Error> {
         let account = self.enabled_person(user).await?;
-        let has_other_way = self.policy.passwords || self.is_linked(user).await?;
-        if has_other_way && self.permissions(user).await?.administration.is_none() {
+        if !self.may_use_sign_in_link(user).await? {
             let reason = format!("{} is no administrator: run `rookery admin appoint` first", account.name);
             return Err(Error::new(ErrorCode::Conflict, reason));
         }
@@ -73,11 +72,19 @@ impl Operations {
             self.refuse_linked(token.user).await?;
             return self.start_session_without_provider(account, device).await;
         }
+        if !account.is_closed() && !self.may_use_sign_in_link(token.user).await? {
+            return Err(SignInToken::unknown());
+        }
         let account = self.lift_suspension(Principal::Operator, account).await?;
         let tokens = self.start_session(account, device).await?;
         self.note_confirmation(token.user, tokens.device, CONFIRMED).await?;
         self.note_session_without_provider(token.user, tokens.device).await?;
         Ok(tokens)
+    }
+
+    async fn may_use_sign_in_link(&self, user: UserId) -> Result<bool, Error> {
+        let has_other_way = self.policy.passwords || self.is_linked(user).await?;
+        Ok(!has_other_way || self.permissions(user).await?.administration.is_some())
     }
 
     pub(crate) async fn create_sign_in_token(&self, account: &UserRecord) -> Result<String, Error> {

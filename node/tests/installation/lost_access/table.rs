@@ -176,6 +176,15 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::LateAnswer | Holding::PushSubscription => room.filter(|_| has_devices),
         Holding::AdministratorRole => admin,
         Holding::Login => login,
+        // It is only for administrators.
+        Holding::SignInLink
+            if matches!(
+                loss,
+                Loss::ServerRoleRemoved | Loss::MadeGuest | Loss::GuestAndBack | Loss::DisabledAndBack
+            ) =>
+        {
+            NO
+        }
         Holding::SignInLink => link,
         Holding::ConfirmationLink => link.filter(|_| has_password),
         Holding::ReceivedResetLink => reset,
