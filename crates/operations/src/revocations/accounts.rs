@@ -153,8 +153,7 @@ impl Comparison<'_> {
                 self.mirror("sign_in_methods", kind, key).await?;
             }
         }
-        // A sign-out since the backup must still hold against the provider's cookie.
-        self.restored.require_reauthentication(user).await
+        self.restored.copy_sign_out_time(self.replaced, user).await
     }
 
     /// Revokes the sessions that were revoked, and gives a bot the tokens that it had last.

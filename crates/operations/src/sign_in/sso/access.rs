@@ -127,7 +127,7 @@ impl Record for ProviderAccess {
 }
 
 impl ProviderAccess {
-    fn none(user: UserId) -> Self {
+    pub(super) fn none(user: UserId) -> Self {
         Self { user, ..Self::default() }
     }
 

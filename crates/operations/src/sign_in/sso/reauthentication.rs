@@ -8,7 +8,12 @@ use std::net::IpAddr;
 use identity::oidc::{Attempt, Claims, Provider};
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
+use store::{
+    Store,
+    documents::{Record, Records},
+};
 
+use super::access::ProviderAccess;
 use crate::{
     context::Operations,
     error::{Error, NextStep},
@@ -35,6 +40,16 @@ impl Operations {
     pub(crate) async fn require_reauthentication(&self, user: UserId) -> Result<(), Error> {
         if self.is_linked(user).await? {
             self.change_access(user, |access| access.signed_out_at = Some(self.clock.now())).await?;
+        }
+        Ok(())
+    }
+
+    /// After a restore, a sign-out since the backup must still hold against the provider's cookie.
+    pub(crate) async fn copy_sign_out_time(&self, replaced: &dyn Store, user: UserId) -> Result<(), Error> {
+        if let Some(later) =
+            Records::<ProviderAccess>::new(replaced).get(ProviderAccess::none(user).key()).await?
+        {
+            self.change_access(user, |access| access.signed_out_at = later.signed_out_at).await?;
         }
         Ok(())
     }
