@@ -3,6 +3,7 @@
   import { onMount } from "svelte";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { unfurlerOf } from "../lib/messages/unfurlers.js";
   import { isConversation } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
@@ -26,7 +27,7 @@
     previews!.enabled = enabled;
     await attempt.run(() => ask("PUT", { enabled }));
     if (attempt.failure) previews!.enabled = !enabled;
-    else chat.log(room.id).unfurler.refresh();
+    else unfurlerOf(room.id).refresh();
   }
 </script>
 

@@ -1,6 +1,6 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isChange, isMessage, isOnlyInThread, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
+  isMessage, isOnlyInThread, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
   type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
   type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
@@ -31,7 +31,6 @@ import { loadShell } from "./page/shell.js";
 import { steadyNow } from "./time/steady.js";
 import { browser, tab } from "./storage/storage.js";
 import { Threads } from "./threads/threads.svelte.js";
-import { editOf } from "./messages/unfurls.js";
 
 /** Set while somebody is signed in, so that the page does not try to refresh a session that does not exist. */
 const SIGNED_IN = "signed_in";
@@ -124,10 +123,7 @@ class Chat {
     rookery.on("state", ({ retryAt, ...link }) => {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
       if (link.state !== "ready") return;
-      for (const log of this.#logs.values()) {
-        log.present.refresh();
-        log.unfurler.refresh();
-      }
+      for (const log of this.#logs.values()) log.present.refresh();
     });
     rookery.on("rooms", (rooms) => {
       if (!this.started) return;
@@ -158,7 +154,6 @@ class Chat {
     rookery.timelines.on("entries", ({ room, entries }) => {
       void this.#logs.get(room)?.heard(entries);
       this.pins.heard(room, entries);
-      if (entries.some(isChange)) for (const log of this.#logs.values()) log.unfurler.heard(room, entries);
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // As on the server, writing in the room moves its mark. A deleted reply does not say whether it was in a thread.
@@ -309,11 +304,6 @@ class Chat {
   react(room: Id, { seq, reactions }: MessageLine, emoji: string): void {
     const known = reactions.find((reaction) => reactionKey(reaction.emoji) === reactionKey(emoji));
     this.rookery.react(room, seq, known?.emoji ?? emoji, known?.users.includes(this.me?.id ?? ""));
-  }
-
-  /** Hides the link previews of one of the user's messages for everybody, or shows them again. */
-  hidePreviews(room: Id, { seq, text, files, body }: MessageLine, isHidden: boolean): void {
-    this.rookery.send(room, editOf(text, files, isHidden, body["data"]), { kind: "edit", target: seq });
   }
 
   room(id: Id): ListedRoom | undefined {

@@ -22,6 +22,7 @@
   import { badgeOf } from "../lib/messages/author.js";
   import { foreignPictures, leadOf } from "../lib/messages/cards.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
   import { claimsOf } from "../lib/messages/claims.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated, isRightToLeft } from "../lib/markup/direction.js";
@@ -67,7 +68,8 @@
     const all = [mayHavePreviews ? line.text : "", ...(sender ? foreignPictures(sender, cards) : [])].join("\n").trim();
     return all && !line.masked && !chat.room(room)?.encrypted && chat.room(room)?.durability === "durable" ? all : "";
   });
-  const unfurled = $derived(subject ? chat.log(room).unfurler.of(line.seq, subject) : NOTHING);
+  const unfurler = $derived(unfurlerOf(room));
+  const unfurled = $derived(subject ? unfurler.of(line.seq, subject) : NOTHING);
   const seq = $derived(line.seq);
   const watched = $derived(subject && chat.started ? watch(seq, subject) : undefined);
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
@@ -85,12 +87,12 @@
   $effect(() => void (active || (wasPressed = false)));
 
   function watch(seq: number, subject: string) {
-    return whileOnScreen(() => chat.log(room).unfurler.watch(seq, subject));
+    return whileOnScreen(() => unfurler.watch(seq, subject));
   }
 
   /** The button disappears with the previews, so the keyboard goes to the message. */
-  function hidePreviews() {
-    chat.hidePreviews(room, line, true);
+  function onhide() {
+    hidePreviews(room, line, true);
     article.focus({ preventScroll: true });
   }
 </script>
@@ -132,7 +134,7 @@
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
       {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
-      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? hidePreviews : undefined} />{/if}
+      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? onhide : undefined} />{/if}
     {/if}
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>

@@ -2,6 +2,7 @@
   import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { unfurlerOf } from "../lib/messages/unfurlers.js";
   import { gist } from "../lib/messages/gist.js";
   import { estimateHeight } from "../lib/timeline/estimates.js";
   import { focusedElement, isEmbedded } from "../lib/page/host.js";
@@ -58,6 +59,7 @@
   /** Replies are in their thread. The room has those that have failed, too: the thread may be closed. */
   const pending = $derived(unsent.filter((item) => (thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown")));
   const log = untrack(() => chat.log(room.id));
+  const unfurler = unfurlerOf(log.room);
   const me = $derived(chat.me?.id ?? "");
   let box: HTMLElement;
   let rows: HTMLElement;
@@ -105,8 +107,8 @@
   onMount(() => {
     // The room's list decides when they appear.
     if (thread) return;
-    log.unfurler.present = present;
-    return () => void (log.unfurler.present === present && (log.unfurler.present = null));
+    unfurler.present = present;
+    return () => void (unfurler.present === present && (unfurler.present = null));
   });
 
   async function present(show: () => void) {

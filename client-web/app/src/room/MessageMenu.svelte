@@ -2,6 +2,7 @@
   import type { ListedRoom } from "@rookery/sdk";
   import { tick } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { hidePreviews } from "../lib/messages/unfurlers.js";
   import { isConversation, isNotices, isReadOnly } from "../lib/rooms/conversations.js";
   import { likes } from "../lib/composer/emoji.svelte.js";
   import { isEmbedded } from "../lib/page/host.js";
@@ -76,7 +77,7 @@
   {#if line.versions.length || (line.isEdited && room.durability === "durable")}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
   {#if !readOnly && line.from === chat.me?.id && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
     {@const isHidden = hidesPreviews(line.body)}
-    <button class="item" role="menuitem" type="button" onclick={() => { chat.hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
+    <button class="item" role="menuitem" type="button" onclick={() => { hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
   {/if}
   {#if onunread}<button class="item" role="menuitem" type="button" onclick={onunread}><Icon name="unread" />{t.markUnread}</button>{/if}
   {#if line.from !== chat.me?.id && !isNotices(room) && !isSystemIn(room, line.from)}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}

@@ -1,11 +1,10 @@
-/** What the message list of a room shows besides the SDK's live timeline: its pages, quoted messages and link previews. */
+/** What the message list of a room shows besides the SDK's live timeline: its pages and quoted messages. */
 import { filesOf, isOnlyInThread, textOf, threadOf, type Entry, type FileInfo, type Id, type Rookery, type Seq, type Timeline, type TimelinePage } from "@rookery/sdk";
 import { isEmbedded } from "../page/host.js";
 import { t } from "../settings/language.svelte.js";
 import { Pages } from "./pages.svelte.js";
 import { fromExcerpt, show, type Excerpt, type Shown } from "./past.js";
 import { PresentMessages } from "../messages/present.svelte.js";
-import { Unfurler } from "../messages/unfurler.svelte.js";
 
 /** The message that a reply is about, where it is not in the list. */
 export interface Quotation {
@@ -18,14 +17,12 @@ export interface Quotation {
 /** See the top of this file. */
 export class RoomLog extends Pages {
   readonly present: PresentMessages;
-  readonly unfurler: Unfurler;
   /** The pages of the room's open threads. */
   readonly threads = new Set<Pages>();
 
   constructor(rookery: Rookery, room: Id, copy: Excerpt | null = null) {
     super(rookery, room, { events: true, ...(isEmbedded && { replies: true }) }, copy && fromExcerpt(copy));
     this.present = new PresentMessages(rookery.rest, room);
-    this.unfurler = new Unfurler(rookery.auth, room);
   }
 
   shown(timeline: Timeline): Shown {
