@@ -98,12 +98,14 @@ describe("what others do", () => {
     await until(() => last().replyTo!.text === "a new question", "the edited quote");
   });
 
-  test("people who rename themselves are renamed, in messages and in the list of rooms", async () => {
+  test.each([true, false])("people who rename themselves are renamed, in messages and in the list of rooms (announced: %s)", async (isAnnounced) => {
+    world.server.knowsAuthors = isAnnounced;
     say("bob", { text: "I am Bob" });
     await until(() => last()?.from.name === "Bob", "the name");
     alice.learnRoom({ ...alice.room(room.id)!, peer: { id: id("bob"), name: "bob", display_name: "Bob", colour: "#000000" } });
     world.server.name("bob", "Robert");
-    await world.clock.advance(5 * 60_000);
+    if (isAnnounced) world.server.tellAll({ type: "changed", profiles: [id("bob")] });
+    else await world.clock.advance(5 * 60_000);
     say("bob", { text: "call me Robert" });
     await until(() => messages().every((message) => message.from.name === "Robert"), "the new name");
     expect(alice.room(room.id)!.peer!.display_name).toBe("Robert");

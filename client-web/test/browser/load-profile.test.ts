@@ -102,6 +102,9 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
   await settle();
 
   await step("connect", async () => {
+    // Messages come with profiles, which saves a request if they arrive first. The profile has the more expensive order.
+    const asked = page.waitForRequest("**/v1/users/query");
+    await page.route(/\/timeline\?/, (route) => asked.then(() => route.continue()));
     await page.reload();
     await ada.ready();
     await ada.hears("Good morning");

@@ -76,7 +76,7 @@ export class Conversations {
     conversation.messages = keepSame(conversation.messages, messages);
     conversation.isCurrent = true;
     if (missing.length) void this.#load(room, missing);
-    const isOpened = timeline.live && lastSeq(timeline) >= timeline.head;
+    const isOpened = (timeline.live || timelines.isParked(room)) && lastSeq(timeline) >= timeline.head;
     if (isOpened && !conversation.history && messages.length < FIRST_SCREEN && hasOlder(timeline)) {
       // The next change of the room asks again, unless the server lacks the route.
       this.#history(room).older().catch(({ status }: Refusal) => status === 404 || (conversation.history = undefined));

@@ -62,7 +62,8 @@ export abstract class Pages {
     const isUndone = deletions.some((entry) => outdatesPage(entry, [...entriesIn(past), ...timeline.entries], past.head));
     if (!isUndone && timeline.base <= past.since) return;
     this.#isOutdated = true;
-    if (!this.failed) await this.#replace();
+    // Entries may still arrive after the user has left the room.
+    if (!this.failed && this.rookery.timelines.isOpen(this.room)) await this.#replace();
   }
 
   get #now(): Shown {
