@@ -56,7 +56,7 @@ export class Credentials {
   }
 
   /** Returns the findings of a `test`. A `link` is refused with `taken` if the identity belongs to another account. */
-  async complete(response: ProviderResponse): Promise<ProviderCheck[]> {
+  async complete({ link_token: _, ...response }: ProviderResponse): Promise<ProviderCheck[]> {
     return (await this.ask<{ checks: ProviderCheck[] }>("POST", "/v1/me/sso/responses", response)).checks;
   }
 
