@@ -135,7 +135,7 @@ async fn a_message_reaches_the_feed_of_a_backend_with_fewer_reads_than_it_has_ro
 
 #[tokio::test]
 async fn the_actions_of_a_busy_user_take_few_reads_also_at_ten_times_the_size() {
-    for (factor, limits) in [(1, [40, 10, 10, 11, 20, 3]), (10, [40, 30, 10, 83, 20, 3])] {
+    for (factor, limits) in [(1, [18, 6, 6, 11, 16, 3]), (10, [18, 12, 6, 83, 16, 3])] {
         let server = server();
         let mut user = BusyUser::create(&server, factor).await;
         for (action, most) in Action::ALL.into_iter().zip(limits) {

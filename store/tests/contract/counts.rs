@@ -185,8 +185,8 @@ async fn a_count_with_many_deletions_takes_few_queries_over_cql() {
     drop(committed(ownership.append(&store, batch(rows, &mut random)).await));
     let before = store.stats().reads;
     assert_eq!(unread(&store, &[10]).await[0].messages, 1_950);
-    // The newest bucket, the end of the log, what the tables may lack, the mark's row, the deletions, and their rows.
-    assert!(store.stats().reads - before <= 6, "{} reads", store.stats().reads - before);
+    // The newest bucket, the end of the log, what the tables may lack, the mark's row, the deletions, their rows, and the erasures.
+    assert!(store.stats().reads - before <= 7, "{} reads", store.stats().reads - before);
 }
 
 /// The first rows of a log, as a server wrote them that ended before it updated the derived tables.

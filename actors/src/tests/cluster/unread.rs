@@ -223,8 +223,8 @@ async fn the_crash_of_another_node_costs_one_read_for_each_room() {
     let before = cluster.net.store.accesses();
     cluster.crash(3);
     sleep(SETTLE).await;
-    // And each session's sign-in.
-    assert_eq!(cluster.net.store.accesses() - before, ROOMS + 2 * (READS_OF_A_USER + 1));
+    // And each session's sign-in and account.
+    assert_eq!(cluster.net.store.accesses() - before, ROOMS + 2 * (READS_OF_A_USER + 2));
 }
 
 #[tokio::test(start_paused = true)]

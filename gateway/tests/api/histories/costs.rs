@@ -48,16 +48,15 @@ async fn reads(server: &RestServer, metrics: &StoreMetrics, size: Seq) -> Vec<u6
 }
 
 #[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
-async fn check(store: Arc<dyn Store>, metrics: &StoreMetrics) {
+async fn check(store: Arc<dyn Store>, metrics: &StoreMetrics, published: [[u64; 3]; 2]) {
     let (auth, rest) = lenient();
     let server = server_on(store, auth, rest).await;
     let (small, large) = (reads(&server, metrics, 200).await, reads(&server, metrics, 2_000).await);
     println!(
         "reads of the oldest page, the newest page and a thread: {small:?}; at ten times the size: {large:?}"
     );
-    for (small, large) in small.into_iter().zip(large) {
-        // The larger room has a second bucket, and each query covers only one.
-        assert!(small <= 25 && large <= small + 4, "{small} reads, and {large} at ten times the size");
+    for (reads, most) in small.iter().chain(&large).zip(published.as_flattened()) {
+        assert!(reads <= most, "{small:?} and {large:?} exceed {published:?}");
     }
 }
 
@@ -65,11 +64,12 @@ async fn check(store: Arc<dyn Store>, metrics: &StoreMetrics) {
 async fn ten_times_the_history_costs_a_page_about_the_same_on_sqlite() {
     let folder = tempfile::tempdir().unwrap();
     let store = sqlite(&folder);
-    check(Arc::clone(&store) as _, store.metrics()).await;
+    check(Arc::clone(&store) as _, store.metrics(), [[17, 14, 19], [18, 14, 20]]).await;
 }
 
 #[tokio::test]
 async fn ten_times_the_history_costs_a_page_about_the_same_on_cql() {
     let store = cql("costs").await;
-    check(Arc::clone(&store) as _, store.metrics()).await;
+    // The larger room has two buckets. A query covers only one, and a read of a full bucket also checks its retention.
+    check(Arc::clone(&store) as _, store.metrics(), [[16, 13, 18], [20, 13, 24]]).await;
 }

@@ -56,7 +56,6 @@ impl<'a> Model<'a> {
         self.was_sent_with(entry, "thread") && !self.was_sent_with(entry, "also_in_room")
     }
 
-    /// `older` and `newer` only say whether there is more.
     pub(super) fn page(&self, query: TimelineQuery) -> Value {
         let is_shown = |entry: &&Value| match query.thread {
             Some(root) => entry["target"] == root && self.was_sent_with(entry, "thread"),
@@ -82,11 +81,14 @@ impl<'a> Model<'a> {
         let targets: BTreeSet<Seq> =
             shown.iter().filter_map(|seq| self.log[seq]["target"].as_u64()).collect();
         let quoted = targets.difference(&shown).filter(|seq| self.log.contains_key(seq));
+        // A page covers the log from its position to its outermost items.
+        let (first, head) = (*self.log.keys().next().unwrap(), *self.log.keys().next_back().unwrap());
+        let (pivot, seqs) = (pivot.clamp(first, head + 1), || all[start..end].iter().copied().map(seq_of));
         json!({
-            "first": self.log.keys().next(),
-            "head": self.log.keys().next_back(),
-            "older": start > 0,
-            "newer": end < all.len(),
+            "first": first,
+            "head": head,
+            "older": (start > 0).then(|| seqs().fold(pivot, Seq::min)),
+            "newer": (end < all.len()).then(|| seqs().fold(pivot - 1, Seq::max)),
             "items": Vec::from_iter(all[start..end].iter().map(|entry| self.item(seq_of(entry)))),
             "quoted": Vec::from_iter(quoted.map(|seq| self.item(*seq))),
             "root": query.thread.map(|root| self.item(root)),

@@ -55,12 +55,8 @@ pub(super) async fn check(history: &mut History<'_>) {
     }
 }
 
-fn compare(mut page: Value, expected: &Value, context: &str) {
-    let items = page["items"].as_array().unwrap().clone();
-    for (cursor, item) in [("older", items.first()), ("newer", items.last())] {
-        assert!(page[cursor].is_null() || item.is_none_or(|item| item["seq"] == page[cursor]), "{context}");
-        page[cursor] = json!(!page[cursor].is_null());
-    }
+fn compare(page: Value, expected: &Value, context: &str) {
+    let items = page["items"].as_array().unwrap();
     for (item, expected) in items.iter().zip(expected["items"].as_array().unwrap()) {
         assert_eq!(item, expected, "{context}");
         assert!(page["users"].as_array().unwrap().iter().any(|user| user["id"] == item["from"]), "{context}");

@@ -70,6 +70,7 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         | Kind::InboxEntry
         | Kind::ListedHook
         | Kind::ArchiveLock
+        | Kind::ErasedMessages
         | Kind::PreviewSetting
         | Kind::Preview
         | Kind::PreviewPicture
