@@ -78,11 +78,32 @@ impl Operations {
         if new > mailer.free_places() {
             return Err(Error::new(ErrorCode::Overloaded, "too many mails are waiting to be sent"));
         }
-        stream::iter(checked)
-            .map(|entry| self.invite_recipient(by, wish, entry))
-            .buffered(CONCURRENT)
-            .try_collect()
-            .await
+        let sends = stream::iter(checked).map(|entry| self.invite_recipient(by, wish, entry));
+        let results: Vec<_> = sends.buffered(CONCURRENT).try_collect().await?;
+        self.revoke_replaced(by, &links, &results).await?;
+        Ok(results)
+    }
+
+    /// Revokes the `earlier` links of those who have got a new one, which may be a correction that grants less.
+    async fn revoke_replaced(
+        &self,
+        by: Principal,
+        earlier: &[InviteRecord],
+        results: &[(String, InviteOutcome)],
+    ) -> Result<(), Error> {
+        let is_invited = |email: &String| {
+            results
+                .iter()
+                .any(|(to, outcome)| *outcome == InviteOutcome::Invited && to.eq_ignore_ascii_case(email))
+        };
+        for details in self.records::<InviteDetails>().list_all(0).await? {
+            if details.email.as_ref().is_some_and(is_invited)
+                && earlier.iter().any(|link| link.invite == details.invite)
+            {
+                self.revoke_any_invite(by, SERVER_INVITES, details.invite).await?;
+            }
+        }
+        Ok(())
     }
 
     /// The addresses, in lower case, that have a working invitation like this one.

@@ -56,7 +56,11 @@ pub(crate) struct Newcomer<'a> {
 impl Operations {
     /// The invitation with this secret, if an account can be created with it now. Otherwise `invite_invalid`.
     pub async fn invite_for_new_account(&self, room: RoomId, secret: &str) -> Result<Invitation, Error> {
-        let invite = self.valid_invite(room, secret).await?;
+        self.invitation_of(self.valid_invite(room, secret).await?).await
+    }
+
+    async fn invitation_of(&self, invite: InviteRecord) -> Result<Invitation, Error> {
+        let room = invite.room;
         let is_room = self.store.room(room).await?.is_some_and(|room| !room.deleted);
         let document = self.administration().await?;
         let registration = self.settings_in(&document).registration;
@@ -85,6 +89,24 @@ impl Operations {
         }
     }
 
+    /// The newest valid invitation that was mailed to this address.
+    pub(crate) async fn invitation_mailed_to(&self, email: &str) -> Result<Option<Invitation>, Error> {
+        let mut mailed = self.records::<InviteDetails>().list_all(0).await?;
+        mailed.retain(|details| details.email.as_ref().is_some_and(|to| to.eq_ignore_ascii_case(email)));
+        let mut links = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
+        links.retain(|link| mailed.iter().any(|details| details.invite == link.invite));
+        for link in links {
+            let checked = async {
+                self.invitation_of(self.valid_invite_by_hash(SERVER_INVITES, link.secret_hash).await?).await
+            };
+            match checked.await {
+                Err(Error::Refused(_)) => {}
+                result => return result.map(Some),
+            }
+        }
+        Ok(None)
+    }
+
     /// Creates the account, and returns it.
     ///
     /// # Errors
@@ -96,6 +118,15 @@ impl Operations {
             Entrance::Free => self.store_account(&account).await?,
             Entrance::Setup(token) => self.store_first_administrator(by, &account, token).await?,
             Entrance::Invited { invitation: Invitation { record, details }, is_needed } => {
+                // Otherwise a user who was disabled would come back with an unused invitation.
+                if let Some(email) = details.email.as_ref().filter(|_| is_needed)
+                    && self.store.user_by_email(email).await?.is_some()
+                {
+                    return Err(Error::new(
+                        ErrorCode::InviteInvalid,
+                        "the invited address already has an account: sign in instead",
+                    ));
+                }
                 account.kind = if details.guest { AccountKind::Guest } else { account.kind };
                 (invite, verified_email) = (Some(record.invite), verified_email.or(details.email.clone()));
                 self.store_invited(&account, record, is_needed).await?;

@@ -23,7 +23,10 @@ pub(crate) fn recipients(list: &str) -> Vec<String> {
     all
 }
 
-fn addresses(cell: &str) -> impl Iterator<Item = &str> {
+fn addresses(cell: &str) -> Vec<&str> {
+    if is_mistyped(cell.trim()) {
+        return vec![cell.trim()];
+    }
     // In `"old@example.com" <new@example.com>`, the first part is a display name.
     let rest = cell
         .trim_start()
@@ -31,7 +34,20 @@ fn addresses(cell: &str) -> impl Iterator<Item = &str> {
         .and_then(|quoted| quoted.split_once("\" <"))
         .map_or(cell, |(_, rest)| rest);
     let words = rest.split(|c: char| c.is_whitespace() || DELIMITERS.contains(&c));
-    words.filter(|word| word.contains('@')).map(|word| word.trim_matches(['\'', '‘']).trim_end_matches('.'))
+    words
+        .filter(|word| word.contains('@'))
+        .map(|word| word.trim_matches(['\'', '‘']).trim_end_matches('.'))
+        .collect()
+}
+
+/// Whether a cell looks like `bob.example.com`, or like `john smith@example.com`, whose last word may be somebody else's address.
+fn is_mistyped(cell: &str) -> bool {
+    let is_address_like = cell.starts_with(char::is_lowercase) && !cell.contains(DELIMITERS);
+    match cell.split_whitespace().collect::<Vec<_>>()[..] {
+        [word] => is_address_like && !word.contains('@') && word.matches('.').count() >= 2,
+        [first, second] => is_address_like && !first.contains('@') && second.contains('@'),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -54,7 +70,11 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_an_address_is_not_dropped() {
-        assert_eq!(recipients("Ann, ann.x.org\nbob@"), ["Ann, ann.x.org", "bob@"]);
+    fn a_mistyped_address_is_not_dropped() {
+        assert_eq!(recipients("Ann, Sales\nbob@"), ["Ann, Sales", "bob@"]);
+        assert_eq!(
+            recipients("a@x.org, bob.x.org, john smith@x.org"),
+            ["a@x.org", "bob.x.org", "john smith@x.org"]
+        );
     }
 }

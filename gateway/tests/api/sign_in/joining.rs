@@ -107,3 +107,26 @@ async fn the_display_name_and_a_verified_address_follow_the_provider_but_the_use
         assert_eq!([account.display_name, account.email.unwrap_or_default()], expected);
     }
 }
+
+#[tokio::test]
+async fn a_mailed_invitation_applies_without_its_link_and_gives_one_account() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.plain()]).await;
+    let (boss, (_, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    for guest in [false, true] {
+        let list = json!({ "recipients": "gus@x.org", "rooms": [room], "guest": guest });
+        server.administer(&boss, "POST invite-lists", list).await.expect(200);
+    }
+    assert_eq!(column(&server.admin_get(&boss, "invites").await["items"], "/email"), ["gus@x.org"]);
+    provider.account("gus", json!({ "email": "Gus@x.org", "email_verified": true })).await;
+    let gus = provider.sign_in(&server, "gus").await;
+    assert_eq!(server.admin_get(&boss, &format!("users/{}", gus.id)).await["kind"], "guest");
+    assert_eq!(server.room_names(&gus).await, ["Ovens"]);
+
+    let link =
+        server.post("/v1/invites").by(&boss).json(json!({ "email": "gus@x.org" })).send().await.expect(201);
+    server
+        .register_with("gus2", json!({ "invite": invite_in(&link.json()["url"]) }))
+        .await
+        .refused("invite_invalid");
+}

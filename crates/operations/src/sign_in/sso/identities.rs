@@ -260,6 +260,12 @@ impl Operations {
         invitation: Option<&Invitation>,
         address: IpAddr,
     ) -> Result<UserRecord, Error> {
+        // An invitation counts even if its link was not opened, so that a guest does not become a member.
+        let mailed = match claims.trusted_email(&provider.settings).filter(|_| invitation.is_none()) {
+            Some(email) => self.invitation_mailed_to(email).await?,
+            None => None,
+        };
+        let invitation = invitation.or(mailed.as_ref());
         if invitation.is_none() && self.needs_invitation(provider).await? {
             return Err(Error::new(
                 ErrorCode::Forbidden,
