@@ -118,6 +118,7 @@ impl Notice {
             Self::SuspensionAhead { .. } => Some("Sign in to keep your bots and webhooks working"),
             Self::Suspended { .. } => Some("Your bots and webhooks are paused"),
             Self::GroupsOmitted { .. } => Some("Your groups could not be checked"),
+            Self::SsoRequired { .. } => Some("Link your account to single sign-on"),
             _ => None,
         }
     }

@@ -49,14 +49,15 @@ impl Operations {
                 pager.advance(self.store.search_users(Among::Enabled, "", pager.cursor(), PAGE).await?)
             {
                 if account.kind == AccountKind::Member && !self.is_linked(account.user).await? {
-                    self.ask_or_suspend(account.user, LinkRequest { required_since, uptime }).await?;
+                    self.ask_or_suspend(&account, LinkRequest { required_since, uptime }).await?;
                 }
             }
         }
         Ok(())
     }
 
-    async fn ask_or_suspend(&self, user: UserId, now: LinkRequest) -> Result<(), Error> {
+    async fn ask_or_suspend(&self, account: &UserRecord, now: LinkRequest) -> Result<(), Error> {
+        let user = account.user;
         let (asked, grace) = (self.provider_access(user).await?.link_request, self.policy.provider_grace);
         match asked.filter(|asked| asked.required_since == now.required_since) {
             Some(asked) if now.uptime >= asked.uptime + grace => {
@@ -64,8 +65,8 @@ impl Operations {
             }
             Some(_) => Ok(()),
             None => {
-                self.send_notice(
-                    user,
+                self.tell_user(
+                    account,
                     self.random.bits(),
                     &Notice::SsoRequired { days: grace.div_ceil(DAY) },
                 )
