@@ -1,6 +1,7 @@
 //! What the previous owner keeps after a hand-over, and what the recipient is told.
 
 use serde_json::json;
+use store::accounts::AccountState;
 
 use crate::{admin_integrations::one_of_each, support::rest::server};
 
@@ -25,4 +26,20 @@ async fn secrets_are_replaced_on_request_and_the_recipient_is_told() {
         });
         assert_eq!(server.notices(&bob).await, [notice]);
     }
+}
+
+#[tokio::test]
+async fn a_suspended_user_receives_nothing() {
+    let server = server().await;
+    let (boss, (ann, room), bob) =
+        (server.administrator("boss").await, server.ann_and_room().await, server.sign_up("bob").await);
+    server.store.change_state(bob.id, AccountState::Active, AccountState::Suspended).await.unwrap();
+    server
+        .administer(&boss, &format!("POST users/{}/hand-over", ann.id), json!({ "to": bob.id }))
+        .await
+        .refused("conflict");
+    server
+        .administer(&boss, &format!("PUT rooms/{room}/owner"), json!({ "user": bob.id }))
+        .await
+        .refused("conflict");
 }

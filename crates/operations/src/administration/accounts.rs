@@ -168,3 +168,11 @@ impl Operations {
 fn erased() -> Error {
     Error::new(ErrorCode::Conflict, "this account is erased")
 }
+
+/// Refuses a suspended user as the new owner of something, because they may have left.
+pub(super) fn require_active(account: &UserRecord) -> Result<(), Error> {
+    if account.may_act() {
+        return Ok(());
+    }
+    Err(Error::new(ErrorCode::Conflict, format!("the account {} is suspended", account.shown_name())))
+}

@@ -14,7 +14,7 @@ use store::{
     strangers::rooms_ever_of,
 };
 
-use super::rooms::is_named;
+use super::{accounts::require_active, rooms::is_named};
 use crate::{
     audit::Action, bots::MAX_BOTS, context::Operations, error::Error, notices::Notice, principal::Principal,
 };
@@ -59,6 +59,7 @@ impl Operations {
     ) -> Result<HandOver, Error> {
         self.require_administrator(by).await?;
         let (leaver, recipient) = (self.person(from).await?, self.unrestricted_person(to).await?);
+        require_active(&recipient)?;
         if from == to {
             return Err(Error::field("to", "must be another user"));
         }

@@ -18,6 +18,7 @@ use store::{
     updates::require_finalised,
 };
 
+use super::accounts::require_active;
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
 
 /// Members that are read at once.
@@ -121,7 +122,7 @@ impl Operations {
     pub async fn transfer_room(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.named_room(room).await?;
-        self.enabled_person(user).await?;
+        require_active(&self.enabled_person(user).await?)?;
         self.add_with_role(by, room, user, Role::Owner).await?;
         for owner in self.owners_of(room, usize::MAX).await?.into_iter().filter(|owner| *owner != user) {
             self.rooms
