@@ -71,6 +71,7 @@ struct ProviderReturn {
     /// The query string of the callback.
     response: String,
     /// When linking: the invitation link that the user has opened. If it is valid, they join its rooms.
+    #[serde(default, deserialize_with = "unless_empty")]
     invite: Option<InviteLink>,
 }
 
