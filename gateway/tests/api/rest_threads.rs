@@ -3,7 +3,10 @@
 use protocol::{RoomId, Seq};
 use serde_json::{Value, json};
 
-use crate::support::rest::{RestServer, SignedInUser, server};
+use crate::support::{
+    eventually_async,
+    rest::{RestServer, SignedInUser, server},
+};
 
 async fn reply(server: &RestServer, by: &SignedInUser, room: RoomId, root: Seq, text: &str) -> Seq {
     let body = json!({ "kind": "reply", "target": root, "body": { "text": text, "thread": true } });
@@ -26,9 +29,7 @@ async fn who_takes_part_in_a_thread_follows_it_until_they_stop() {
     let root = server.send_message(&ann, room, "Who waters?").await;
     let first = reply(&server, &bob, room, root, "I do").await;
     let last = reply(&server, &bob, room, root, "on Mondays").await;
-    while mine(&server, &ann).await.is_empty() {
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    eventually_async("ann follows the thread", async || !mine(&server, &ann).await.is_empty()).await;
     let threads = mine(&server, &ann).await;
     let thread = &threads[0];
     assert_eq!(
@@ -79,9 +80,7 @@ async fn the_list_can_be_limited_to_unread_threads_or_to_one() {
         reply(&server, replier, room, root, "I do").await;
         roots.push(root);
     }
-    while mine(&server, &ann).await.len() < 2 {
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    eventually_async("ann follows two threads", async || mine(&server, &ann).await.len() >= 2).await;
     for (query, expected) in [
         ("unread=true".to_owned(), vec![roots[2]]),
         (format!("room={room}"), vec![roots[2], roots[0]]),
@@ -104,9 +103,7 @@ async fn deleted_replies_are_not_counted() {
     let root = server.send_message(&ann, room, "Who waters?").await;
     let first = reply(&server, &bob, room, root, "I do").await;
     let last = reply(&server, &bob, room, root, "not").await;
-    while mine(&server, &ann).await.is_empty() {
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    eventually_async("ann follows the thread", async || !mine(&server, &ann).await.is_empty()).await;
     let delete = async |seq: Seq| {
         let body = json!({ "kind": "deletion", "target": seq, "body": {} });
         server.post(&format!("/v1/rooms/{room}/entries")).by(&bob).json(body).send().await.expect(201);
