@@ -298,28 +298,34 @@ impl Auth {
     }
 
     async fn require_sign_in(&self, identity: Identity) -> Result<UserRecord, ErrorCode> {
-        // The users of backends have no stored sign-ins.
-        let is_stored = BackendId::of_user(identity.user).is_none();
+        let (account, sign_in) = self.require_device(identity.user, identity.device).await?;
+        if let Some(sign_in) = sign_in {
+            self.note_use(&sign_in, identity.refresh_mark).await;
+        }
+        Ok(account)
+    }
+
+    /// The account and the sign-in of a device that may act. The users of backends have no stored sign-ins.
+    pub(crate) async fn require_device(
+        &self,
+        user: UserId,
+        device: DeviceId,
+    ) -> Result<(UserRecord, Option<SignIn>), ErrorCode> {
+        let is_stored = BackendId::of_user(user).is_none();
         let read = async {
-            let sign_in = async {
-                if is_stored { self.store.committed_sign_in(identity.device).await } else { Ok(None) }
-            };
-            let found = tokio::try_join!(sign_in, self.store.user(identity.user));
+            let sign_in =
+                async { if is_stored { self.store.committed_sign_in(device).await } else { Ok(None) } };
+            let found = tokio::try_join!(sign_in, self.store.user(user));
             found.map_err(|error| store_failed(error).code)
         };
-        let (sign_in, user) = self.sign_in_reads.get((identity.user, identity.device), read).await?;
+        let (sign_in, account) = self.sign_in_reads.get((user, device), read).await?;
         let now = self.clock.now();
-        let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
-        match (user, sign_in) {
-            (Some(user), _) if user.is_closed() => Err(ErrorCode::Disabled),
+        let sign_in = sign_in.filter(|sign_in| sign_in.user == user && sign_in.expires_at > now);
+        match account {
+            Some(account) if account.is_closed() => Err(ErrorCode::Disabled),
+            Some(account) if account.may_act() && (sign_in.is_some() || !is_stored) => Ok((account, sign_in)),
             // A suspended user only has to sign in again.
-            (Some(user), _) if !user.may_act() => Err(ErrorCode::Unauthenticated),
-            (Some(user), Some(sign_in)) => {
-                self.note_use(&sign_in, identity.refresh_mark).await;
-                Ok(user)
-            }
-            (Some(user), None) if !is_stored => Ok(user),
-            _ => Err(ErrorCode::Unauthenticated),
+            Some(_) | None => Err(ErrorCode::Unauthenticated),
         }
     }
 }

@@ -2,23 +2,24 @@
 //!
 //! ```text
 //!   /v1/files/{token}/{name}
-//!              └─ base64url: size · file · who asked · end, signed with a key that all servers share
+//!              └─ base64url: size · file · who asked · end · grant, signed with a key that all servers share
 //! ```
 //!
-//! Within [`PERIOD`], the same user gets the same address for the same file, so that browsers find it in their cache.
+//! Within [`PERIOD`], the same device gets the same address for the same file, so that browsers find it in their cache.
 
 use data_encoding::BASE64URL_NOPAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use protocol::{FileId, Millis, UserId};
+use protocol::{DeviceId, FileId, Millis, UserId};
 
-use super::transfers::part_of;
+use super::{
+    grants::{Basis, Grant, Recipient},
+    transfers::part_of,
+};
 
 /// Addresses end after one or two of these, in milliseconds.
 const PERIOD: Millis = 150_000;
 /// Bytes of a signature.
 const SIGNATURE: usize = 16;
-/// Bytes of what is signed.
-const SIGNED: usize = 1 + 16 + 4 + 4;
 /// The longest name in an address, in bytes. It is for people: the server does not read it.
 const NAME_BYTES: usize = 100;
 /// What an address may have besides letters and digits.
@@ -50,6 +51,8 @@ pub struct Target {
     pub user: u32,
     /// When the address ends.
     pub expires_at: Millis,
+    /// `None` in an address from before the update from version 0.2.0 was finalised.
+    pub grant: Option<Grant>,
 }
 
 /// Signs addresses, and checks them.
@@ -63,13 +66,17 @@ impl Addresses {
     }
 
     /// The path of a file for somebody who may read it now, and when it ends.
-    pub fn path(&self, file: FileId, size: Size, name: &str, user: UserId, now: Millis) -> (String, Millis) {
+    pub fn path(&self, file: FileId, size: Size, name: &str, to: Recipient, now: Millis) -> (String, Millis) {
         let end = now / PERIOD + 2;
-        let mut token = Vec::with_capacity(SIGNED + SIGNATURE);
-        token.push(size as u8);
+        let mut token = vec![size as u8];
         token.extend(file.to_bytes());
-        token.extend(part_of(user).to_be_bytes());
+        token.extend(part_of(to.user).to_be_bytes());
         token.extend(u32::try_from(end).unwrap_or(u32::MAX).to_be_bytes());
+        if let Some(Grant { user, device, basis }) = to.grant {
+            token.extend(user.to_bytes());
+            token.extend(device.to_bytes());
+            token.push(basis as u8);
+        }
         let signature = self.sign(&token);
         token.extend(signature);
         let name = &name[..name.floor_char_boundary(NAME_BYTES)];
@@ -83,17 +90,23 @@ impl Addresses {
     /// What a token leads to; `None` if it was made up or has ended.
     pub fn target(&self, token: &str, now: Millis) -> Option<Target> {
         let token = BASE64URL_NOPAD.decode(token.as_bytes()).ok()?;
-        let (signed, signature) = token.split_at_checked(SIGNED)?;
+        let (signed, signature) = token.split_last_chunk::<SIGNATURE>()?;
         // Comparing numbers takes the same time for all.
-        let is_ours =
-            u128::from_be_bytes(signature.try_into().ok()?) == u128::from_be_bytes(self.sign(signed));
+        let is_ours = u128::from_be_bytes(*signature) == u128::from_be_bytes(self.sign(signed));
         let (size, rest) = signed.split_first()?;
         let (file, rest) = rest.split_first_chunk::<16>()?;
         let (user, rest) = rest.split_first_chunk::<4>()?;
-        let expires_at = Millis::from(u32::from_be_bytes(rest.try_into().ok()?)) * PERIOD;
+        let (end, rest) = rest.split_first_chunk::<4>()?;
+        let expires_at = Millis::from(u32::from_be_bytes(*end)) * PERIOD;
+        let grant = if rest.is_empty() { None } else { Some(decode_grant(rest)?) };
         let size = *Size::ALL.get(usize::from(*size))?;
-        let target =
-            Target { file: FileId::from_bytes(*file), size, user: u32::from_be_bytes(*user), expires_at };
+        let target = Target {
+            file: FileId::from_bytes(*file),
+            size,
+            user: u32::from_be_bytes(*user),
+            expires_at,
+            grant,
+        };
         Some(target).filter(|_| is_ours && expires_at > now)
     }
 
@@ -104,13 +117,25 @@ impl Addresses {
     }
 }
 
+fn decode_grant(bytes: &[u8]) -> Option<Grant> {
+    let (user, rest) = bytes.split_first_chunk()?;
+    let (device, rest) = rest.split_first_chunk()?;
+    let basis = [Basis::Room, Basis::Report].into_iter().find(|basis| rest == [*basis as u8])?;
+    Some(Grant { user: UserId::from_bytes(*user), device: DeviceId::from_bytes(*device), basis })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     const FILE: FileId = FileId::from_u128(7 << 100);
-    const ADA: UserId = UserId::from_u128(9 << 96);
+    const ADA: Recipient = recipient(9 << 96);
     const NOW: Millis = 1_800_000_000_000;
+
+    const fn recipient(id: u128) -> Recipient {
+        let (user, device) = (UserId::from_u128(id), DeviceId::from_u128(3));
+        Recipient { user, grant: Some(Grant { user, device, basis: Basis::Report }) }
+    }
 
     fn token(path: &str) -> &str {
         path.split('/').nth(3).unwrap()
@@ -122,7 +147,7 @@ mod tests {
         let (path, expires_at) = addresses.path(FILE, Size::Preview, "plän 1/2.pdf", ADA, NOW);
         assert!(path.ends_with("/pl%C3%A4n%201%2F2.pdf"), "{path}");
         assert!((NOW + PERIOD..=NOW + 2 * PERIOD).contains(&expires_at));
-        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at };
+        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at, grant: ADA.grant };
         assert_eq!(addresses.target(token(&path), expires_at - 1), Some(target));
         assert_eq!(addresses.target(token(&path), expires_at), None);
     }
@@ -138,7 +163,7 @@ mod tests {
             path(FILE, Size::Original, ADA, begin + PERIOD),
             path(FILE, Size::Thumbnail, ADA, begin),
             path(FileId::from_u128(1), Size::Original, ADA, begin),
-            path(FILE, Size::Original, UserId::from_u128(1), begin),
+            path(FILE, Size::Original, recipient(1), begin),
         ] {
             assert_ne!(other, first);
         }
@@ -148,7 +173,9 @@ mod tests {
     #[test]
     fn an_address_is_the_same_as_in_release_a36f68c() {
         let addresses = Addresses::new([1; 32]);
-        let paths = Size::ALL.map(|size| addresses.path(FILE, size, "a", ADA, NOW).0);
+        let paths =
+            Size::ALL.map(|size| addresses.path(FILE, size, "a", Recipient { grant: None, ..ADA }, NOW).0);
+        assert!(paths.iter().all(|path| addresses.target(token(path), NOW).is_some()));
         assert!(include_str!("../../fixtures/file-addresses.txt").lines().eq(&paths), "{paths:?}");
     }
 

@@ -67,6 +67,11 @@ async fn download(
     let files = rest.file_service()?;
     let target = files.addresses.target(&token, now).ok_or_else(not_found)?;
     let file = files.file(target.file).await?.ok_or_else(not_found)?;
+    if let Some(grant) = target.grant
+        && !rest.is_grant_valid(grant, file.room).await?
+    {
+        return Err(not_found());
+    }
     let FileState::Ready(content) = &file.state else { return Err(not_found()) };
     let (variant, size) = match target.size {
         Size::Original => (Variant::Original, Some(file.size)),

@@ -8,7 +8,7 @@ use http::StatusCode;
 use operations::{
     SignedIn,
     access::RoomAccess,
-    file_service::{FileService, addresses::Size, key_of},
+    file_service::{FileService, addresses::Size, grants::Basis, key_of},
 };
 use protocol::{
     Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
@@ -68,8 +68,8 @@ struct FileLinkList {
     links: Vec<FileLink>,
 }
 
-/// The addresses of a file. They work without signing in until they end. For some minutes, you get the same ones again, so that
-/// browsers find pictures in their cache.
+/// The addresses of a file. They work without signing in until they end, or you lose access. For some minutes, you get the same
+/// ones again, so that browsers find pictures in their cache.
 #[derive(Serialize, ToSchema)]
 struct FileLink {
     /// As in the request.
@@ -123,6 +123,7 @@ async fn links(
     }
     let files = rest.file_service()?;
     let found = rest.readable_files(files, caller.user, room, &wanted).await?;
+    let recipient = rest.url_recipient(caller, Basis::Room).await?;
     let prefix = rest.settings.files_prefix();
     let now = rest.clock.now();
     let found = stream::iter(found)
@@ -130,7 +131,7 @@ async fn links(
     let found: Vec<_> = found.buffered(CONCURRENT).collect().await;
     let link = |(animated, shown, file): (bool, MessageFile, FileRecord)| {
         let FileState::Ready(content) = &file.state else { return None };
-        let address = |size| files.addresses.path(file.file, size, &file.name, caller.user, now);
+        let address = |size| files.addresses.path(file.file, size, &file.name, recipient, now);
         let (path, expires_at) = address(Size::Original);
         let picture = |size| content.picture.is_some().then(|| format!("{prefix}{}", address(size).0));
         Some(FileLink {

@@ -1,6 +1,6 @@
 //! A user with every holding. They administer the server, and a private room that a colleague owns.
 
-use std::{collections::BTreeMap, time::UNIX_EPOCH};
+use std::collections::BTreeMap;
 
 use client::{Rest, net::Socket};
 use protocol::{Encoding, ServerFrame};
@@ -17,9 +17,6 @@ use crate::{
     installation::{Installation, call_as, text},
     support::{PASSWORD, frame_that, programs::customer_token, socket, uploads},
 };
-
-/// How long the URL of a file may outlast any loss.
-const FILE_URL_MS: u64 = 5 * 60_000;
 
 pub(super) struct Case<'a> {
     pub(super) site: &'a Installation,
@@ -191,7 +188,8 @@ impl<'a> Case<'a> {
                 let run = text(&self.in_room(user, "POST /commands/command/runs", Value::Null).await["id"]);
                 Attempt::request(user, &self.room_request(&format!("GET /commands/command/runs/{run}")), "")
             }
-            Holding::FileUrl => self.file_url().await,
+            Holding::FileUrl => self.file_url(user).await,
+            Holding::BotFileUrl => self.file_url(bot()).await,
             Holding::BotToken => Attempt::request(bot(), "GET /v1/me", ""),
             Holding::BotHistory => Attempt::request(bot(), &history, NEWS),
             Holding::BotSocket => Attempt::Listen(self.listen(bot()).await),
@@ -248,7 +246,7 @@ impl<'a> Case<'a> {
     async fn create_bot(&self, label: &str) -> Rest {
         let bot = send(&self.user, "POST /v1/bots", json!({ "name": format!("{label}{}", self.name) })).await;
         let request = format!("POST /v1/bots/{}/tokens", text(&bot["id"]));
-        let token = send(&self.user, &request, json!({ "scopes": ["read", "write"] })).await;
+        let token = send(&self.user, &request, json!({ "scopes": ["read", "write", "files"] })).await;
         let user = json!({ "id": bot["id"], "name": label });
         self.site.session_from(json!({ "user": user, "device": token["id"], "access_token": token["token"] }))
     }
@@ -272,18 +270,12 @@ impl<'a> Case<'a> {
         Attempt::anonymous("POST /v1/sessions/device", json!({ "device_code": code["device_code"] }))
     }
 
-    async fn file_url(&self) -> Attempt {
+    async fn file_url(&self, by: &Rest) -> Attempt {
         let room = self.room.parse().unwrap();
         let file = uploads::upload(&self.site.server, &self.colleague, room, "plan.txt", b"plan").await;
         let seq = self.post(json!({ "text": "", "files": [file] })).await;
-        let links = self
-            .in_room(&self.user, "POST /links", json!({ "files": [{ "seq": seq, "file": file["id"] }] }))
-            .await;
-        let now = UNIX_EPOCH.elapsed().unwrap().as_millis() as u64;
-        assert!(
-            links["links"][0]["expires_at"].as_u64().is_some_and(|at| at <= now + FILE_URL_MS),
-            "{links}"
-        );
+        let links =
+            self.in_room(by, "POST /links", json!({ "files": [{ "seq": seq, "file": file["id"] }] })).await;
         Attempt::Download(text(&links["links"][0]["url"]))
     }
 

@@ -77,6 +77,7 @@ listed! {
         BotToken,
         BotHistory,
         BotSocket,
+        BotFileUrl,
         ExemptBotToken,
         Command,
         ExemptCommand,
@@ -106,41 +107,41 @@ type Expected = Option<bool>;
 
 const OK: Expected = Some(true);
 const NO: Expected = Some(false);
-/// Such a user can't have the holding, or it is the URL of a file that is being deleted.
+/// Such a user can't have the holding.
 const NA: Expected = None;
 
 /// [`expected`] says which holdings each column is for. `_x` means exempt from suspension.
 #[rustfmt::skip]
-const fn row(loss: Loss) -> [Expected; 18] {
+const fn row(loss: Loss) -> [Expected; 17] {
     match loss {
-        //                          session room admin login link reset bot reads bot_x hook hook_x cmd cmd_x alert invite issued found file
-        Loss::GracePeriodOver   => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
-        Loss::NoLongerAdmitted  => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
-        Loss::Suspended         => [NO,     NO,  NO,   OK,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
-        Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK,   OK],
-        Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
-        Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
-        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   OK],
-        Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
-        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   OK],
-        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK,   OK],
-        Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
-        Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
-        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
-        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
-        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
-        Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NA],
-        Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
-        Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
-        Loss::DisabledByBackend => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
-        Loss::ErasedByBackend   => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
+        //                          session room admin login link reset bot reads bot_x hook hook_x cmd cmd_x alert invite issued found
+        Loss::GracePeriodOver   => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
+        Loss::NoLongerAdmitted  => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
+        Loss::Suspended         => [NO,     NO,  NO,   OK,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
+        Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK],
+        Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
+        Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
+        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO],
+        Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
+        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO],
+        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
+        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK],
+        Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
+        Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
+        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
+        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
+        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
+        Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK],
+        Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
+        Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
+        Loss::DisabledByBackend => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
+        Loss::ErasedByBackend   => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
     }
 }
 
@@ -163,7 +164,6 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         invite,
         issued,
         found,
-        file,
     ] = row(loss);
     let (has_password, has_devices) = (loss.origin() == Origin::Password, loss.origin() != Origin::Backend);
     match holding {
@@ -172,7 +172,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
             session.filter(|_| has_devices)
         }
         Holding::SetupToken => session.filter(|_| has_password),
-        Holding::History | Holding::Socket => room,
+        Holding::History | Holding::Socket | Holding::FileUrl => room,
         Holding::LateAnswer | Holding::PushSubscription => room.filter(|_| has_devices),
         Holding::AdministratorRole => admin,
         Holding::Login => login,
@@ -191,7 +191,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::BotToken => bot,
         // The suspension has closed the connection, so the bot has to reconnect.
         Holding::BotSocket if loss == Loss::SuspendedAndBack => NO,
-        Holding::BotHistory | Holding::BotSocket => reads,
+        Holding::BotHistory | Holding::BotSocket | Holding::BotFileUrl => reads,
         Holding::ExemptBotToken => bot_x,
         Holding::OutgoingWebhook => hook,
         Holding::ExemptWebhook => hook_x,
@@ -201,7 +201,6 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::RoomInvitation => invite,
         Holding::ServerInvitation | Holding::IssuedResetLink => issued,
         Holding::SearchResult => found,
-        Holding::FileUrl => file,
     }
 }
 

@@ -1,0 +1,77 @@
+//! A download URL lends the rights of the device that has asked for it, and stops working when that device loses them.
+
+use protocol::{DeviceId, ErrorCode, RoomId, UserId};
+use store::{account_policy::Issued, bots::owner_of};
+
+use crate::{context::Operations, error::Error, principal::SignedIn, rights::AdminRole};
+
+/// Why a user may open a file. The numbers are part of URLs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// They may read its room.
+    Room = 0,
+    /// It was reported, and they administer the server.
+    Report = 1,
+}
+
+/// Whose rights a download URL lends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Grant {
+    pub(super) user: UserId,
+    pub(super) device: DeviceId,
+    pub(super) basis: Basis,
+}
+
+/// Whom an address is for.
+#[derive(Debug, Clone, Copy)]
+pub struct Recipient {
+    pub(super) user: UserId,
+    /// `None` while servers of version 0.2.0 may get the request. They refuse an address with a grant.
+    pub(super) grant: Option<Grant>,
+}
+
+impl Operations {
+    /// The caller as the recipient of download URLs.
+    pub async fn url_recipient(&self, caller: SignedIn, basis: Basis) -> Result<Recipient, Error> {
+        let SignedIn { user, device, .. } = caller;
+        Ok(Recipient {
+            user,
+            grant: self.store.is_finalised().await?.then_some(Grant { user, device, basis }),
+        })
+    }
+
+    /// Whether a grant for a file of this room still holds.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn is_grant_valid(&self, grant: Grant, room: RoomId) -> Result<bool, Error> {
+        let Grant { user, device, basis } = grant;
+        let (may_act, has_basis) =
+            tokio::try_join!(self.device_may_act(user, device), self.has_basis(user, basis, room))?;
+        Ok(may_act && has_basis)
+    }
+
+    async fn device_may_act(&self, user: UserId, device: DeviceId) -> Result<bool, Error> {
+        match self.auth.require_device(user, device).await {
+            Ok(_) => {}
+            Err(code @ ErrorCode::Unavailable) => {
+                return Err(Error::new(code, "the database is not available"));
+            }
+            Err(_) => return Ok(false),
+        }
+        match owner_of(&*self.store, user).await? {
+            Some(owner) => Ok(Issued::Bot(user).is_valid(&*self.store, owner).await?),
+            None => Ok(true),
+        }
+    }
+
+    async fn has_basis(&self, user: UserId, basis: Basis, room: RoomId) -> Result<bool, Error> {
+        match basis {
+            Basis::Report => Ok(self.permissions(user).await?.administration == Some(AdminRole::Full)),
+            Basis::Room => match self.access(room, user).await {
+                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
+                access => Ok(access?.may_read().is_ok()),
+            },
+        }
+    }
+}
