@@ -3,12 +3,14 @@
 //! Each [`Loss`] happens to a user of its own, who has every [`Holding`] that their account allows. Then the test tries each holding once.
 //!
 //! * [`table`]: both lists, and the expected results; [`completeness`]: ties them to the enums of the product;
-//! * [`case`]: creates a user with all holdings; [`losses`]: takes access away; [`attempts`]: tries the holdings.
+//! * [`case`]: creates a user with all holdings; [`losses`]: takes access away; [`attempts`]: tries the holdings;
+//! * [`mail`]: the same for the holdings that need a confirmed address.
 
 mod attempts;
 mod case;
 mod completeness;
 mod losses;
+mod mail;
 mod table;
 
 use futures_util::{StreamExt, future::join_all, stream};
@@ -17,7 +19,7 @@ use serde_json::json;
 use self::{
     attempts::Phase,
     case::Case,
-    table::{Holding, Loss},
+    table::{Email, Holding, Loss},
 };
 use crate::{
     accounts::SHOP,
@@ -37,6 +39,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("ADMIN__LISTEN", "127.0.0.1:0"),
     ("AUTH__PROVIDER_CHECK_S", "1"),
     ("AUTH__PROVIDER_GRACE_S", "2"),
+    ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
     ("SSO__STAFF__GROUPS", STAFF),
     ("SSO__STAFF__GROUPS_CLAIM", "teams"),
 ];
@@ -65,8 +68,10 @@ async fn run(engine: Engine) {
     site.sessions.insert(SHOP.to_owned(), site.server.rest().with_token(&site.api_key));
 
     check_cases(&site).await;
+    let mentioned = mail::check_links(&site).await;
 
     site.stop().await;
+    mail::check_digests(&site, mentioned).await;
     site.storage.discard().await;
     site.server.assert_quiet(&[]);
     site.violations.assert_none();
@@ -74,7 +79,7 @@ async fn run(engine: Engine) {
 
 async fn check_cases(site: &Installation) {
     let begin = async |loss: &Loss| {
-        let mut case = Case::create(site, *loss).await;
+        let mut case = Case::create(site, *loss, Email::Unconfirmed).await;
         case.lose_access().await;
         case.check_account().await;
         case.send_news().await;

@@ -4,16 +4,24 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU32, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
 };
 
 use data_encoding::HEXLOWER;
 use rusqlite::{Connection, OpenFlags, types::ValueRef};
 use serde_json::{Value, json};
+use store::{
+    Store,
+    scylla::{ScyllaOptions, ScyllaStore},
+    sqlite::{SqliteOptions, SqliteStore},
+};
 
 use crate::{
     cql::{EmptyKeyspaces, Keyspace},
-    support::Server,
+    support::{PATIENCE, Server},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,6 +109,22 @@ impl Storage {
             ]),
         }
         settings
+    }
+
+    /// For SQLite, the server must be stopped.
+    pub(crate) async fn open(&self) -> Arc<dyn Store> {
+        let Some(keyspace) = &self.keyspace else {
+            return Arc::new(SqliteStore::open(&self.folder, SqliteOptions::default()).unwrap());
+        };
+        let options = ScyllaOptions {
+            contact_points: vec![keyspace.address.to_string()],
+            keyspace: keyspace.name.clone(),
+            connect_timeout: PATIENCE,
+            conditional_timeout: PATIENCE,
+            request_timeout: PATIENCE,
+            ..ScyllaOptions::default()
+        };
+        Arc::new(ScyllaStore::open(&options).await.unwrap())
     }
 
     pub(crate) async fn dump(&self) -> Dump {

@@ -10,7 +10,10 @@ use store::{
 };
 
 use super::{MINUTE, nth_server, provider::TestProvider, server_of};
-use crate::support::{administrators::invite_in, rest::signed_in};
+use crate::{
+    rest_mail::confirmed,
+    support::{administrators::invite_in, rest::signed_in},
+};
 
 #[tokio::test]
 async fn administrators_are_told_of_an_unlinking_and_can_make_a_password_good_only_for_linking() {
@@ -51,6 +54,7 @@ async fn unlinked_members_are_asked_once_and_then_suspended_but_guests_are_not()
     let linked = provider.new_user(&server, "linked", &[]).await;
     server.clock.set_error(0);
     let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    confirmed(&server, "kim", "kim@example.org").await;
     server.clock.advance(2 * MINUTE);
     server.change_settings(&boss, json!({ "require_sso": true })).await;
     let link = server.post("/v1/invites").by(&boss).json(json!({ "guest": true, "rooms": [room] }));
@@ -61,6 +65,8 @@ async fn unlinked_members_are_asked_once_and_then_suspended_but_guests_are_not()
         server.operations.check_unlinked_members().await.unwrap();
     }
     assert_eq!(server.notices(&ann).await, [json!({ "type": "sso_required", "days": 1 })]);
+    let mails: Vec<_> = server.mails().await.into_iter().map(|mail| [mail.to, mail.subject]).collect();
+    assert_eq!(mails, [["kim@example.org", "Link your account to single sign-on"]]);
     server.clock.advance(MINUTE);
     server.operations.check_unlinked_members().await.unwrap();
     assert_eq!(server.account_state(&ann).await, Active, "only the provider's uptime counts");

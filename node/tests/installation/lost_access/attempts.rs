@@ -72,7 +72,7 @@ impl Phase {
         match self {
             Self::Requests => holding < Holding::PushSubscription,
             Self::Deliveries => (Holding::PushSubscription..Holding::IssuedResetLink).contains(&holding),
-            Self::Changes => holding >= Holding::IssuedResetLink,
+            Self::Changes => (Holding::IssuedResetLink..Holding::Digest).contains(&holding),
         }
     }
 }

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use super::{
     ADMINISTRATOR, STAFF,
     attempts::{Attempt, NEWS, open_room},
-    table::{Holding, Loss, Origin, expected},
+    mail::address_of,
+    table::{Email, Holding, Loss, Origin, expected},
 };
 use crate::{
     accounts::SHOP,
@@ -61,7 +62,7 @@ pub(super) fn secret_of(link: &Value) -> String {
 
 /// Creates or changes the user's account at the provider.
 pub(super) async fn set_group(site: &Installation, name: &str, group: &str) {
-    let claims = json!({ "preferred_username": name, "teams": [group] });
+    let claims = json!({ "preferred_username": name, "teams": [group], "email": address_of(name), "email_verified": true });
     site.provider.control("account", json!({ "sub": name, "claims": claims })).await;
 }
 
@@ -86,8 +87,7 @@ pub(super) async fn sign_in(site: &Installation, origin: Origin, name: &str) -> 
 async fn create_user(site: &Installation, origin: Origin, name: &str) -> Rest {
     match origin {
         Origin::Password => {
-            let account =
-                json!({ "name": name, "password": PASSWORD, "email": format!("{name}@example.org") });
+            let account = json!({ "name": name, "password": PASSWORD, "email": address_of(name) });
             return new_session(site, "POST /v1/accounts", account).await;
         }
         Origin::Provider => set_group(site, name, STAFF).await,
@@ -97,8 +97,9 @@ async fn create_user(site: &Installation, origin: Origin, name: &str) -> Rest {
 }
 
 impl<'a> Case<'a> {
-    pub(super) async fn create(site: &'a Installation, loss: Loss) -> Self {
-        let [name, other] = ["user", "colleague"].map(|label| format!("{label}{:02}", loss as u8));
+    pub(super) async fn create(site: &'a Installation, loss: Loss, email: Email) -> Self {
+        let [name, other] =
+            ["user", "colleague"].map(|label| format!("{label}{}{:02}", email as u8, loss as u8));
         let user = create_user(site, loss.origin(), &name).await;
         let (colleague, room);
         if loss.origin() == Origin::Backend {
@@ -112,10 +113,15 @@ impl<'a> Case<'a> {
         }
         let mut case = Self { site, loss, name, user, colleague, room, attempts: BTreeMap::new(), bot: None };
         if loss.origin() != Origin::Backend {
-            case.add_roles_and_controls().await;
+            case.add_roles().await;
+            match email {
+                Email::Unconfirmed => case.add_controls_and_bot().await,
+                Email::Confirmed => case.confirm_email().await,
+            }
         }
+        let has = |holding: &&Holding| holding.needs() == email && expected(loss, **holding).is_some();
         // Backwards, so that the ticket is the newest.
-        for &holding in Holding::ALL.iter().rev().filter(|&&holding| expected(loss, holding).is_some()) {
+        for &holding in Holding::ALL.iter().rev().filter(has) {
             let attempt = Box::pin(case.acquire(holding)).await;
             case.attempts.insert(holding, attempt);
         }
@@ -147,12 +153,16 @@ impl<'a> Case<'a> {
         request.replacen(' ', &format!(" /v1/rooms/{}", self.room), 1)
     }
 
-    async fn add_roles_and_controls(&mut self) {
+    async fn add_roles(&self) {
         let (user, colleague) = (id(&self.user), &self.colleague);
         self.administer("PUT /role", json!({ "administrator": true })).await;
         self.in_room(colleague, &format!("POST /members/{user}/invite"), Value::Null).await;
         self.in_room(&self.user, "POST /join", Value::Null).await;
         self.in_room(colleague, &format!("PUT /members/{user}/role"), json!({ "role": "admin" })).await;
+    }
+
+    async fn add_controls_and_bot(&mut self) {
+        let colleague = &self.colleague;
         let url = |holding| self.site.receivers.url(&self.control_path(holding));
         self.in_room(colleague, "POST /outgoing-hooks", json!({ "url": url(Holding::OutgoingWebhook) }))
             .await;
@@ -231,9 +241,13 @@ impl<'a> Case<'a> {
             }
             Holding::IssuedResetLink => Attempt::password_reset(&self.issue_reset_link().await),
             Holding::ConfirmationLink => {
-                let token =
-                    site.receivers.mailed_token(&format!("{name}@example.org"), "confirm-email").await;
+                let token = site.receivers.mailed_token(&address_of(name), "confirm-email").await;
                 Attempt::anonymous("PUT /v1/email-confirmation", json!({ "token": token }))
+            }
+            Holding::MailedResetLink => self.mailed_reset_link().await,
+            Holding::Digest => {
+                send(user, "PUT /v1/me/digest", json!({ "digest": "messages" })).await;
+                Attempt::Receive
             }
             Holding::Login => Attempt::SignIn,
             Holding::SignInLink => Attempt::anonymous("POST /v1/sessions/token", sign_in_link(site, name)),

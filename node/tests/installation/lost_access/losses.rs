@@ -34,7 +34,9 @@ impl Case<'_> {
             Loss::SignedOutBySelf => _ = send(user, "DELETE /v1/sessions", Value::Null).await,
             Loss::SignedOutByAdmin => _ = self.administer("POST /sign-out", Value::Null).await,
             Loss::PasswordReset => {
-                let Attempt::Request { request, body, .. } = &self.attempts[&Holding::ReceivedResetLink]
+                let links = [Holding::ReceivedResetLink, Holding::MailedResetLink];
+                let Some(Attempt::Request { request, body, .. }) =
+                    links.iter().find_map(|link| self.attempts.get(link))
                 else {
                     unreachable!()
                 };

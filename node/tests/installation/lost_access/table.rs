@@ -99,6 +99,27 @@ listed! {
         SignInLink,
         /// For the user's own password, from an administrator.
         ReceivedResetLink,
+        /// For the user's own password, by mail.
+        MailedResetLink,
+        /// Mails about unread messages.
+        Digest,
+    }
+}
+
+/// The state of a user's e-mail address. Nobody can have the holdings of both at once, so each loss happens to two users.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Email {
+    Unconfirmed,
+    Confirmed,
+}
+
+impl Holding {
+    pub(super) const fn needs(self) -> Email {
+        if matches!(self, Self::MailedResetLink | Self::Digest) {
+            Email::Confirmed
+        } else {
+            Email::Unconfirmed
+        }
     }
 }
 
@@ -112,36 +133,36 @@ const NA: Expected = None;
 
 /// [`expected`] says which holdings each column is for. `_x` means exempt from suspension.
 #[rustfmt::skip]
-const fn row(loss: Loss) -> [Expected; 17] {
+const fn row(loss: Loss) -> [Expected; 18] {
     match loss {
-        //                          session room admin login link reset bot reads bot_x hook hook_x cmd cmd_x alert invite issued found
-        Loss::GracePeriodOver   => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
-        Loss::NoLongerAdmitted  => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
-        Loss::Suspended         => [NO,     NO,  NO,   OK,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO],
-        Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK],
-        Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
-        Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
-        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO],
-        Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK],
-        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO],
-        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK],
-        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK],
-        Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
-        Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
-        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
-        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
-        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK],
-        Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK],
-        Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
-        Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
-        Loss::DisabledByBackend => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
-        Loss::ErasedByBackend   => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA],
+        //                          session room admin login link reset bot reads bot_x hook hook_x cmd cmd_x alert invite issued found digest
+        Loss::GracePeriodOver   => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   NO],
+        Loss::NoLongerAdmitted  => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   NO],
+        Loss::Suspended         => [NO,     NO,  NO,   OK,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   NO],
+        Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK,   OK],
+        Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   NO],
+        Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   NO],
+        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK,   OK],
+        Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   NO],
+        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   NO],
+        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   NO],
+        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   NO],
+        Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NO],
+        Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
+        Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
+        Loss::DisabledByBackend => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
+        Loss::ErasedByBackend   => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
     }
 }
 
@@ -164,6 +185,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         invite,
         issued,
         found,
+        digest,
     ] = row(loss);
     let (has_password, has_devices) = (loss.origin() == Origin::Password, loss.origin() != Origin::Backend);
     match holding {
@@ -186,7 +208,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
             NO
         }
         Holding::SignInLink => link,
-        Holding::ConfirmationLink => link.filter(|_| has_password),
+        Holding::ConfirmationLink | Holding::MailedResetLink => link.filter(|_| has_password),
         Holding::ReceivedResetLink => reset,
         Holding::BotToken => bot,
         // The suspension has closed the connection, so the bot has to reconnect.
@@ -201,6 +223,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::RoomInvitation => invite,
         Holding::ServerInvitation | Holding::IssuedResetLink => issued,
         Holding::SearchResult => found,
+        Holding::Digest => digest,
     }
 }
 

@@ -1,0 +1,88 @@
+//! The holdings that need a confirmed e-mail address.
+
+use std::{
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use actors::Clock;
+use futures_util::{StreamExt, stream};
+use operations::{digest::Digests, mail::Mailer};
+use protocol::Millis;
+use serde_json::json;
+
+use super::{
+    CONCURRENT_CASES,
+    attempts::{Attempt, NEWS, Phase},
+    case::{Case, id, send},
+    table::{Email, Holding, Loss, Origin, expected},
+};
+use crate::{installation::Installation, support::uploads};
+
+const DAY: Millis = 24 * 60 * 60_000;
+
+struct InTwoDays;
+
+impl Clock for InTwoDays {
+    fn now(&self) -> Millis {
+        UNIX_EPOCH.elapsed().unwrap().as_millis() as Millis + 2 * DAY
+    }
+
+    fn uptime(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+pub(super) fn address_of(name: &str) -> String {
+    format!("{name}@example.org")
+}
+
+/// Returns the address of each user, who has an unread mention by then.
+pub(super) async fn check_links(site: &Installation) -> Vec<(Loss, String)> {
+    let check = async |loss: &Loss| {
+        let mut case = Case::create(site, *loss, Email::Confirmed).await;
+        case.post(json!({ "text": NEWS, "mentions": { "users": [id(&case.user)] } })).await;
+        case.lose_access().await;
+        case.check(Phase::Changes).await;
+        (*loss, address_of(&case.name))
+    };
+    let losses = Loss::ALL.iter().filter(|loss| loss.origin() != Origin::Backend);
+    stream::iter(losses).map(check).buffer_unordered(CONCURRENT_CASES).collect().await
+}
+
+/// Digests are due only after hours, so this sends them from the store of the stopped server.
+pub(super) async fn check_digests(site: &Installation, users: Vec<(Loss, String)>) {
+    let (store, (mailer, mut queue)) = (site.storage.open().await, Mailer::new());
+    let digests =
+        Digests { store, clock: Arc::new(InTwoDays), mailer, public_url: String::new(), interval: DAY };
+    digests.send_due().await.unwrap();
+    let mails: Vec<_> = std::iter::from_fn(|| queue.try_recv().ok()).collect();
+    for (loss, address) in users {
+        let is_sent = mails.iter().any(|mail| mail.to == address && mail.text.contains(NEWS));
+        if Some(is_sent) != expected(loss, Holding::Digest) {
+            site.violations.add(format!("after {loss:?}, whether a digest is sent: {is_sent}"));
+        }
+    }
+}
+
+impl Case<'_> {
+    pub(super) async fn confirm_email(&self) {
+        // Otherwise the provider has verified it.
+        if self.loss.origin() == Origin::Password {
+            let token = self.site.receivers.mailed_token(&address_of(&self.name), "confirm-email").await;
+            send(&self.site.server.rest(), "PUT /v1/email-confirmation", json!({ "token": token })).await;
+        }
+    }
+
+    pub(super) async fn mailed_reset_link(&self) -> Attempt {
+        // One network can ask for only ten such mails at once.
+        let client = format!("10.0.{}.1", self.loss as u8);
+        let headers = [("content-type", "application/json"), ("x-forwarded-for", &client)];
+        let body = json!({ "name": self.name }).to_string();
+        let answer =
+            uploads::ask(&self.site.server, ("POST", "/v1/password-reset"), &headers, body.as_bytes()).await;
+        assert!(answer.status < 300, "{answer:?}");
+        let token = self.site.receivers.mailed_token(&address_of(&self.name), "reset-password").await;
+        Attempt::password_reset(&json!({ "url": token }))
+    }
+}
