@@ -55,6 +55,12 @@ pub(crate) enum Notice {
         user: String,
         provider: String,
     },
+    /// The new account `user` is similar `to` an older one.
+    SimilarAccount {
+        user: String,
+        to: String,
+        provider: String,
+    },
     SsoRequired {
         days: u64,
     },
@@ -182,6 +188,10 @@ impl Notice {
             Self::GroupsOmitted { user, provider } => format!(
                 "{provider} leaves out the groups of `{user}`, because they are too many. So this user has nothing that groups \
                  grant. The provider's administrator can send only the groups that are assigned to this application."
+            ),
+            Self::SimilarAccount { user, to, provider } => format!(
+                "The new account `{user}` from {provider} may belong to the same person as `{to}`. If so, erase the new account. \
+                 They can then link the old one."
             ),
             Self::SsoRequired { days } => format!(
                 "This server now requires single sign-on. Link your account in your settings within {}. Otherwise you will be \

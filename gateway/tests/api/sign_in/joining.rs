@@ -130,3 +130,16 @@ async fn a_mailed_invitation_applies_without_its_link_and_gives_one_account() {
         .await
         .refused("invite_invalid");
 }
+
+#[tokio::test]
+async fn administrators_hear_of_a_second_account_that_no_confirmed_address_has_prevented() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.plain()]).await;
+    let boss = server.administrator("boss").await;
+    server.sign_up("dan").await;
+    for name in ["dan", "eve"] {
+        provider.new_user(&server, name, &[]).await;
+    }
+    let notice = json!({ "type": "similar_account", "user": "dan2", "to": "dan", "provider": "staff" });
+    assert_eq!(server.notices(&boss).await, [notice]);
+}

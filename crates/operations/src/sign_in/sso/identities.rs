@@ -283,6 +283,11 @@ impl Operations {
                 && let Some(account) =
                     self.create_claimed(owner, provider, claims, invitation, address).await?
             {
+                if let Err(error) =
+                    Box::pin(self.report_similar_account(provider, claims, &account, &base)).await
+                {
+                    tracing::warn!(%error, "can't tell the administrators of a possible second account");
+                }
                 return Ok(account);
             }
             let name = match attempt {
@@ -321,6 +326,32 @@ impl Operations {
             return Ok(());
         }
         Err(Error::NextStep(NextStep::LinkAccount))
+    }
+
+    /// Tells the administrators if a person who is not linked to this provider has the address or the wanted name of a new user.
+    async fn report_similar_account(
+        &self,
+        provider: &Provider,
+        claims: &Claims,
+        new: &UserRecord,
+        wanted_name: &str,
+    ) -> Result<(), Error> {
+        let (settings, mut similar) = (&provider.settings, Vec::new());
+        if let Some(email) = claims.trusted_email(settings) {
+            similar.extend(self.store.user_by_email(email).await?);
+        }
+        // Among strangers, an equal name means nothing.
+        if !settings.admits_the_public() {
+            similar.extend(self.store.user_by_name(wanted_name).await?);
+        }
+        similar.retain(|old| old.user != new.user && old.kind.is_person() && !old.is_erased());
+        let Some(old) = similar.into_iter().next() else { return Ok(()) };
+        if self.identities(old.user).await?.iter().any(|one| one.issuer == settings.issuer) {
+            return Ok(());
+        }
+        let notice =
+            Notice::SimilarAccount { user: new.name.clone(), to: old.name, provider: settings.label.clone() };
+        self.tell_administrators(new.user, new.user.as_u128(), &notice).await
     }
 
     /// The account that `owner` names. `None` if it is erased, or can't be created because its name is taken.
