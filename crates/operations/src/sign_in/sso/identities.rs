@@ -403,8 +403,12 @@ fn user_name_of<'a>(texts: impl Iterator<Item = &'a str>) -> String {
         let allowed = letters.chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'));
         allowed.take(limits::USER_NAME_CHARS - NUMBER_CHARS).collect::<String>().trim_matches('.').to_owned()
     };
-    texts
-        .map(simplified)
+    let names: Vec<String> = texts.map(simplified).collect();
+    // For names of two letters, which are too short.
+    let numbered: Vec<String> = names.iter().map(|name| format!("{name}1")).collect();
+    names
+        .into_iter()
+        .chain(numbered)
         .find(|name| Validator::check(|rules| rules.user_name(name)).is_ok())
         .unwrap_or_else(|| "user".to_owned())
 }
@@ -429,6 +433,7 @@ mod tests {
             [name(&["Zoë Müller"]), name(&["jo", "Jo+Chat"]), name(&["山田 太 郎"])],
             ["zoe.muller", "jochat", "user"]
         );
+        assert_eq!(name(&["Jo"]), "jo1");
         assert_eq!(name(&[&"a".repeat(99)]).len(), 26);
     }
 }
