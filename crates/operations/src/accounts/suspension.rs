@@ -25,13 +25,16 @@ impl Operations {
     /// Suspends a user now, without waiting for the grace period.
     ///
     /// # Errors
-    /// `conflict` for a disabled account, and for one that no identity provider decides about.
+    /// `conflict` for a disabled account, for one that no identity provider decides about, and for the last administrator.
     pub async fn suspend_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let account = self.enabled_person(user).await?;
         if !self.is_linked(user).await? && !self.settings().await?.requires_provider_of(account.kind) {
             let reason = "this user could lift a suspension with their password: disable the account instead";
             return Err(Error::new(ErrorCode::Conflict, reason));
+        }
+        if !matches!(by, Principal::Operator) {
+            self.require_other_administrator(user).await?;
         }
         self.suspend(by, user, "on request").await
     }

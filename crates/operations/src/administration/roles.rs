@@ -78,6 +78,13 @@ impl Operations {
         Ok(administrators)
     }
 
+    /// Refuses if no active administrator would be left without this user.
+    pub(crate) async fn require_other_administrator(&self, user: UserId) -> Result<(), Error> {
+        let (all, inactive) = (self.administration().await?, self.inactive_administrators().await?);
+        let has_other = all.administrators.iter().any(|other| *other != user && !inactive.contains(other));
+        has_other.then_some(()).ok_or_else(last_administrator)
+    }
+
     pub(crate) async fn remove_role(
         &self,
         by: Principal,
@@ -90,7 +97,7 @@ impl Operations {
             if may_be_last || document.administrators.iter().any(|other| !inactive.contains(other)) {
                 return Ok(());
             }
-            Err(Error::new(ErrorCode::Conflict, "this is the last administrator: appoint another one first"))
+            Err(last_administrator())
         })
         .await?;
         self.users.profile_changed(user);
@@ -98,4 +105,8 @@ impl Operations {
         self.delete_reset_links(|link| link.created_by == user).await?;
         self.try_audit(by.action(Action::AdministratorRemoved, user)).await
     }
+}
+
+fn last_administrator() -> Error {
+    Error::new(ErrorCode::Conflict, "this is the last administrator: appoint another one first")
 }

@@ -30,6 +30,7 @@ async fn administrators_are_told_of_an_unlinking_and_can_make_a_password_good_on
 
     server.change_settings(&boss, json!({ "require_sso": true })).await;
     server.register_with("eve", json!({})).await.refused("forbidden");
+    server.administer(&boss, &format!("POST users/{}/suspend", boss.id), json!({})).await.refused("conflict");
     server.operations.suspend_account(Operator, ann.id).await.unwrap();
     let refusal = server.try_password("ann", None).await.refused("forbidden").json();
     assert_eq!(refusal["next_step"], "use_provider");
