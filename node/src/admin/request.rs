@@ -105,7 +105,7 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
-    /// List enabled accounts by name.
+    /// List active and suspended accounts by name.
     ListUsers {
         /// Only names with this prefix.
         #[arg(default_value = "")]

@@ -12,7 +12,7 @@ use protocol::{Millis, RoomId};
 use serde::Serialize;
 use serde_json::{Value, json};
 use store::{
-    accounts::{AccountKind, SERVER_INVITES, UserRecord},
+    accounts::{AccountKind, Among, SERVER_INVITES, UserRecord},
     paging::Pager,
     retention::RetentionPolicy,
 };
@@ -263,8 +263,12 @@ impl AdminService {
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {
         let mut pager = Pager::default();
         while pager.has_more() {
-            for user in pager.advance(self.store.users_by_prefix(prefix, pager.cursor(), PAGE).await?) {
-                send_item(output, shown(&user)).await?;
+            for user in
+                pager.advance(self.store.search_users(Among::All, prefix, pager.cursor(), PAGE).await?)
+            {
+                if user.may_be_invited() {
+                    send_item(output, shown(&user)).await?;
+                }
             }
         }
         Ok(())

@@ -25,7 +25,10 @@ impl Case<'_> {
                 set_group(site, name, "alumni").await;
                 self.await_suspension().await;
             }
-            Loss::Suspended => _ = self.administer("POST /suspend", Value::Null).await,
+            Loss::Suspended => {
+                self.administer("POST /suspend", Value::Null).await;
+                assert_eq!(site.admin(&format!("list-users {name}")).unwrap()["state"], "suspended");
+            }
             Loss::SuspendedAndBack => {
                 self.administer("POST /suspend", Value::Null).await;
                 self.post(json!({ "text": "Meanwhile" })).await;
