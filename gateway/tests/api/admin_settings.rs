@@ -118,3 +118,15 @@ async fn the_largest_users_are_measured_on_request() {
     );
     assert_eq!(server.admin_get(&boss, "storage").await, measured);
 }
+
+#[tokio::test]
+async fn an_archived_room_cannot_be_chosen_for_newcomers() {
+    let server = server().await;
+    let (boss, (_, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    server
+        .administer(&boss, &format!("PUT rooms/{room}/archived"), json!({ "archived": true }))
+        .await
+        .expect(204);
+    let response = server.administer(&boss, "PATCH settings", json!({ "default_rooms": [room] })).await;
+    assert_eq!(response.fields(), ["default_rooms"]);
+}

@@ -123,6 +123,9 @@ impl Operations {
                 Ok(found) if found.encryption.is_some() => {
                     return Err(Error::field(field, "must not name an encrypted room"));
                 }
+                Ok(found) if found.archived => {
+                    return Err(Error::field(field, "must not name an archived room"));
+                }
                 Ok(_) => rooms.extend((!rooms.contains(&room)).then_some(room)),
                 Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {
                     return Err(Error::field(field, "names a room that does not exist"));
