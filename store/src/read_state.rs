@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use protocol::{Entry, RoomId, Seq, UserId, threads::ThreadReply};
 
-use crate::{Store, StoreError, threads::FollowedThread};
+use crate::{Store, StoreError, openings::first_for_member, threads::FollowedThread};
 
 /// How far a member has read a room and its threads. The mark of a thread is looked up once, when it is needed.
 pub struct ReadState<'a> {
@@ -14,13 +14,23 @@ pub struct ReadState<'a> {
     pub(crate) room: RoomId,
     pub(crate) joined_seq: Seq,
     mark: Seq,
+    /// The first entry that the member may read, once it was needed.
+    first_readable: Option<Seq>,
     threads: HashMap<Seq, FollowedThread>,
 }
 
 impl<'a> ReadState<'a> {
     /// For a caller who knows the room's mark. It is never before `joined_seq`.
     pub fn new(store: &'a dyn Store, user: UserId, room: RoomId, joined_seq: Seq, mark: Seq) -> Self {
-        Self { store, user, room, joined_seq, mark: mark.max(joined_seq), threads: HashMap::new() }
+        Self {
+            store,
+            user,
+            room,
+            joined_seq,
+            mark: mark.max(joined_seq),
+            first_readable: None,
+            threads: HashMap::new(),
+        }
     }
 
     /// As [`Self::new`], with the stored mark.
@@ -51,17 +61,29 @@ impl<'a> ReadState<'a> {
     }
 
     /// Whether a message, or a reaction in an inbox, is unread. Pass only entries that the member may read, and deleted ones without
-    /// their bodies. Whatever the room shows is compared with the room's mark, and other replies with their thread's.
+    /// their bodies. Whatever the room shows is compared with the room's mark, and other replies with their thread's. If the member may
+    /// not read the start of a thread, they can't move its mark, so the room's counts.
     ///
     /// # Errors
     /// When the store fails.
     pub async fn is_unread(&mut self, entry: &Entry) -> Result<bool, StoreError> {
         let Some(body) = entry.body.as_ref().filter(|_| entry.from != self.user) else { return Ok(false) };
         let mark = match ThreadReply::of(&entry.kind, entry.target, body) {
-            Some(ThreadReply { root, also_in_room: false }) => self.thread(root).await?.read,
+            Some(ThreadReply { root, also_in_room: false }) if self.may_read(root).await? => {
+                self.thread(root).await?.read
+            }
             Some(_) | None => self.mark,
         };
         Ok(entry.seq > mark)
+    }
+
+    async fn may_read(&mut self, seq: Seq) -> Result<bool, StoreError> {
+        if seq < self.joined_seq && self.first_readable.is_none() {
+            let (room, openings) =
+                tokio::try_join!(self.store.room(self.room), self.store.openings(self.room))?;
+            self.first_readable = room.map(|room| first_for_member(room.history, &openings, self.joined_seq));
+        }
+        Ok(self.first_readable.is_none_or(|first| seq >= first))
     }
 
     pub(crate) async fn thread(&mut self, root: Seq) -> Result<FollowedThread, StoreError> {

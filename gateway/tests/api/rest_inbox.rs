@@ -160,3 +160,19 @@ async fn the_inbox_goes_on_beyond_one_read_of_the_store() {
     }
     assert_eq!(scene.inbox(&scene.ann).await, json!([["mention", mention]]));
 }
+
+#[tokio::test]
+async fn a_mention_in_a_thread_with_a_hidden_start_is_read_with_the_room() {
+    let scene = Scene::new().await;
+    let Scene { server, ann, room, question, .. } = &scene;
+    let path = format!("/v1/rooms/{room}");
+    server.patch(&path).by(ann).json(json!({ "history": "since_joined" })).send().await.expect(200);
+    let late = server.sign_up("late").await;
+    server.join(&late, *room).await;
+    let body = json!({ "text": "You?", "thread": true, "mentions": { "users": [late.id] } });
+    let seq = scene.post(ann, "reply", Some(*question), body).await;
+    let unread = async || server.get("/v1/inbox").by(&late).send().await.json()["items"][0]["unread"].take();
+    assert_eq!(unread().await, true);
+    server.store.put_read_mark(late.id, *room, seq).await.unwrap();
+    assert_eq!(unread().await, false);
+}

@@ -28,6 +28,7 @@ struct Reader<'a> {
     user: &'a SignedInUser,
     room: RoomId,
     log: Vec<Entry>,
+    first: Seq,
     joined: Seq,
     mark: Seq,
 }
@@ -41,11 +42,12 @@ pub(super) async fn check(server: &RestServer, room: RoomId, users: &[SignedInUs
         let Some(member) = store.member(room, user.id).await.unwrap().filter(|it| it.is_joined()) else {
             continue;
         };
+        let first = log.first();
         let mut log = log.range(0, log.head(), log.head() as usize).await.unwrap();
         log.retain(|entry| entry.body.is_some());
         let shown = server.get(&format!("/v1/rooms/{room}")).by(user).send().await.expect(200).json();
         let mark = shown["read_seq"].as_u64().unwrap();
-        let reader = Reader { server, user, room, log, joined: member.joined_seq, mark };
+        let reader = Reader { server, user, room, log, first, joined: member.joined_seq, mark };
         reader.check_counts(&shown).await;
         reader.check_threads().await;
         reader.check_inbox().await;
@@ -99,7 +101,9 @@ impl Reader<'_> {
 
     async fn is_unread(&self, entry: &Entry) -> bool {
         match thread_of(entry) {
-            Some(ThreadReply { root, also_in_room: false }) => entry.seq > self.thread(root).await.0,
+            Some(ThreadReply { root, also_in_room: false }) if root >= self.first => {
+                entry.seq > self.thread(root).await.0
+            }
             Some(_) | None => entry.seq > self.mark,
         }
     }
