@@ -208,7 +208,8 @@ async fn an_empty_query_parameter_is_absent() {
             request.by(&ann).send().await.text
         };
         for name in optional.iter().map(|one| one["name"].as_str().unwrap()) {
-            assert_eq!(ask(&format!("&{name}=")).await, ask("").await, "{path} {name}");
+            let is_empty_list = path == "/v1/me/rooms" && name == "ids";
+            assert_eq!(ask(&format!("&{name}=")).await != ask("").await, is_empty_list, "{path} {name}");
             tried += 1;
         }
     }

@@ -36,6 +36,7 @@ async fn the_pages_have_each_room_once_and_the_latest_message_first() {
         cursor = page["next"].as_str().map(str::to_owned);
     }
     assert_eq!(listed, rooms);
+    assert_eq!(page(&server, &ann, "ids=").await.0, []);
     let too_many = Vec::from_iter(rooms[..101].iter().map(RoomId::to_string)).join(",");
     for query in ["cursor=1", "ids=1", "unread=2", &format!("ids={too_many}")] {
         server.get(&format!("/v1/me/rooms?{query}")).by(&ann).send().await.expect(400);

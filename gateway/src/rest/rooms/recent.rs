@@ -9,7 +9,10 @@ use std::{
 };
 
 use actors::rooms::{ListedRoom, is_group};
-use axum::{Json as Answer, extract::State};
+use axum::{
+    Json as Answer,
+    extract::{RawQuery, State},
+};
 use operations::SignedIn;
 use protocol::{Millis, RoomId, UserId, entry::Visibility, server::Totals};
 use serde::{Deserialize, Serialize};
@@ -100,8 +103,13 @@ struct RoomTotals {
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Query(filter): Query<RoomFilter>,
+    RawQuery(query): RawQuery,
+    Query(mut filter): Query<RoomFilter>,
 ) -> Result<Answer<RecentRooms>, Problem> {
+    // `Query` takes an empty value for an absent one, but this is an empty list.
+    if query.is_some_and(|query| query.split('&').any(|pair| pair == "ids=")) {
+        filter.ids.get_or_insert_default();
+    }
     let mut selection = Selection::new(&filter)?;
     if let Some(ids) = filter.named_rooms(caller)? {
         selection.add(&rest, rest.rooms.survey_of(caller.user, &ids).await?).await?;
@@ -130,7 +138,8 @@ impl RoomFilter {
     fn named_rooms(&self, caller: SignedIn) -> Result<Option<Vec<RoomId>>, Problem> {
         let only = caller.rights.only_room();
         let Some(ids) = &self.ids else { return Ok(only.map(|room| vec![room])) };
-        let ids: Option<BTreeSet<RoomId>> = ids.split(',').map(|id| id.trim().parse().ok()).collect();
+        let ids: Option<BTreeSet<RoomId>> =
+            ids.split_terminator(',').map(|id| id.trim().parse().ok()).collect();
         let invalid =
             || Problem::field("ids", format!("at most {MAX_IDS} ids of rooms, separated by commas"));
         let ids = ids.filter(|ids| ids.len() <= MAX_IDS).ok_or_else(invalid)?;
