@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use crate::{Body, FileId, Kind};
 
-/// Most files of one message. Further ones can't be opened.
+/// Most files of one message. Servers refuse more.
 pub const MAX_FILES: usize = 10;
 
 /// The files that an entry shows. What its body says about them besides their ids is only a hint for clients.
@@ -19,6 +19,21 @@ pub const MAX_FILES: usize = 10;
 /// assert_eq!(files_of(&Kind::Reaction, &body), []);
 /// ```
 pub fn files_of(kind: &Kind, body: &Body) -> Vec<FileId> {
+    let mut ids: Vec<FileId> = Vec::new();
+    for id in listed_files(kind, body).into_iter().take(MAX_FILES) {
+        if !ids.contains(&id) {
+            ids.push(id);
+        }
+    }
+    ids
+}
+
+/// Whether an entry lists more than [`MAX_FILES`].
+pub fn has_too_many_files(kind: &Kind, body: &Body) -> bool {
+    listed_files(kind, body).len() > MAX_FILES
+}
+
+fn listed_files(kind: &Kind, body: &Body) -> Vec<FileId> {
     #[derive(Deserialize)]
     struct Files {
         files: Vec<File>,
@@ -33,13 +48,7 @@ pub fn files_of(kind: &Kind, body: &Body) -> Vec<FileId> {
         return Vec::new();
     }
     let Ok(Files { files }) = body.fields() else { return Vec::new() };
-    let mut ids: Vec<FileId> = Vec::new();
-    for File { id } in files.into_iter().take(MAX_FILES) {
-        if !ids.contains(&id) {
-            ids.push(id);
-        }
-    }
-    ids
+    files.into_iter().map(|file| file.id).collect()
 }
 
 /// What a message or edit says, for places that show only text: its text, or if that is empty, the names of its files. `None` if it

@@ -11,6 +11,7 @@ use store::{
     accounts::{AccountKind, UserRecord},
     bots::bot_id,
     emails::confirmed_email,
+    notifications::MAX_BROWSERS,
 };
 use telemetry::TraceContext;
 
@@ -63,6 +64,9 @@ pub(crate) enum Notice {
     },
     SsoRequired {
         days: u64,
+    },
+    PushLimit {
+        limit: usize,
     },
     SecondFactorAdded,
     SecondFactorReset {
@@ -193,6 +197,10 @@ impl Notice {
                 "The new account `{user}` from {provider} may belong to the same person as `{to}`. If so, erase the new account. \
                  They can then link the old one."
             ),
+            Self::PushLimit { limit } => format!(
+                "Notifications reach only the {limit} browsers in which you have opened this chat last. Sign out those that you no \
+                 longer use."
+            ),
             Self::SsoRequired { days } => format!(
                 "This server now requires single sign-on. Link your account in your settings within {}. Otherwise you will be \
                  signed out, and your bots, outgoing webhooks and commands will pause.",
@@ -251,6 +259,16 @@ impl Operations {
             mailer.send(mail::notice(&email, &account.name, server, subject, &notice.text(server)));
         }
         Ok(())
+    }
+
+    /// Tells a user, once, that not all their browsers get notifications.
+    pub async fn tell_of_push_limit(&self, user: UserId) -> Result<(), Error> {
+        self.send_notice(
+            user,
+            u128::from_be_bytes(*b"push limit, once"),
+            &Notice::PushLimit { limit: MAX_BROWSERS },
+        )
+        .await
     }
 
     /// Sends a notice about this user to all other administrators.

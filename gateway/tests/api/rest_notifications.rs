@@ -126,3 +126,15 @@ async fn a_server_without_notifications_says_so() {
     let new = subscription("https://push.example/1");
     server.put(PUSH).by(&ann).json(new).send().await.expect(501).refused("unsupported");
 }
+
+#[tokio::test]
+async fn a_user_is_told_once_that_only_twenty_browsers_get_notifications() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    for number in 1..=22 {
+        let new = subscription(&format!("https://push.example/{number}"));
+        server.put(PUSH).by(&server.sign_in("ann").await).json(new).send().await.expect(200);
+        let expected = (number > 20).then(|| json!({ "type": "push_limit", "limit": 20 }));
+        assert_eq!(server.notices(&ann).await, expected.as_slice());
+    }
+}

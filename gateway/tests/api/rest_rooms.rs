@@ -447,3 +447,21 @@ async fn an_ephemeral_room_has_members_and_says_so() {
     assert_eq!(list["items"][0]["durability"], "ephemeral");
     server.get(&format!("/v1/rooms/{room}/entries")).by(&ann).send().await.expect(200);
 }
+
+#[tokio::test]
+async fn the_limits_of_files_and_of_openings_are_refusals_that_name_them() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let files = Vec::from_iter((1..=11).map(|id| json!({ "id": protocol::FileId::from_u128(id) })));
+    let entry = json!({ "kind": "message", "body": { "text": "", "files": files } });
+    let response = server.post(&format!("/v1/rooms/{room}/entries")).by(&ann).json(entry).send().await;
+    assert!(response.refused("invalid").text.contains("at most 10 files"));
+
+    let set = async |history| {
+        server.patch(&format!("/v1/rooms/{room}")).by(&ann).json(json!({ "history": history })).send().await
+    };
+    for history in ["since_joined", "all"].into_iter().cycle().take(2 * 63 + 1) {
+        set(history).await.expect(200);
+    }
+    assert!(set("all").await.refused("too_many").text.contains("at most 63 times"));
+}

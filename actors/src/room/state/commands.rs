@@ -130,7 +130,19 @@ impl RoomState {
             return Ok(false);
         }
         self.check_bot_admission(room, by, command)?;
+        self.check_openings(room, command)?;
         self.check_encryption(room, by, command, now)
+    }
+
+    /// With [`MAX_OPENINGS`], the oldest members would lose the history from before they joined.
+    fn check_openings(&self, room: &RoomRecord, command: &RoomCommand) -> Result<(), Refusal> {
+        let RoomCommand::Update { visibility, history, .. } = *command else { return Ok(()) };
+        let (change, most) = (RoomChange { visibility, history, ..RoomChange::default() }, MAX_OPENINGS - 1);
+        if self.openings.len() >= most && Opening::of(room, &change, self.last_log_seq + 1).is_some() {
+            let rule = format!("a room can be opened to more readers at most {most} times");
+            return Err(Refusal::new(ErrorCode::TooMany, rule));
+        }
+        Ok(())
     }
 
     /// The member whom a command concerns, if that is not the one who gives it.

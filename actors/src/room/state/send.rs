@@ -3,6 +3,7 @@
 use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, UserId, WriterId,
     entry::{Durability, Role},
+    files::{MAX_FILES, has_too_many_files},
     limits,
     mentions::{self, Mentions},
     moderation,
@@ -188,6 +189,9 @@ impl RoomState {
         self.check_trusted(send)?;
         self.check_command_claim(entry, now)?;
         self.check_mentions(entry, &member)?;
+        if has_too_many_files(&entry.kind, &entry.body) {
+            return Err(Refusal::new(ErrorCode::Invalid, format!("a message has at most {MAX_FILES} files")));
+        }
         self.check_slow_mode(record, entry)?;
         let Some(target) = entry.target else { return Ok(SendCheck::Allowed) };
         // A command can be used in a thread that is older than its bot.
@@ -212,7 +216,10 @@ impl RoomState {
     fn check_mentions(&self, entry: &NewEntry, member: &MemberRecord) -> Result<(), Refusal> {
         let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else { return Ok(()) };
         if mentioned.users.len() > mentions::MAX_USERS {
-            return Err(Refusal::new(ErrorCode::Invalid, "too many users are mentioned"));
+            return Err(Refusal::new(
+                ErrorCode::Invalid,
+                format!("a message mentions at most {} users", mentions::MAX_USERS),
+            ));
         }
         let is_large = || self.joined_people().nth(mentions::FREE_ROOM_MEMBERS as usize).is_some();
         if mentioned.room && member.role < Role::Admin && is_large() {

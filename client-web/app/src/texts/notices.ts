@@ -8,6 +8,7 @@ interface Fields {
   user: string;
   provider: string;
   days: number;
+  limit: number;
   bots: string[];
   webhooks: number;
   commands: number;
@@ -41,6 +42,7 @@ const en = {
   unlinked: ({ user, provider }) => `@${user} unlinked their account from ${provider}, so removing them there no longer ends their access. You can require single sign-on in the server's settings.`,
   groups_omitted: ({ user, provider }, isOwn) =>
     `${isOwn ? "You are" : `@${user} is`} in too many groups for ${provider} to list, so these groups grant no role or rooms here. The administrator of ${provider} can fix that by sending only the groups that are assigned to this application.`,
+  push_limit: ({ limit }) => `Notifications reach only the ${limit} browsers in which you opened this chat last. Sign out those that you no longer use.`,
   similar_account: ({ user, to, provider }) => `The new account @${user} from ${provider} may belong to the same person as @${to}. If so, erase the new account. They can then link the old one.`,
   sso_required: ({ days }) =>
     `This server now requires single sign-on. Link your account under “Account” in the settings within ${s(days, "day")}. Otherwise you will be signed out, and your bots, outgoing webhooks and commands will pause.`,
@@ -66,6 +68,7 @@ const de: Record<keyof typeof en, Text> = {
   unlinked: ({ user, provider }) => `@${user} hat das eigene Konto von ${provider} getrennt. Die Person dort zu entfernen, beendet ihren Zugang also nicht mehr. In den Einstellungen des Servers kannst du Single Sign-on verlangen.`,
   groups_omitted: ({ user, provider }, isOwn) =>
     `${isOwn ? "Du bist" : `@${user} ist`} in mehr Gruppen, als ${provider} nennt, daher verleihen diese Gruppen hier weder Rolle noch Räume. Der Admin von ${provider} kann das beheben, indem er nur die Gruppen senden lässt, die dieser Anwendung zugewiesen sind.`,
+  push_limit: ({ limit }) => `Benachrichtigungen erreichen nur die ${limit} Browser, in denen du diesen Chat zuletzt geöffnet hast. Melde die ab, die du nicht mehr nutzt.`,
   similar_account: ({ user, to, provider }) => `Das neue Konto @${user} von ${provider} gehört vielleicht derselben Person wie @${to}. Wenn ja, lösche das neue Konto. Dann kann sie das alte verknüpfen.`,
   sso_required: ({ days }) =>
     `Dieser Server verlangt jetzt Single Sign-on. Verknüpfe dein Konto innerhalb von ${s(days, "Tag", "Tagen")} in den Einstellungen unter „Konto“. Sonst wirst du abgemeldet, und deine Bots, ausgehenden Webhooks und Befehle pausieren.`,

@@ -7,7 +7,7 @@ use serde::Serialize;
 use store::{
     StoreError,
     members::UserRoom,
-    notifications::{NotificationLevel, PushSubscription},
+    notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
     notify::NotificationRule,
     read_state::ReadState,
     strangers::is_from_stranger,
@@ -26,8 +26,6 @@ use crate::{
 
 /// Attempts to hand a notification to a push service.
 const ATTEMPTS: u32 = 3;
-/// Browsers in which a user gets notifications: those that have subscribed last.
-const MAX_BROWSERS: usize = 20;
 /// Characters of a message that a notification shows.
 const TEXT_CHARS: usize = 500;
 

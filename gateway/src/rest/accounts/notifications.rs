@@ -10,7 +10,7 @@ use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{
     notifications::{
-        MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
+        MAX_BROWSERS, MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
         SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
     },
     paging::Pager,
@@ -269,9 +269,14 @@ async fn subscribe(
     };
     rest.store.put_push_subscription(&new).await?;
     let mut others = rest.store.push_subscriptions(caller.user).await?;
+    let mut count = others.len();
     others.retain(|other| other.device == caller.device && other.id != new.id);
     for old in others.iter().skip(SUBSCRIPTIONS_OF_A_SIGN_IN - 1) {
         rest.store.delete_push_subscription(old.user, old.device, old.id).await?;
+        count -= 1;
+    }
+    if count > MAX_BROWSERS {
+        rest.tell_of_push_limit(caller.user).await?;
     }
     Ok(Answer(new.into()))
 }

@@ -12,6 +12,10 @@ impl UnreadState {
     pub(crate) fn add_author(&mut self, author: UserId, room: RoomId) {
         if self.authors.len() < MAX_AUTHORS {
             self.authors.insert((author, room));
+        } else if !self.authors.contains(&(author, room)) {
+            tracing::warn!(
+                "open rooms show over {MAX_AUTHORS} authors: new profiles of further ones appear only after a reconnect"
+            );
         }
     }
 

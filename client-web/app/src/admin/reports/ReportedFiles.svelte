@@ -10,6 +10,7 @@
   /** The files of an encrypted message that was reported. They are listed on request, and nothing is downloaded unasked. */
   let { report }: { report: Report } = $props();
   let files = $state.raw<ReportedFile[]>();
+  const MAX_KEPT = 100;
   const attempt = new Attempt();
 
   const list = () => api.reportedFiles(report.room, report.seq);
@@ -25,6 +26,7 @@
   <div class="files" aria-live="polite">
     {#each files ?? [] as one (one)}<ReportedFileRow file={one.file} locate={() => urlOf(one)} />{/each}
     {#if files}<p class="help">{files.length ? words.notScanned : words.noFiles}</p>{/if}
+    {#if files?.length === MAX_KEPT}<p class="help">{words.firstFilesOnly(MAX_KEPT)}</p>{/if}
     <Failure error={attempt.failure} why={whyNotRead} />
   </div>
 </details>
