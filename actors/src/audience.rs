@@ -43,6 +43,8 @@ const MAX_MAILBOX_BYTES: usize = 1024 * 1024;
 /// The resolution of tokio's timer. For a shorter pause the flush is cast at once and waits for its turn in the
 /// mailbox.
 const TIMER_GRAIN: Duration = Duration::from_millis(1);
+/// Typing users who are announced at a time. Clients name two, and add "and others" from three on.
+pub(crate) const MAX_TYPISTS: usize = 3;
 
 /// A message to an audience.
 pub(crate) enum AudienceMessage {
@@ -64,6 +66,8 @@ pub(crate) enum AudienceMessage {
     HeadIs { epoch: u64, head: Seq },
     /// A user is typing.
     Typing(UserId),
+    /// Push `typing` to the next members. It queues behind the entries that have come meanwhile.
+    ContinueTyping,
     /// Entries below this one are not stored any more.
     DropBelow { below: Seq },
     /// What this user has written was erased.
@@ -299,6 +303,7 @@ pub(crate) struct AudienceActorState {
     scheduler: Arc<FlushScheduler>,
     collected: usize,
     flush_is_due: bool,
+    typing_is_due: bool,
     paused_until: Instant,
 }
 
@@ -323,6 +328,7 @@ impl Actor for AudienceActor {
             scheduler,
             collected: 0,
             flush_is_due: false,
+            typing_is_due: false,
             paused_until,
         })
     }
@@ -392,7 +398,13 @@ impl Actor for AudienceActor {
                 actor.state.leave(session);
                 actor.status.leaving.remove(session);
             }
-            AudienceMessage::Typing(user) => actor.state.typing(user),
+            AudienceMessage::Typing(user) => {
+                actor.state.add_typing(user);
+                if !actor.typing_is_due {
+                    actor.push_typing(&myself).await;
+                }
+            }
+            AudienceMessage::ContinueTyping => actor.push_typing(&myself).await,
             AudienceMessage::DropBelow { below } => actor.state.drop_below(below),
             AudienceMessage::EraseUser(user) => actor.state.erase_user(user),
             AudienceMessage::RoomEnded => actor.state.room_ended(),
@@ -438,6 +450,14 @@ impl AudienceActorState {
             let _ = myself.cast(AudienceMessage::Flush); // it is ending: nobody is left to be served
         } else {
             myself.send_after(pause, || AudienceMessage::Flush);
+        }
+    }
+
+    async fn push_typing(&mut self, myself: &ActorRef<AudienceMessage>) {
+        self.typing_is_due = self.state.push_typing();
+        if self.typing_is_due {
+            tokio::task::yield_now().await;
+            let _ = myself.cast(AudienceMessage::ContinueTyping); // it is ending: nobody is left to be served
         }
     }
 

@@ -7,7 +7,7 @@
 //! * [`state`]: what the room knows; with [`permissions`], [`dedup`] and [`pending`];
 //! * [`storage`]: what the room asks of the store;
 //! * [`confirmation`]: makes sure that nobody else owns the room before it answers from memory;
-//! * [`fanout`]: passes committed groups to everybody who receives the room, here and on other nodes;
+//! * [`fanout`]: passes committed groups to everybody who receives the room, here and on other nodes; with [`typists`];
 //! * [`spans`]: what traces show of all this.
 
 mod confirmation;
@@ -20,6 +20,7 @@ mod remote_subscribers;
 mod spans;
 pub(crate) mod state;
 mod storage;
+mod typists;
 
 use std::sync::{Arc, OnceLock, atomic::AtomicU64};
 
@@ -47,6 +48,7 @@ use self::{
         RoomState,
         io::{ErasedPart, RoomInput, RoomOutput, TargetEntry},
     },
+    typists::Typists,
 };
 use crate::{
     admission::Admission,
@@ -234,6 +236,7 @@ pub(crate) struct RoomActorState {
     write_id: u128,
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
+    typists: Typists,
     bucket_indexer: store::log_index::BucketIndexer,
     bucket_watch: store::timeline::BucketWatch,
     /// Set while the room is being handed over.
@@ -273,6 +276,7 @@ impl Actor for RoomActor {
             write_id: self.context.environment.random.bits(),
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
+            typists: Typists::default(),
             bucket_indexer: store::log_index::BucketIndexer::default(),
             bucket_watch: store::timeline::BucketWatch::default(),
             handover: None,

@@ -6,6 +6,7 @@
 //! [restricted](store::readable::restricted): frames are the same for all.
 
 mod joining;
+mod typing;
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -15,9 +16,10 @@ use std::{
 use protocol::{
     Entry, ErrorCode, Kind, RoomId, Seq, ServerFrame, SessionId, UserId,
     entry::{Mask, Membership, MembershipChange, RoomChange},
-    server::{Ack, Reset, Typing},
+    server::{Ack, Reset},
 };
 
+use self::typing::TypingRound;
 use super::{
     batch::{FrameBuilder, OutgoingBatch, ack_session, push_ack, settle},
     leaving::Leaving,
@@ -45,6 +47,7 @@ pub(crate) struct AudienceState {
     members: Vec<Member>,
     index: HashMap<SessionId, usize>,
     pending: VecDeque<Delivery>,
+    typing: Vec<TypingRound>,
 }
 
 struct Member {
@@ -69,6 +72,7 @@ impl AudienceState {
             members: Vec::new(),
             index: HashMap::new(),
             pending: VecDeque::new(),
+            typing: Vec::new(),
         }
     }
 
@@ -158,6 +162,7 @@ impl AudienceState {
         if epoch < self.epoch {
             return;
         }
+        self.end_typing(&delivery.entries);
         let deletions = delivery.entries.iter().filter(|entry| entry.kind == Kind::Deletion);
         let targets: Vec<Seq> = deletions.filter_map(|deletion| deletion.target).collect();
         self.pending.push_back(delivery);
@@ -287,17 +292,6 @@ impl AudienceState {
         while let Some(mut batch) = self.next_batch() {
             self.push_some(&mut batch, usize::MAX);
             self.finish(batch);
-        }
-    }
-
-    /// Tells everybody but `user` that they are typing.
-    pub(crate) fn typing(&self, user: UserId) {
-        let mut frames = super::batch::EncodedFrame::default();
-        let frame = ServerFrame::Typing(Typing { room: self.frames.room, user });
-        for member in self.members.iter().filter(|member| member.is_live && member.session.user != user) {
-            let encoding = member.session.outbox.encoding();
-            let bytes = frames.get(encoding, || self.frames.encode.encode(&frame, encoding));
-            let _ = member.session.outbox.push(&[bytes], FrameClass::Ephemeral); // may be dropped: it is only typing
         }
     }
 }

@@ -204,6 +204,7 @@ impl RoomActor {
         let Phase::Serving { state, ownership } = &actor.phase else { return };
         let epoch = state.epoch();
         spans::link_order_spans(&mut delivery);
+        delivery.entries.iter().for_each(|entry| actor.typists.sent(entry.from));
         let mentioned = std::mem::take(&mut delivery.mentioned);
         let deletions = std::mem::take(&mut delivery.deletions);
         let head = RoomCounts::new(state.head(), state.counts());
@@ -355,9 +356,9 @@ impl RoomActor {
         }
     }
 
-    pub(super) fn typing(&self, actor: &RoomActorState, user: UserId) {
+    pub(super) fn typing(&self, actor: &mut RoomActorState, user: UserId) {
         let Phase::Serving { state, .. } = &actor.phase else { return };
-        if !state.may_show_typing(user) {
+        if !state.may_show_typing(user) || !actor.typists.admit(user, Instant::now()) {
             return;
         }
         if let Some(link) = &actor.audience {

@@ -166,7 +166,9 @@ async fn every_frame_has_the_outcome_of_the_table_for_every_caller() {
     somebody_to_be_seen.receive("status").await;
     for (kind, row) in TABLE {
         for (caller, expected) in Caller::ALL.into_iter().zip(row) {
-            let found = outcome(&server, caller, kind).await;
+            // A room announces only three typing users at a time.
+            let quiet = if *kind == "typing" { Some(scene().await) } else { None };
+            let found = outcome(quiet.as_ref().unwrap_or(&server), caller, kind).await;
             assert_eq!(found, *expected, "{kind} by {caller:?}");
         }
     }

@@ -278,3 +278,18 @@ async fn a_request_to_another_node_for_an_unknown_room_does_not_create_it() {
     until(|| ann.noticed(|notice| matches!(notice, Notice::RoomClosed { code: ErrorCode::NotFound, .. })))
         .await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_message_overtakes_the_typing_of_a_large_room() {
+    let cluster = Cluster::of(1, ActorSettings { user_sessions: 2_000, ..ActorSettings::default() }).await;
+    cluster.room(Durability::Ephemeral).await;
+    let (node, mut readers) = (cluster.at(1), Vec::new());
+    for number in 0..1_000 {
+        readers.push(listener(node, ANN, number).await.1);
+    }
+    node.rooms.typing(ROOM, &session(BOB, 1_000).0);
+    node.rooms.post(ROOM, draft(ANN, 1, "first")).await.unwrap();
+    let last = &readers[999].frames;
+    until(|| last.lock().unwrap().iter().any(|frame| matches!(frame, ServerFrame::Typing(_)))).await;
+    assert!(matches!(last.lock().unwrap()[..], [.., ServerFrame::Entries(_), ServerFrame::Typing(_)]));
+}
