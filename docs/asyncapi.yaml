@@ -227,6 +227,7 @@ components:
           client: { type: string, description: "Name and version of the client, which operators see." }
           changes: { type: boolean, description: Asks for the frame `changed`. }
           latest: { type: boolean, description: Asks for the frame `latest`. }
+          previews: { type: boolean, description: "With `latest`: asks for short, less frequent previews of large rooms." }
           totals: { type: boolean, description: Asks for the frame `totals`. }
           resume:
             type: object

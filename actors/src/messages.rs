@@ -318,6 +318,8 @@ pub(crate) struct LatestEntries {
     pub(crate) entries: Vec<Entry>,
     /// For each user of the request, the first entry that they may read; `None` if there is none.
     pub(crate) firsts: Vec<Option<Seq>>,
+    /// Whether sessions that ask for previews get only these.
+    pub(crate) has_previews: bool,
 }
 
 /// A request for the newest entries of an ephemeral room, which exist in memory only.

@@ -401,7 +401,7 @@ impl Rooms {
 
     /// The other nodes that are alive; none outside a cluster.
     pub fn other_nodes(&self) -> Arc<[crate::peers::PeerId]> {
-        self.context.remote.peers().map(|peers| peers.others()).unwrap_or_default()
+        self.context.remote.others()
     }
 
     /// The servers that the rooms are spread over.

@@ -42,6 +42,11 @@ pub trait Outbox: Send + Sync + 'static {
         false
     }
 
+    /// Whether short previews of large rooms are enough for the client.
+    fn wants_previews(&self) -> bool {
+        false
+    }
+
     /// Whether the client has asked for `totals` frames.
     fn wants_totals(&self) -> bool {
         false

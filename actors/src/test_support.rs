@@ -131,6 +131,7 @@ pub(crate) struct RecordingOutbox {
     pub(crate) latest: Mutex<Option<Vec<Latest>>>,
     /// `None` unless it asks for them.
     pub(crate) totals: Mutex<Option<Vec<Totals>>>,
+    pub(crate) wants_previews: Mutex<bool>,
     /// Whether it drops ephemeral frames.
     pub(crate) is_slow: Mutex<bool>,
     notices: Mutex<Vec<Notice>>,
@@ -162,6 +163,10 @@ impl Outbox for RecordingOutbox {
 
     fn wants_latest(&self) -> bool {
         self.latest.lock().unwrap().is_some()
+    }
+
+    fn wants_previews(&self) -> bool {
+        *self.wants_previews.lock().unwrap()
     }
 
     fn wants_totals(&self) -> bool {

@@ -428,6 +428,10 @@ impl Outbox for SocketOutbox {
         self.lock().features.latest
     }
 
+    fn wants_previews(&self) -> bool {
+        self.lock().features.previews
+    }
+
     fn wants_totals(&self) -> bool {
         self.lock().features.totals
     }

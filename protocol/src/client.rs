@@ -101,6 +101,9 @@ pub struct Features {
     /// Asks for [`crate::server::Totals`] instead of the first heads, if the user is in many rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub totals: bool,
+    /// With `latest`: asks for only as much of large rooms as a room list needs, and less often.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub previews: bool,
 }
 
 /// Asks for the profiles of users who are or were in an open room. Answered with [`crate::server::Profiles`].

@@ -335,7 +335,8 @@ pub struct Changed {
 pub struct Latest {
     /// The room.
     pub room: RoomId,
-    /// At least one, consecutive and oldest first. They may repeat what the client has, or leave a gap.
+    /// At least one, consecutive and oldest first. They may repeat what the client has, or leave a gap. With
+    /// [`previews`](crate::client::Features::previews), messages between the first and the last may be missing, and texts are cut.
     pub entries: Vec<Entry>,
 }
 

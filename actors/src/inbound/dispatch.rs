@@ -39,7 +39,10 @@ impl Inbound {
 
             // From the owner of a room.
             PeerMessage::Latest { call, entries, firsts } => {
-                self.rooms.latest_received(peer, call, &entries, firsts)
+                self.rooms.latest_received(peer, call, &entries, firsts, false);
+            }
+            PeerMessage::FullLatest { call, entries, firsts, has_previews } => {
+                self.rooms.latest_received(peer, call, &entries, firsts, has_previews);
             }
             PeerMessage::Moved { room, next } => {
                 self.cast_to_room(room.0, RoomMessage::NoHandover);

@@ -159,6 +159,10 @@ pub(crate) enum PeerMessage<'a> {
     FeedChanged { backend: u16 },
     /// To all nodes: a key of this backend is revoked.
     KeyRevoked { backend: u16 },
+
+    // Version 0.2.0 does not know the following ones.
+    /// As `Latest`, with all fields.
+    FullLatest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>>, has_previews: bool },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

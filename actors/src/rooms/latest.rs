@@ -47,9 +47,14 @@ impl Rooms {
     pub(crate) fn latest_requested(&self, peer: PeerId, call: u64, request: LatestRequest) {
         let rooms = self.clone();
         tokio::spawn(async move {
-            let LatestEntries { entries, firsts } = rooms.latest_here(request).await.unwrap_or_default();
+            let LatestEntries { entries, firsts, has_previews } =
+                rooms.latest_here(request).await.unwrap_or_default();
             let entries = entries.iter().map(WireEntry::new).collect();
-            rooms.context.remote.send_best_effort(peer, &PeerMessage::Latest { call, entries, firsts });
+            let answer = match rooms.context.remote.is_updated(peer) {
+                true => PeerMessage::FullLatest { call, entries, firsts, has_previews },
+                false => PeerMessage::Latest { call, entries, firsts },
+            };
+            rooms.context.remote.send_best_effort(peer, &answer);
         });
     }
 
@@ -59,8 +64,10 @@ impl Rooms {
         call: u64,
         entries: &[WireEntry<'_>],
         firsts: Vec<Option<Seq>>,
+        has_previews: bool,
     ) {
-        let latest = wire::entries(entries).ok().map(|entries| LatestEntries { entries, firsts });
+        let latest =
+            wire::entries(entries).ok().map(|entries| LatestEntries { entries, firsts, has_previews });
         self.context.latest_calls.complete(peer, call, latest);
     }
 }

@@ -10,7 +10,7 @@
 //! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
 //! * [`exchange`]: heads on their way between nodes;
 //! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
-//! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`].
+//! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`] and [`preview`].
 
 mod cache;
 mod cluster;
@@ -21,6 +21,7 @@ mod overview_calls;
 mod overviews;
 mod owners;
 mod passes;
+mod preview;
 mod query;
 mod state;
 mod summaries;

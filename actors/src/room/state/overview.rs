@@ -17,6 +17,8 @@ use crate::{
 
 /// Most bytes of bodies in a `latest` frame.
 const LATEST_BYTES: usize = 64 * 1024;
+/// Up to so many members, previews would save little.
+const SMALL_ROOM: u64 = 10;
 
 /// The newest committed message that the room shows.
 #[derive(Debug, Clone, Copy)]
@@ -86,7 +88,20 @@ impl RoomState {
         });
         let mut entries: Vec<_> = fitting.collect();
         entries.reverse();
-        LatestEntries { entries, firsts: request.users.iter().map(|user| self.first_for(*user)).collect() }
+        LatestEntries {
+            entries,
+            firsts: request.users.iter().map(|user| self.first_for(*user)).collect(),
+            has_previews: self.has_previews(),
+        }
+    }
+
+    /// Every message of a conversation notifies, and clients need all entries of an encrypted room.
+    fn has_previews(&self) -> bool {
+        let is_large_and_plain =
+            |record: &RoomRecord| record.joined > SMALL_ROOM && record.encryption.is_none();
+        self.is_moderated()
+            && self.durability() == Durability::Durable
+            && self.record.as_ref().is_some_and(is_large_and_plain)
     }
 
     /// `None` if the user may read nothing, or that depends on an entry that is not committed.

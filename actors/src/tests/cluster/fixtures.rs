@@ -338,6 +338,10 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("server report", PeerMessage::ServerReport { call: 1_601, report: b"{}" }),
         ("feed changed", PeerMessage::FeedChanged { backend: 7 }),
         ("key revoked", PeerMessage::KeyRevoked { backend: 7 }),
+        (
+            "full latest",
+            PeerMessage::FullLatest { call: 7, entries: vec![], firsts: vec![Some(8)], has_previews: true },
+        ),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

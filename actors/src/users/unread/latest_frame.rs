@@ -1,15 +1,16 @@
 //! The `latest` frames of a room, which all sessions with the same rights share.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::{Arc, OnceLock},
 };
 
 use bytes::Bytes;
-use protocol::{Encoding, Entry, RoomId, Seq, server::Latest};
+use protocol::{Encoding, Entry, RoomId, Seq, UserId, server::Latest};
 use store::readable::{oldest_revealed, restricted};
 
-use crate::session::FrameEncoder;
+use super::preview::preview_of;
+use crate::session::{FrameEncoder, Outbox};
 
 /// A frame that is encoded once for each encoding.
 #[derive(Debug)]
@@ -29,30 +30,68 @@ impl LatestFrame {
     }
 }
 
-/// Makes the frames for the readers of some entries.
-pub(super) struct LatestFrames {
-    room: RoomId,
-    entries: Vec<Entry>,
-    /// Who may read from here on gets the entries as they are.
-    oldest_shown: Seq,
-    by_first: HashMap<Seq, Option<Arc<LatestFrame>>>,
+/// What a session wants with the heads of rooms that it does not have open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    HeadsOnly,
+    Entries,
+    /// Short previews of large rooms, and the entries of the others.
+    Previews,
 }
 
-impl LatestFrames {
-    pub(super) fn new(room: RoomId, entries: Vec<Entry>) -> Self {
-        let oldest_shown = entries.iter().map(|entry| oldest_revealed(entry).unwrap_or(entry.seq)).min();
-        Self { room, entries, oldest_shown: oldest_shown.unwrap_or(0), by_first: HashMap::new() }
+impl Detail {
+    pub(super) fn wanted_by(outbox: &dyn Outbox) -> Self {
+        match (outbox.wants_latest(), outbox.wants_previews()) {
+            (false, _) => Self::HeadsOnly,
+            (true, false) => Self::Entries,
+            (true, true) => Self::Previews,
+        }
+    }
+}
+
+/// The new entries of a room, and who may read them.
+#[derive(Default)]
+pub(super) struct NewEntries {
+    /// Consecutive.
+    pub(super) entries: Vec<Entry>,
+    /// The first entry that each user may read. Other users get none.
+    pub(super) firsts: HashMap<UserId, Seq>,
+    pub(super) has_previews: bool,
+}
+
+/// Makes the frames for the readers of such entries.
+pub(super) struct LatestFrames<'a> {
+    room: RoomId,
+    new: &'a NewEntries,
+    /// Who may read from here on gets the entries as they are.
+    oldest_shown: Seq,
+    /// By the arguments of [`Self::for_reader`], with the user's first entry in place of the user.
+    frames: BTreeMap<(Seq, Seq, bool), Option<Arc<LatestFrame>>>,
+}
+
+impl<'a> LatestFrames<'a> {
+    pub(super) fn new(room: RoomId, new: &'a NewEntries) -> Self {
+        let oldest_shown = new.entries.iter().map(|entry| oldest_revealed(entry).unwrap_or(entry.seq)).min();
+        Self { room, new, oldest_shown: oldest_shown.unwrap_or(0), frames: BTreeMap::new() }
     }
 
-    /// The frame for somebody who may read nothing before `first`; `None` if it would be empty.
-    pub(super) fn for_reader(&mut self, first: Seq) -> Option<Arc<LatestFrame>> {
+    /// The frame for a session that has the entries up to `after`; `None` if it would be empty.
+    pub(super) fn for_reader(
+        &mut self,
+        user: UserId,
+        after: Seq,
+        detail: Detail,
+    ) -> Option<Arc<LatestFrame>> {
+        let first = *self.new.firsts.get(&user).filter(|_| detail != Detail::HeadsOnly)?;
+        let is_preview = detail == Detail::Previews && self.new.has_previews;
         let frame = || {
-            let readable = self.entries.iter().filter(|entry| entry.seq >= first);
+            let readable = self.new.entries.iter().filter(|entry| entry.seq >= first && entry.seq > after);
             let entries: Vec<Entry> = readable.map(|entry| restricted(entry.clone(), first)).collect();
+            let entries = if is_preview { preview_of(entries) } else { entries };
             let latest =
                 Some(Latest { room: self.room, entries }).filter(|latest| !latest.entries.is_empty())?;
             Some(Arc::new(LatestFrame { latest, json: OnceLock::new(), message_pack: OnceLock::new() }))
         };
-        self.by_first.entry(first.max(self.oldest_shown)).or_insert_with(frame).clone()
+        self.frames.entry((first.max(self.oldest_shown), after, is_preview)).or_insert_with(frame).clone()
     }
 }

@@ -65,10 +65,6 @@ impl Losses {
         self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn others(&self) -> Arc<[PeerId]> {
-        self.remote.peers().map(|peers| peers.others()).unwrap_or_default()
-    }
-
     pub(super) fn link_up(&self, peer: PeerId) {
         let mut links = self.links();
         links.down.remove(&peer);
@@ -78,7 +74,7 @@ impl Losses {
     }
 
     pub(super) fn link_lost(&self, peer: PeerId) {
-        if self.others().contains(&peer) {
+        if self.remote.others().contains(&peer) {
             self.links().down.entry(peer).or_insert_with(Instant::now);
         }
     }
@@ -128,7 +124,7 @@ impl Losses {
 
     /// Tells each node that announcements reach again whether it has missed some.
     fn greet(&self, links: &mut Links) {
-        let others: HashSet<PeerId> = self.others().iter().copied().collect();
+        let others: HashSet<PeerId> = self.remote.others().iter().copied().collect();
         links.greeted.retain(|peer| others.contains(peer));
         for peer in others {
             if links.greeted.contains(&peer) || links.down.contains_key(&peer) {

@@ -1,8 +1,9 @@
 //! The heads of the rooms in which connected users are members, and the read marks of these users. An unread count is the
 //! difference of the two.
 //!
-//! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more. [`latest`]: the
-//! entries that precede heads. [`untold_marks`]: read marks that have to wait. [`backlog`]: heads that a session could not take yet. [`totals`]: sums for users in many rooms.
+//! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more. [`news`]: which
+//! sessions get new heads, and when. [`latest`]: the entries that precede heads. [`untold_marks`]: read marks that have to wait.
+//! [`backlog`]: heads that a session could not take yet. [`totals`]: sums for users in many rooms.
 //! [`authors`]: which readers hear of a changed profile.
 
 mod authors;
@@ -10,6 +11,7 @@ mod backlog;
 mod deletions;
 mod latest;
 mod loading;
+mod news;
 #[cfg(test)]
 mod tests;
 mod totals;
@@ -27,12 +29,12 @@ use protocol::{
 use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 
 use self::{
-    latest::FramesOfUsers,
     loading::{Load, Outdated},
+    news::{Announced, Recipients},
     totals::UserTotals,
 };
 use super::{
-    latest_frame::LatestFrame,
+    latest_frame::{Detail, LatestFrame},
     query::{Answer, MarkLookup, Query},
 };
 use crate::{
@@ -68,10 +70,16 @@ pub(super) enum Output {
 pub(super) struct UnreadState {
     users: HashMap<UserId, ConnectedUser>,
     rooms: HashMap<RoomId, WatchedRoom>,
-    /// Rooms of which sessions have to be told.
+    /// Rooms of which all sessions have to be told.
     news: HashSet<RoomId>,
+    /// Rooms with new entries, for which previews may wait.
+    grown: HashSet<RoomId>,
+    /// Rooms whose previews wait.
+    held: HashSet<RoomId>,
+    /// Counts the rounds of news, which are about a second apart.
+    round: u64,
     /// Rooms whose new entries are being fetched, each with the updates that have come since.
-    fetching: HashMap<RoomId, Vec<HeadUpdate>>,
+    fetching: HashMap<RoomId, (Recipients, Vec<HeadUpdate>)>,
     /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
     /// News of threads that wait for the user's unread count in their room.
@@ -111,7 +119,7 @@ struct UnreadSession {
     session: Session,
     /// Rooms that the session has open.
     open: Vec<RoomId>,
-    wants_latest: bool,
+    detail: Detail,
     wants_totals: bool,
     /// When it connected, until it was told of its rooms.
     waits_since: Option<u64>,
@@ -129,8 +137,7 @@ struct Membership {
 #[derive(Default)]
 struct WatchedRoom {
     head: RoomCounts,
-    /// The head that sessions were sent last.
-    announced: Seq,
+    announced: Announced,
     members: HashSet<UserId>,
     /// The deleted messages behind the marks of `members`, and maybe earlier ones.
     deleted: DeletedMessages,
@@ -233,7 +240,7 @@ impl UnreadState {
     }
 
     fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
-        if let Some(later) = self.fetching.get_mut(&room) {
+        if let Some((_, later)) = self.fetching.get_mut(&room) {
             return later.push(update);
         }
         self.note_deletions(room, &update);
@@ -246,7 +253,7 @@ impl UnreadState {
         if head.seq == watched.head.seq && watched.head.totals.is_some() && mentioned.is_empty() {
             return; // a new owner repeats what the last one has told
         }
-        self.news.insert(room);
+        if mentioned.is_empty() { &mut self.grown } else { &mut self.news }.insert(room);
         if watched.is_ephemeral && head.seq < watched.head.seq {
             // It has restarted, and nobody has read anything of its new incarnation.
             watched.head.seq = head.seq;
@@ -271,63 +278,6 @@ impl UnreadState {
         }
         if connected.mark_in(room).is_some_and(|mark| seq > mark.seq) {
             self.mentions.entry((user, room)).or_default().insert(seq);
-        }
-    }
-
-    /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
-    pub(super) fn send_news(&mut self, out: &mut Vec<Output>) {
-        self.tell_kept_marks(out);
-        for (user, thread) in std::mem::take(&mut self.untold_threads) {
-            self.tell_of_thread(user, thread, out);
-        }
-        if !self.fetching.is_empty() {
-            return;
-        }
-        let mut rooms = std::mem::take(&mut self.news);
-        rooms.retain(|room| self.has_all_deletions(*room));
-        self.fetch_latest(&mut rooms, out);
-        self.send_heads(rooms, &FramesOfUsers::new(), out);
-    }
-
-    fn has_all_deletions(&self, room: RoomId) -> bool {
-        self.rooms.get(&room).is_some_and(|watched| !watched.lacks_deletions_after(0))
-    }
-
-    /// Sends one frame to each session that is outside some of these rooms. Counts that lack totals are looked up, and follow.
-    fn send_heads(
-        &self,
-        rooms: impl IntoIterator<Item = RoomId>,
-        latest: &FramesOfUsers,
-        out: &mut Vec<Output>,
-    ) {
-        let mut by_session: HashMap<SessionId, (&Session, Vec<_>, Vec<Head>)> = HashMap::new();
-        let mut lookups = Vec::new();
-        for room in rooms {
-            for &user in self.rooms.get(&room).into_iter().flat_map(|watched| &watched.members) {
-                let mut outside = self.sessions_outside(user, room).peekable();
-                let Some(membership) = outside.peek().and_then(|_| self.membership(user, room)) else {
-                    continue;
-                };
-                let head = self.count(user, membership);
-                if head.is_none() {
-                    lookups.push(MarkLookup { user, room, mark: membership.mark.seq, is_new_mark: false });
-                }
-                for UnreadSession { session, wants_latest, .. } in outside {
-                    let (_, entries, heads) =
-                        by_session.entry(session.id).or_insert((session, Vec::new(), Vec::new()));
-                    entries.extend(latest.get(&(user, room)).filter(|_| *wants_latest).cloned());
-                    heads.extend(head);
-                }
-            }
-        }
-        look_up_marks(lookups, out);
-        for (session, entries, heads) in by_session.into_values() {
-            let heads = (!heads.is_empty()).then(|| heads_frame(heads));
-            if entries.is_empty() {
-                out.extend(heads.map(|heads| Output::Push(session.clone(), heads, FrameClass::Ephemeral)));
-            } else {
-                out.push(Output::PushLatest(session.clone(), entries, heads));
-            }
         }
     }
 
@@ -417,7 +367,7 @@ impl UnreadState {
     fn mark_found(&mut self, lookup: MarkLookup, log: &LogCounts, out: &mut Vec<Output>) {
         let MarkLookup { user, room, mark: seq, is_new_mark } = lookup;
         if self.note_log(room, log) {
-            self.news.insert(room);
+            self.grown.insert(room);
         }
         let mark = self.users.get_mut(&user).and_then(|connected| connected.mark_in(room));
         let Some(mark) = mark.filter(|mark| mark.seq == seq) else { return };
@@ -426,8 +376,9 @@ impl UnreadState {
             let Some(frame) = self.mark_frame(user, room) else { return self.keep_mark(user, room) };
             out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer)));
         } else if let Some(head) = self.unread(user, room) {
-            let (frame, awaits_entries) = (heads_frame(vec![head]), self.awaits_entries(room));
-            let outside = self.sessions_outside(user, room).filter(|to| !(to.wants_latest && awaits_entries));
+            let frame = heads_frame(vec![head]);
+            let outside =
+                self.sessions_outside(user, room).filter(|to| !self.awaits_entries(room, to.detail));
             out.extend(outside.map(|to| to.push(&frame, FrameClass::Answer)));
         }
     }
@@ -529,7 +480,7 @@ impl UnreadState {
 impl WatchedRoom {
     /// A room whose entries up to this one need not be sent.
     fn after(announced: Seq) -> Self {
-        Self { announced, ..Self::default() }
+        Self { announced: Announced::upto(announced), ..Self::default() }
     }
 }
 

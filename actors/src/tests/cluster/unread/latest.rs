@@ -1,6 +1,6 @@
 //! The entries that sessions get with the heads of rooms that they don't have open.
 
-use protocol::{Entry, entry::HistoryAccess};
+use protocol::{Body, Entry, entry::HistoryAccess};
 
 use super::{super::net::Cut, *};
 
@@ -14,10 +14,25 @@ impl Cluster {
         cluster
     }
 
+    /// The same with eleven members.
+    async fn with_large_room() -> Self {
+        let cluster = Self::with_active_room().await;
+        for user in (11..20).map(UserId::from_u128) {
+            cluster.at(1).rooms.command(room(0), user, RoomCommand::Join { invite: None }).await.unwrap();
+        }
+        sleep(SETTLE).await;
+        cluster
+    }
+
     /// Connects a session that asks for `latest`.
     async fn browser(&self, node: u64, user: UserId) -> Device {
+        self.browser_with(node, user, false).await
+    }
+
+    async fn browser_with(&self, node: u64, user: UserId, wants_previews: bool) -> Device {
         let (session, sees) = session(user, crate::SecureRandom::bits(&*self.net.clock));
         *sees.latest.lock().unwrap() = Some(Vec::new());
+        *sees.wants_previews.lock().unwrap() = wants_previews;
         self.at(node).users.connect(session.clone()).await.unwrap();
         sleep(SETTLE).await;
         Device { session, sees }
@@ -164,5 +179,47 @@ async fn a_frame_has_only_the_newest_entries_if_they_are_too_many_or_too_large()
         }
         bob.await_head(head).await;
         assert_eq!(bob.seqs(), Vec::from_iter(head + 1 - fitting..=head));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn previews_of_a_large_room_are_short_and_rare_and_other_sessions_get_everything() {
+    let cluster = Cluster::with_large_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    for node in [owner, other] {
+        let (brief, full) = (cluster.browser_with(node, BOB, true).await, cluster.browser(node, BOB).await);
+        let (mut known, mut sent) = (brief.head(), Vec::new());
+        for _ in 0..40 {
+            sent.push(cluster.say(room(0), json!({ "text": "語".repeat(900) })).await);
+            sleep(Duration::from_millis(500)).await;
+            assert!(full.head() + 5 >= sent[sent.len() - 1]);
+            assert_eq!(brief.seqs().last().copied().unwrap_or(known), brief.head());
+        }
+        brief.await_head(sent[39]).await;
+        assert_eq!(full.seqs(), sent);
+        assert!(full.entries().iter().all(|entry| entry.body == Body::text(&"語".repeat(900)).ok()));
+        assert!(brief.entries().iter().all(|entry| entry.body == Body::text(&("語".repeat(66) + "…")).ok()));
+        let frames = brief.sees.latest.lock().unwrap().clone().unwrap();
+        assert!(frames.len() <= 6, "{}", frames.len());
+        for entries in frames.into_iter().map(|frame| frame.entries) {
+            assert!(entries.len() <= 2 && entries[0].seq == known + 1);
+            known = entries[entries.len() - 1].seq;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn mentions_and_small_rooms_do_not_wait_for_the_next_preview() {
+    let (large, small) = (Cluster::with_large_room().await, Cluster::with_active_room().await);
+    for (cluster, mentions) in
+        [(&large, json!({ "users": [BOB] })), (&large, json!({ "room": true })), (&small, json!({}))]
+    {
+        let bob = cluster.browser_with(cluster.owner_and_other().1, BOB, true).await;
+        bob.await_head(cluster.say(room(0), json!({ "text": "first" })).await).await;
+        cluster.say(room(0), json!({ "text": "before" })).await;
+        let seq = cluster.say(room(0), json!({ "text": "now", "mentions": mentions })).await;
+        cluster.say(room(0), json!({ "text": "after" })).await;
+        sleep(Duration::from_millis(2_100)).await;
+        assert!(bob.seqs().contains(&seq), "{mentions}");
     }
 }

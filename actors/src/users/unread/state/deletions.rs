@@ -10,7 +10,7 @@ use store::{
     unread::{DELETION_DEPTH, DeletedMessages},
 };
 
-use super::{Output, UnreadState, WatchedRoom, latest::FramesOfUsers};
+use super::{Output, UnreadState, WatchedRoom, news::Recipients};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
     users::unread::query::{DeletionLookup, Query},
@@ -46,14 +46,17 @@ impl UnreadState {
         }
     }
 
-    /// Takes what the answer to a query says of a room. Returns whether it is news for members who are already here.
+    /// Takes what the answer to a query says of a room. Returns whether its head is new.
     pub(super) fn note_log(&mut self, room: RoomId, log: &LogCounts) -> bool {
         let Some(watched) = self.rooms.get_mut(&room) else { return false };
         self.totals.room_changed(room);
         let is_new = watched.head.advance(RoomCounts::new(log.head, log.total));
         watched.deleted.discard_upto(log.removed_upto);
         let deleted = watched.add_deleted(&log.deleted);
-        is_new || deleted.is_some_and(|seq| self.lowest_mark(room).is_some_and(|mark| mark < seq))
+        if deleted.is_some_and(|seq| self.lowest_mark(room).is_some_and(|mark| mark < seq)) {
+            self.news.insert(room);
+        }
+        is_new
     }
 
     /// Whether some of the new entries up to this head may be no messages.
@@ -86,11 +89,12 @@ impl UnreadState {
         for (lookup, log) in lookups.iter().zip(logs) {
             self.note_log(lookup.room, log);
             self.news.remove(&lookup.room);
+            self.grown.remove(&lookup.room);
             if let Some(watched) = self.rooms.get_mut(&lookup.room) {
                 watched.looked_up_at = watched.looked_up_at.max(lookup.incomplete_at);
             }
         }
-        self.send_heads(lookups.iter().map(|lookup| lookup.room), &FramesOfUsers::new(), out);
+        self.send_heads(lookups.iter().map(|lookup| (lookup.room, Recipients::ALL, None)), out);
     }
 
     fn lowest_mark(&self, room: RoomId) -> Option<Seq> {

@@ -4,18 +4,15 @@
 //! The owner of the room gives the entries and says who may read them, because this node may have missed a removal. Until it has
 //! answered, the room's head stays where it is: a head beyond the entries would make all clients read the store.
 
-use std::{
-    collections::{HashMap, HashSet},
-    sync::Arc,
-};
+use std::collections::HashMap;
 
-use protocol::{RoomId, Seq, UserId};
+use protocol::{RoomId, UserId};
 
-use super::{Output, UnreadState};
+use super::{Output, UnreadState, news::Recipients};
 use crate::{
     messages::{LatestEntries, LatestRequest},
     users::unread::{
-        latest_frame::{LatestFrame, LatestFrames},
+        latest_frame::{Detail, NewEntries},
         query::Query,
     },
 };
@@ -23,39 +20,40 @@ use crate::{
 /// Users in one request: some 85 KB.
 const MAX_USERS: usize = 5_000;
 
-/// What each user gets before the head of a room.
-pub(super) type FramesOfUsers = HashMap<(UserId, RoomId), Arc<LatestFrame>>;
-
 impl UnreadState {
-    /// Asks for the entries of those rooms with news for which a session wants them, and removes these from `rooms`.
-    pub(super) fn fetch_latest(&mut self, rooms: &mut HashSet<RoomId>, out: &mut Vec<Output>) {
-        let mut requests = Vec::new();
-        for &room in rooms.iter() {
-            let Some(watched) = self.rooms.get_mut(&room) else { continue };
-            let upto = watched.head.seq;
-            // An ephemeral room may have begun anew.
-            let after = Some(std::mem::replace(&mut watched.announced, upto))
-                .filter(|after| *after <= upto)
-                .unwrap_or(0);
-            let wants =
-                |user: &UserId| after < upto && self.sessions_outside(*user, room).any(|to| to.wants_latest);
-            let users: Vec<UserId> = self.rooms[&room].members.iter().copied().filter(wants).collect();
-            let request = |users: &[UserId]| LatestRequest { room, after, upto, users: users.to_vec() };
-            requests.extend(users.chunks(MAX_USERS).map(request));
-        }
-        for request in &requests {
-            rooms.remove(&request.room);
-            self.fetching.insert(request.room, Vec::new());
+    /// Sends the heads of these rooms now, or when the entries have come that their recipients want.
+    pub(super) fn send_with_entries(&mut self, rooms: Vec<(RoomId, Recipients)>, out: &mut Vec<Output>) {
+        let (mut ready, mut requests) = (Vec::new(), Vec::new());
+        for (room, to) in rooms {
+            match self.wanted_entries(room, to) {
+                None => ready.push((room, to, None)),
+                Some(wanted) => {
+                    let part = |users: &[UserId]| LatestRequest { users: users.to_vec(), ..wanted };
+                    requests.extend(wanted.users.chunks(MAX_USERS).map(part));
+                    self.fetching.insert(room, (to, Vec::new()));
+                }
+            }
         }
         if !requests.is_empty() {
             out.push(Output::Query(Query::Latest(requests)));
         }
+        self.send_heads(ready.into_iter(), out);
     }
 
-    /// Whether the head of a room is about to be sent, with entries that sessions don't have yet.
-    pub(super) fn awaits_entries(&self, room: RoomId) -> bool {
-        let is_new = || self.rooms.get(&room).is_some_and(|watched| watched.announced != watched.head.seq);
-        self.fetching.contains_key(&room) || (self.news.contains(&room) && is_new())
+    /// `None` if no recipient wants entries.
+    fn wanted_entries(&self, room: RoomId, to: Recipients) -> Option<LatestRequest> {
+        let watched = self.rooms.get(&room)?;
+        let upto = watched.head.seq;
+        let (mut after, mut users) = (upto, Vec::new());
+        for &user in &watched.members {
+            let sessions =
+                self.sessions_outside(user, room).filter(|session| session.detail != Detail::HeadsOnly);
+            if let Some(known) = sessions.map(|session| to.after(session.detail).unwrap_or(upto)).min() {
+                after = after.min(known);
+                users.push(user);
+            }
+        }
+        (after < upto).then_some(LatestRequest { room, after, upto, users })
     }
 
     /// Sends the entries with their heads, and then takes the updates that have come meanwhile.
@@ -64,17 +62,18 @@ impl UnreadState {
         answers: Vec<(LatestRequest, Option<LatestEntries>)>,
         out: &mut Vec<Output>,
     ) {
-        let mut latest = FramesOfUsers::new();
+        let mut found: HashMap<RoomId, NewEntries> = HashMap::new();
         for (LatestRequest { room, users, .. }, answer) in answers {
-            let Some(LatestEntries { entries, firsts }) = answer else { continue };
-            let mut frames = LatestFrames::new(room, entries);
-            let frame =
-                |(user, first): (UserId, Option<Seq>)| Some(((user, room), frames.for_reader(first?)?));
-            latest.extend(users.into_iter().zip(firsts).filter_map(frame));
+            let Some(LatestEntries { entries, firsts, has_previews }) = answer else { continue };
+            let new = found.entry(room).or_default();
+            (new.entries, new.has_previews) = (entries, has_previews);
+            new.firsts.extend(users.into_iter().zip(firsts).filter_map(|(user, first)| Some((user, first?))));
+            self.rooms.entry(room).and_modify(|watched| watched.announced.has_previews = has_previews);
         }
         let fetched = std::mem::take(&mut self.fetching);
-        self.send_heads(fetched.keys().copied().filter(|room| self.has_all_deletions(*room)), &latest, out);
-        for (room, updates) in fetched {
+        let complete = fetched.iter().filter(|(room, _)| self.has_all_deletions(**room));
+        self.send_heads(complete.map(|(room, (to, _))| (*room, *to, found.get(room))), out);
+        for (room, (_, updates)) in fetched {
             updates.into_iter().for_each(|update| self.head_changed(room, update));
         }
     }

@@ -12,7 +12,7 @@ use std::{
 use protocol::{ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, server::Head};
 use tokio::time::Instant;
 
-use super::{Membership, Output, UnreadSession, UnreadState, WatchedRoom, heads_frame};
+use super::{Detail, Membership, Output, UnreadSession, UnreadState, WatchedRoom, heads_frame};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
     session::{FrameClass, Session, StartGuard},
@@ -91,7 +91,7 @@ impl UnreadState {
         connected.sessions.push(UnreadSession {
             session: session.clone(),
             open: Vec::new(),
-            wants_latest: session.outbox.wants_latest(),
+            detail: Detail::wanted_by(&*session.outbox),
             wants_totals,
             waits_since,
             starting: None,
@@ -243,7 +243,7 @@ impl UnreadState {
         let is_new = !self.rooms.contains_key(&room);
         self.rooms.entry(room).or_insert_with(|| WatchedRoom::after(log.head)).is_ephemeral = is_ephemeral;
         if self.note_log(room, &log) && !is_new {
-            self.news.insert(room);
+            self.grown.insert(room);
         }
         let watched = self.rooms.entry(room).or_default();
         let Some(connected) = self.users.get_mut(&user) else { return Vec::new() };
