@@ -1,6 +1,6 @@
 //! The counts of a room, from which the unread counts of all its members follow, and how its owner reports them.
 
-use protocol::{Seq, UserId};
+use protocol::{Entry, Seq, UserId};
 use store::log::MessageCounts;
 
 /// Most mentions of one room in a second that are passed on.
@@ -48,12 +48,14 @@ impl RoomCounts {
 }
 
 /// A room's new head, and what the entries since the last update mean for single members.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct HeadUpdate {
     pub(crate) head: RoomCounts,
     /// Users whom new messages mention by name, with the messages.
     pub(crate) mentioned: Vec<(UserId, Seq)>,
     pub(crate) deletions: Deletions,
+    /// The new entries, if the room is on another node and this one follows it. A merge drops them.
+    pub(crate) entries: Vec<Entry>,
 }
 
 impl HeadUpdate {

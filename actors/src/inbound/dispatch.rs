@@ -112,7 +112,8 @@ impl Inbound {
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
             PeerMessage::Heads { .. } => {}
-            PeerMessage::CountedHeads { heads } => users.unread.heads_received(heads),
+            PeerMessage::CountedHeads { heads } => users.unread.heads_received(heads, &[]),
+            PeerMessage::HeadsWithEntries { heads, entries } => users.unread.heads_received(heads, &entries),
             PeerMessage::Deletions { head, messages, is_incomplete } => {
                 users.unread.deletions_received(head, messages, is_incomplete);
             }

@@ -163,6 +163,8 @@ pub(crate) enum PeerMessage<'a> {
     // Version 0.2.0 does not know the following ones.
     /// As `Latest`, with all fields.
     FullLatest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>>, has_previews: bool },
+    /// As `CountedHeads`, with the new entries of the rooms that the receiver follows.
+    HeadsWithEntries { heads: Vec<WireHead>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -86,7 +86,9 @@ impl RoomActor {
         let mentioned = mentioned.take(MAX_MENTIONED).collect();
         let deletions = Deletions { messages: Vec::new(), is_incomplete: !derived.deletions.is_empty() };
         let head = RoomCounts::new(state.head(), state.counts());
-        self.context.unread.head_changed(self.id, HeadUpdate { head, mentioned, deletions });
+        self.context
+            .unread
+            .head_changed(self.id, HeadUpdate { mentioned, deletions, ..HeadUpdate::new(head) });
         self.note_change();
     }
 
@@ -210,12 +212,13 @@ impl RoomActor {
         let head = RoomCounts::new(state.head(), state.counts());
         if state.durability() == Durability::Durable {
             self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
+            self.context.unread.followers.committed(self.id, &delivery.entries);
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.index_timeline(&mut actor.bucket_watch, &delivery.entries);
             self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
             self.note_change();
         }
-        let update = HeadUpdate { head, mentioned, deletions };
+        let update = HeadUpdate { mentioned, deletions, ..HeadUpdate::new(head) };
         self.context.unread.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
         self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
@@ -373,6 +376,7 @@ impl RoomActor {
     /// Removes what this user has written from the memory of everybody who receives the room.
     pub(super) fn erase_from_memory(&self, actor: &mut RoomActorState, user: UserId) {
         self.overviews().forget([self.id]);
+        self.context.unread.followers.take(self.id);
         if let Some(link) = self.context.audiences.existing(self.id) {
             link.erase_user(user);
         }

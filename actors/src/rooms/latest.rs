@@ -45,6 +45,9 @@ impl Rooms {
 
     /// Answers another node, in a task that has a deadline.
     pub(crate) fn latest_requested(&self, peer: PeerId, call: u64, request: LatestRequest) {
+        if self.context.remote.is_updated(peer) {
+            self.context.unread.followers.add(request.room, peer);
+        }
         let rooms = self.clone();
         tokio::spawn(async move {
             let LatestEntries { entries, firsts, has_previews } =

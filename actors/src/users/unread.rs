@@ -8,13 +8,14 @@
 //! * [`owners`]: the request for counts to the nodes on which rooms are placed;
 //! * [`summaries`] and their [`cache`]: what these nodes answer from;
 //! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
-//! * [`exchange`]: heads on their way between nodes;
+//! * [`exchange`]: heads on their way between nodes, with entries for their [`followers`];
 //! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
 //! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`] and [`preview`].
 
 mod cache;
 mod cluster;
 mod exchange;
+mod followers;
 mod latest_frame;
 mod losses;
 mod overview_calls;
@@ -39,6 +40,7 @@ use store::{
 use tokio::{sync::oneshot, time::Instant};
 
 use self::{
+    followers::Followers,
     losses::Losses,
     overview_calls::OverviewCalls,
     owners::Owners,
@@ -75,6 +77,7 @@ pub(crate) struct UnreadHandle {
     sources: Arc<Sources>,
     overview_calls: Arc<OverviewCalls>,
     losses: Arc<Losses>,
+    pub(crate) followers: Arc<Followers>,
 }
 
 /// A message to the actor.
@@ -130,15 +133,17 @@ impl UnreadHandle {
         let owners = Owners::new(Arc::clone(&remote), summaries);
         let sources = Arc::new(Sources::new(Arc::clone(&environment.store), owners));
         let losses = Arc::new(Losses::new(Arc::clone(&remote)));
+        let followers = Arc::new(Followers::default());
         let actor = UnreadActor {
             environment,
             remote,
             changed_heads: changed_heads.clone(),
             sources: sources.clone(),
             losses: losses.clone(),
+            followers: followers.clone(),
         };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, changed_heads, sources, overview_calls, losses })
+        Ok(Self { actor, changed_heads, sources, overview_calls, losses, followers })
     }
 
     /// Sets how rooms are asked. They start after this actor, which they tell of new entries.
@@ -235,6 +240,7 @@ struct UnreadActor {
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
     losses: Arc<Losses>,
+    followers: Arc<Followers>,
 }
 
 impl Actor for UnreadActor {
@@ -298,7 +304,7 @@ impl Actor for UnreadActor {
                 state.add_to_backlog(unsent);
             }
             UnreadMessage::Flush(done) => {
-                exchange::broadcast_heads(&self.remote, state.take_for_others());
+                exchange::broadcast_heads(&self.remote, &self.followers, state.take_for_others());
                 let _ = done.send(()); // the caller has stopped waiting
             }
         }
@@ -310,7 +316,8 @@ impl Actor for UnreadActor {
 
 impl UnreadActor {
     fn tick(&self, state: &mut UnreadState, passes: &mut Passes, now: Instant, out: &mut Vec<Output>) {
-        exchange::broadcast_heads(&self.remote, state.take_for_others());
+        exchange::broadcast_heads(&self.remote, &self.followers, state.take_for_others());
+        self.followers.expire(now);
         let may_be_lost = self.losses.tick(now);
         if may_be_lost || self.losses.is_partitioned(now) {
             self.sources.owners.summaries.outdate();

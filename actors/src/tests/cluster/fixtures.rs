@@ -342,6 +342,10 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
             "full latest",
             PeerMessage::FullLatest { call: 7, entries: vec![], firsts: vec![Some(8)], has_previews: true },
         ),
+        (
+            "heads with entries",
+            PeerMessage::HeadsWithEntries { heads: vec![], entries: vec![(room, vec![])] },
+        ),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

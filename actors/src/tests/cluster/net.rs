@@ -20,6 +20,7 @@ use crate::{
     environment::{ActorSettings, Environment},
     inbound::Inbound,
     peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
+    remote::wire::PeerMessage,
     start::Actors,
     test_support::{PlainFrames, SeededRandom, TestClock},
 };
@@ -46,6 +47,8 @@ pub(super) struct Net {
     inbounds: RwLock<HashMap<PeerId, Inbound>>,
     links: Mutex<HashMap<(PeerId, PeerId), Way>>,
     cuts: Mutex<HashSet<(PeerId, PeerId, bool)>>,
+    /// The receiver and the bytes of each message since [`Self::record`].
+    recorded: Mutex<Option<Vec<(PeerId, Bytes)>>>,
     /// How many messages such a link has lost.
     lost: AtomicUsize,
     /// The nodes on which each node places rooms and users; the first of all nodes if it has no view.
@@ -77,6 +80,7 @@ impl Net {
             inbounds: RwLock::default(),
             links: Mutex::default(),
             cuts: Mutex::default(),
+            recorded: Mutex::default(),
             lost: AtomicUsize::new(0),
             views: RwLock::default(),
             last_views: RwLock::default(),
@@ -86,6 +90,22 @@ impl Net {
             latency: Mutex::new((SeededRandom(0), 0..1)),
             delays: AtomicUsize::new(0),
         })
+    }
+
+    /// Begins to record messages.
+    pub(super) fn record(&self) {
+        *self.recorded.lock().unwrap() = Some(Vec::new());
+    }
+
+    /// The receivers of the recorded messages that `which` selects.
+    pub(super) fn receivers(&self, which: impl Fn(PeerMessage<'_>) -> bool) -> Vec<PeerId> {
+        let recorded = self.recorded.lock().unwrap();
+        recorded
+            .iter()
+            .flatten()
+            .filter(|(_, bytes)| which(PeerMessage::decode(bytes).unwrap()))
+            .map(|(to, _)| *to)
+            .collect()
     }
 
     /// Delays requests to the store, and its answers, by so many milliseconds from now on.
@@ -298,6 +318,7 @@ impl Peers for NodeView {
         message: Bytes,
         trace: TraceContext,
     ) -> Result<(), LinkUnavailable> {
+        self.net.recorded.lock().unwrap().iter_mut().for_each(|all| all.push((to, message.clone())));
         let is_gone = self.net.inbound(to).is_none() || self.net.inbound(self.me).is_none();
         match self.net.fate(self.me, to) {
             Some(Cut::Down) => Err(LinkUnavailable),

@@ -2,7 +2,8 @@
 //! difference of the two.
 //!
 //! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more. [`news`]: which
-//! sessions get new heads, and when. [`latest`]: the entries that precede heads. [`untold_marks`]: read marks that have to wait.
+//! sessions get new heads, and when. [`latest`]: the entries that precede heads, and their [`tails`].
+//! [`untold_marks`]: read marks that have to wait.
 //! [`backlog`]: heads that a session could not take yet. [`totals`]: sums for users in many rooms.
 //! [`authors`]: which readers hear of a changed profile.
 
@@ -12,6 +13,7 @@ mod deletions;
 mod latest;
 mod loading;
 mod news;
+mod tails;
 #[cfg(test)]
 mod tests;
 mod totals;
@@ -31,6 +33,7 @@ use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 use self::{
     loading::{Load, Outdated},
     news::{Announced, Recipients},
+    tails::Tails,
     totals::UserTotals,
 };
 use super::{
@@ -80,6 +83,7 @@ pub(super) struct UnreadState {
     round: u64,
     /// Rooms whose new entries are being fetched, each with the updates that have come since.
     fetching: HashMap<RoomId, (Recipients, Vec<HeadUpdate>)>,
+    tails: Tails,
     /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
     /// News of threads that wait for the user's unread count in their room.
@@ -243,6 +247,7 @@ impl UnreadState {
         if let Some((_, later)) = self.fetching.get_mut(&room) {
             return later.push(update);
         }
+        self.tails.update(room, &update);
         self.note_deletions(room, &update);
         let Some(watched) = self.rooms.get_mut(&room) else {
             self.unwatched[0].entry(room).or_default().merge(update);

@@ -3,6 +3,7 @@
 use protocol::{Body, Entry, entry::HistoryAccess};
 
 use super::{super::net::Cut, *};
+use crate::remote::wire::PeerMessage;
 
 const CAROL: UserId = UserId::from_u128(3);
 
@@ -108,12 +109,15 @@ async fn a_node_that_has_missed_a_removal_passes_on_no_later_entry() {
     let cluster = Cluster::with_active_room().await;
     let (owner, other) = cluster.owner_and_other();
     let (bob, ann) = (cluster.browser(other, BOB).await, cluster.browser(other, ANN).await);
+    // From here on, the other node follows the room.
+    let open = cluster.post(owner, room(0), draft(ANN, 1, "open")).await;
+    bob.await_head(open).await;
     cluster.net.cut(peer(owner), peer(other), Cut::Loses);
     cluster.at(owner).rooms.command(room(0), ANN, RoomCommand::Kick(BOB)).await.unwrap();
     cluster.net.heal_silently(peer(owner), peer(other));
     let secret = cluster.post(owner, room(0), draft(ANN, 1, "secret")).await;
     bob.await_head(secret).await;
-    assert_eq!((bob.seqs(), ann.seqs().last()), (vec![], Some(&secret)));
+    assert_eq!((bob.seqs(), ann.seqs().last()), (vec![open], Some(&secret)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -222,4 +226,38 @@ async fn mentions_and_small_rooms_do_not_wait_for_the_next_preview() {
         sleep(Duration::from_millis(2_100)).await;
         assert!(bob.seqs().contains(&seq), "{mentions}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_asks_for_the_entries_of_a_room_once_and_then_gets_them_with_the_heads() {
+    let cluster = Cluster::with_active_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    let bob = cluster.browser(other, BOB).await;
+    cluster.net.record();
+    for _ in 0..5 {
+        let seq = cluster.say(room(0), json!({ "text": "more" })).await;
+        bob.await_head(seq).await;
+        assert_eq!(bob.seqs().last(), Some(&seq));
+    }
+    assert_eq!(
+        cluster.net.receivers(|sent| matches!(sent, PeerMessage::RequestLatest { .. })),
+        [peer(owner)]
+    );
+    assert_eq!(
+        cluster.net.receivers(|sent| matches!(sent, PeerMessage::HeadsWithEntries { .. })),
+        [peer(other); 4]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_message_that_is_deleted_while_its_preview_waits_is_not_shown() {
+    let cluster = Cluster::with_large_room().await;
+    let bob = cluster.browser_with(cluster.owner_and_other().1, BOB, true).await;
+    bob.await_head(cluster.say(room(0), json!({ "text": "first" })).await).await;
+    let seq = cluster.say(room(0), json!({ "text": "secret" })).await;
+    sleep(Duration::from_millis(1_500)).await;
+    let deletion =
+        NewEntry { kind: Kind::Deletion, target: Some(seq), body: Body::empty(), ..draft(ANN, 1, "") };
+    bob.await_head(cluster.post(1, room(0), deletion).await).await;
+    assert_eq!(bob.entries().into_iter().find(|entry| entry.seq == seq).unwrap().body, None);
 }

@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use protocol::{RoomId, UserId};
+use protocol::{RoomId, Seq, UserId};
 
 use super::{Output, UnreadState, news::Recipients};
 use crate::{
@@ -24,9 +24,13 @@ impl UnreadState {
     /// Sends the heads of these rooms now, or when the entries have come that their recipients want.
     pub(super) fn send_with_entries(&mut self, rooms: Vec<(RoomId, Recipients)>, out: &mut Vec<Output>) {
         let (mut ready, mut requests) = (Vec::new(), Vec::new());
-        for (room, to) in rooms {
+        self.tails.expire(self.round);
+        for &(room, to) in &rooms {
             match self.wanted_entries(room, to) {
                 None => ready.push((room, to, None)),
+                Some(wanted) if let Some(new) = self.tails.answer(&wanted) => {
+                    ready.push((room, to, Some(new)))
+                }
                 Some(wanted) => {
                     let part = |users: &[UserId]| LatestRequest { users: users.to_vec(), ..wanted };
                     requests.extend(wanted.users.chunks(MAX_USERS).map(part));
@@ -38,6 +42,13 @@ impl UnreadState {
             out.push(Output::Query(Query::Latest(requests)));
         }
         self.send_heads(ready.into_iter(), out);
+        rooms.into_iter().for_each(|(room, _)| self.trim_tail(room));
+    }
+
+    /// Only a preview that waits needs entries that were announced.
+    fn trim_tail(&mut self, room: RoomId) {
+        let watched = self.rooms.get(&room);
+        self.tails.trim(room, watched.map_or(Seq::MAX, |watched| watched.announced.to(Detail::Previews)));
     }
 
     /// `None` if no recipient wants entries.
@@ -74,6 +85,10 @@ impl UnreadState {
         let complete = fetched.iter().filter(|(room, _)| self.has_all_deletions(**room));
         self.send_heads(complete.map(|(room, (to, _))| (*room, *to, found.get(room))), out);
         for (room, (_, updates)) in fetched {
+            if let Some(new) = found.remove(&room).filter(|_| !self.is_alone) {
+                self.tails.begin(room, new, self.round);
+                self.trim_tail(room);
+            }
             updates.into_iter().for_each(|update| self.head_changed(room, update));
         }
     }
