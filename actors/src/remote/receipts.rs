@@ -1,7 +1,7 @@
 //! Measures the time from a commit until the last subscribed node has the entries, with the owner's monotonic clock
 //! alone.
 //!
-//! For a sample of groups, the owner asks each subscribed node for a receipt, right behind the group on the same link. The
+//! For a sample of groups, the owner asks subscribed nodes for a receipt, right behind the group on the same link. The
 //! last receipt ends the measurement, which so includes one way back. A node that was not subscribed at the commit can't be
 //! asked: it sends a receipt by itself when the state of the stream shows that it has missed entries.
 
@@ -14,24 +14,26 @@ use std::{
 use protocol::Seq;
 use tokio::time::Instant;
 
-/// Shortest time between two samples of a node, whatever the number of its rooms.
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+/// The nodes that one sample asks. Samples take different ones.
+pub(crate) const MAX_SAMPLED_NODES: usize = 4;
+/// The pause after a sample, for each node that it has asked. So a node's samples cost one message a second in a cluster of any size.
+const PAUSE_PER_NODE: Duration = Duration::from_secs(2);
 /// Shortest time between two commits whose time a room notes. A missed entry counts from the last of those before it.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(250);
 /// For how long commits are remembered: the largest bucket of the histogram. That is 41 of them at most.
 const COMMIT_MEMORY: Duration = Duration::from_secs(10);
 
-/// Limits the samples of a node.
+/// Limits the samples of a node. It holds when the next one is due.
 #[derive(Default)]
 pub(crate) struct ReceiptSampler(Mutex<Option<Instant>>);
 
 impl ReceiptSampler {
-    /// Whether a group that was committed now is measured.
-    pub(crate) fn take(&self, now: Instant) -> bool {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = last.is_none_or(|last| now >= last + SAMPLE_INTERVAL);
+    /// Whether a group that was committed now, for so many nodes, is measured.
+    pub(crate) fn take(&self, now: Instant, nodes: usize) -> bool {
+        let mut next = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_due = nodes > 0 && next.is_none_or(|next| now >= next);
         if is_due {
-            *last = Some(now);
+            *next = Some(now + PAUSE_PER_NODE * nodes as u32);
         }
         is_due
     }
@@ -106,8 +108,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_takes_ten_samples_a_second() {
-        let (sampler, start) = (ReceiptSampler::default(), Instant::now());
-        assert_eq!((0..1_000).filter(|millis| sampler.take(start + SECOND * *millis / 1_000)).count(), 10);
+    fn a_node_asks_for_as_many_receipts_in_a_large_cluster_as_in_a_small_one() {
+        for nodes in [1, 10] {
+            let (sampler, start) = (ReceiptSampler::default(), Instant::now());
+            assert_eq!(
+                (0..100).filter(|second| sampler.take(start + SECOND * *second, nodes)).count() * nodes,
+                50
+            );
+        }
     }
 }

@@ -24,7 +24,10 @@ use crate::{
         AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, Responder, RoomSnapshot,
     },
     peers::{PeerId, Priority},
-    remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
+    remote::{
+        receipts::MAX_SAMPLED_NODES,
+        wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
+    },
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
     session::Refusal,
     users::unread::Overviews,
@@ -124,15 +127,17 @@ impl RoomActor {
         }
     }
 
-    /// Notes when a group was committed, and asks the subscribed nodes for a receipt if it is a sample.
+    /// Notes when a group was committed, and asks subscribed nodes for a receipt if it is a sample.
     fn request_receipts(&self, actor: &mut RoomActorState, seq: Seq) {
         let (remote, now) = (&self.context.remote, Instant::now());
         let is_noted = actor.commit_times.committed(seq, now);
-        if !(is_noted && actor.remote_subscribers.has_any() && remote.receipt_sampler.take(now)) {
+        let all = actor.remote_subscribers.subscribers();
+        let count = all.len().min(MAX_SAMPLED_NODES);
+        if !(is_noted && remote.receipt_sampler.take(now, count)) {
             return;
         }
         let request = PeerMessage::RequestReceipt { room: RawId(self.id), seq };
-        let peers = actor.remote_subscribers.subscribers().iter();
+        let peers = all.iter().cycle().skip(seq as usize % all.len()).take(count);
         let asked = peers.filter(|peer| remote.send(**peer, &request).is_ok()).count();
         actor.commit_times.requested(seq, asked);
     }

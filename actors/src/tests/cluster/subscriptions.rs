@@ -138,6 +138,7 @@ async fn the_time_from_a_commit_to_the_last_subscribed_node_is_measured() {
     cluster.net.resume(peer(3));
     until(|| times().count() == 1).await;
     assert_eq!(times().sum.round(), 1.0);
+    sleep(4 * second).await; // until the next sample is due
 
     cluster.net.cut(peer(1), peer(3), Cut::Down);
     post(&cluster, 1, 2).await;
