@@ -9,6 +9,7 @@ pub(crate) mod last_seen;
 pub(crate) mod pending_marks;
 pub(crate) mod presence;
 mod profiles;
+mod relay;
 pub(crate) mod sign_in_checks;
 pub(crate) mod socket_reports;
 pub(crate) mod threads;
@@ -19,7 +20,7 @@ use std::sync::Arc;
 use protocol::{
     CloseCode, ErrorCode, Millis, RoomId, Seq, SessionId, UserId, client::PresenceStatus, limits,
 };
-use store::members::MemberState;
+use store::{marks::ReadMark, members::MemberState};
 use tokio::{sync::oneshot, time::Instant};
 
 pub use self::socket_reports::{NoSocketReport, SocketReporter};
@@ -126,8 +127,7 @@ impl Users {
 
     /// Sends a stored read mark to the user's sessions.
     pub(crate) fn show_read_mark(&self, user: UserId, room: RoomId, seq: Seq) {
-        self.unread.mark_read(user, room, seq);
-        self.announce_read(user, room, seq);
+        self.show_read_marks(&[ReadMark { user, room, seq }]);
     }
 
     /// Ends sessions of a user on all nodes.
@@ -149,7 +149,10 @@ impl Users {
     /// `too_many` beyond [`protocol::limits::WATCHED_USERS`]; `unavailable` when the store fails.
     pub async fn watch(&self, session: &Session, users: &[UserId]) -> Result<(), Refusal> {
         if users.len() > limits::WATCHED_USERS {
-            return Err(Refusal::new(ErrorCode::TooMany, "too many users are watched"));
+            return Err(Refusal::new(
+                ErrorCode::TooMany,
+                format!("a connection watches at most {} users", limits::WATCHED_USERS),
+            ));
         }
         let (store, since) = (&self.environment.store, Instant::now());
         let sharing = bot_owners::visible_to(&**store, session.user, users)

@@ -1,7 +1,7 @@
 //! What each message of another node leads to. The `match` has no wildcard, so a new message does not compile without its arm.
 
 use protocol::{CloseCode, server::ThreadHead};
-use store::backends::BackendId;
+use store::{backends::BackendId, marks::ReadMark};
 use telemetry::TraceContext;
 
 use super::Inbound;
@@ -105,8 +105,22 @@ impl Inbound {
                 users.map.set_status(user.0, session.0, status);
             }
             PeerMessage::Read { user, room, seq, from_home } => {
-                users.read_elsewhere(peer, user.0, room.0, seq, from_home);
+                users.read_elsewhere(peer, vec![ReadMark { user: user.0, room: room.0, seq }], from_home);
             }
+            PeerMessage::Reads { marks } => {
+                let marks =
+                    marks.into_iter().map(|(user, room, seq)| ReadMark { user: user.0, room: room.0, seq });
+                users.read_elsewhere(peer, marks.collect(), false);
+            }
+            PeerMessage::ForUser { user, message } => match PeerMessage::decode(message) {
+                Ok(PeerMessage::ForUser { .. }) | Err(_) => {
+                    tracing::error!(%peer, "a peer's message for a user is invalid")
+                }
+                Ok(inner) => {
+                    users.map.relay(user.0, message.to_vec().into(), Some(peer));
+                    self.dispatch(peer, inner, trace);
+                }
+            },
             PeerMessage::Registered { user, session, refusal } => {
                 users.registered(user.0, session.0, refusal.map(Refusal::from));
             }

@@ -114,7 +114,7 @@ pub(crate) enum PeerMessage<'a> {
     SignOut { user: User, device: Option<RawId<DeviceId>>, all_but: bool, code: u16 },
     /// To all nodes: the heads of rooms with their totals.
     CountedHeads { heads: Vec<WireHead> },
-    /// To all nodes: what is new in a thread, for these users.
+    /// To the nodes of these users: what is new in a thread.
     Thread { room: Room, root: Seq, head: Option<Seq>, read: Option<Seq>, users: Vec<User> },
     /// From a room's next owner to the last one: hand the room over now, or answer `Moved` if it is not there.
     RequestHandOver { room: Room },
@@ -126,7 +126,7 @@ pub(crate) enum PeerMessage<'a> {
     Deletions { head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool },
     /// To all nodes: a user's profile has changed.
     ProfileChanged { user: User },
-    /// To all nodes: a user's preferences have changed.
+    /// To a user's nodes: their preferences have changed.
     PreferencesChanged { user: User },
     /// To any node: answer with `SocketReport`.
     RequestSocketReport { call: u64, user: User },
@@ -165,6 +165,10 @@ pub(crate) enum PeerMessage<'a> {
     FullLatest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>>, has_previews: bool },
     /// As `CountedHeads`, with the new entries of the rooms that the receiver follows.
     HeadsWithEntries { heads: Vec<WireHead>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
+    /// To a user's home: handle this encoded message, and pass it on to the user's other nodes.
+    ForUser { user: User, message: &'a [u8] },
+    /// To the home of these users: as a `Read` for each.
+    Reads { marks: Vec<(User, Room, Seq)> },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

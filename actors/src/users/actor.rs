@@ -6,18 +6,18 @@ pub(crate) mod state;
 
 use std::{sync::Arc, time::Duration};
 
+use bytes::Bytes;
 pub(crate) use map::UserMap;
-use protocol::{
-    CloseCode, RoomId, Seq, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus,
-};
+use protocol::{CloseCode, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
+use telemetry::TraceContext;
 use tokio::{sync::oneshot, time::Instant};
 
 use self::state::{UserOutput, UserState};
 use super::presence::{PresenceHandle, PresenceMessage};
 use crate::{
     environment::Environment,
-    peers::PeerId,
+    peers::{PeerId, Priority},
     remote::{
         RemoteNodes,
         wire::{PeerMessage, RawId, WireRefusal},
@@ -43,8 +43,8 @@ pub(crate) enum UserMessage {
     Disconnect(SessionId),
     /// The user has chosen a status on a session.
     SetStatus { session: SessionId, status: PresenceStatus },
-    /// The user has read up to this entry.
-    Read { room: RoomId, seq: Seq, from: Option<PeerId> },
+    /// Pass this encoded message on to the user's other nodes.
+    Relay { message: Bytes, from: Option<PeerId> },
     /// Sessions are lost: those of this node, or those that were not renewed since `before`.
     DropLost { peer: Option<PeerId>, before: Option<Instant> },
     /// The user's home is on another node now.
@@ -104,8 +104,8 @@ impl Actor for UserActor {
             }
             UserMessage::Disconnect(session) => state.disconnect(session, &mut outputs),
             UserMessage::SetStatus { session, status } => state.set_status(session, status, &mut outputs),
-            UserMessage::Read { room, seq, from } => {
-                self.relay_read(state, room, seq, from);
+            UserMessage::Relay { message, from } => {
+                self.relay(state, &message, from);
                 return Ok(());
             }
             UserMessage::DropLost { peer, before } => {
@@ -256,11 +256,10 @@ impl UserActor {
         }
     }
 
-    /// Passes a read mark on to the user's other nodes.
-    pub(crate) fn relay_read(&self, state: &UserState, room: RoomId, seq: Seq, from: Option<PeerId>) {
+    /// Passes a message on to the user's other nodes.
+    pub(crate) fn relay(&self, state: &UserState, message: &Bytes, from: Option<PeerId>) {
         for peer in state.peers().into_iter().filter(|peer| Some(*peer) != from) {
-            let (user, room) = (RawId(self.id), RawId(room));
-            self.remote().send_best_effort(peer, &PeerMessage::Read { user, room, seq, from_home: true });
+            let _ = self.remote().send_bytes(peer, Priority::BestEffort, message.clone(), TraceContext::NONE); // best effort
         }
     }
 

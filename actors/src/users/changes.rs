@@ -1,4 +1,4 @@
-//! Tells sessions on all nodes that a profile or preferences have changed, so that their clients read them again.
+//! Tells sessions that a profile or preferences have changed, so that their clients read them again.
 
 use protocol::{UserId, server::Changed};
 
@@ -18,7 +18,7 @@ impl Users {
     /// Tells the user's own sessions.
     pub fn preferences_changed(&self, user: UserId) {
         self.show_changed_preferences(user);
-        self.remote.broadcast(Priority::BestEffort, &PeerMessage::PreferencesChanged { user: RawId(user) });
+        self.send_to_nodes_of(user, &PeerMessage::PreferencesChanged { user: RawId(user) });
     }
 
     pub(crate) fn show_changed_profile(&self, user: UserId) {

@@ -4,8 +4,7 @@
 use std::time::Duration;
 
 use protocol::{
-    CloseCode, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, client::PresenceStatus,
-    server::OwnStatus,
+    CloseCode, ErrorCode, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus,
 };
 use tokio::{
     sync::oneshot,
@@ -140,19 +139,6 @@ impl Users {
         self.unread.link_up(peer);
     }
 
-    /// Sends a read mark to the user's other nodes.
-    pub(super) fn announce_read(&self, user: UserId, room: RoomId, seq: Seq) {
-        self.remote.note_announcement();
-        match self.remote.home_location(user) {
-            Location::Local => self.map.read(user, room, seq, None),
-            Location::Remote(home) => {
-                let (user, room) = (RawId(user), RawId(room));
-                self.remote.send_best_effort(home, &PeerMessage::Read { user, room, seq, from_home: false });
-            }
-            Location::Unknown => {}
-        }
-    }
-
     /// Handles news of the home: how many nodes share the rate limit, and the user's own status.
     pub(crate) fn home_updated(&self, user: UserId, nodes: u16, status: Option<PresenceStatus>) {
         self.remote.sessions.share(user, nodes);
@@ -253,13 +239,6 @@ impl Users {
         }
         let session = proxy::session(&self.remote, peer, session.0, user.0, device.0);
         self.map.connect(session, status, ConnectReply::Remote(peer));
-    }
-
-    pub(crate) fn read_elsewhere(&self, peer: PeerId, user: UserId, room: RoomId, seq: Seq, from_home: bool) {
-        self.unread.mark_read(user, room, seq);
-        if !from_home {
-            self.map.read(user, room, seq, Some(peer));
-        }
     }
 }
 

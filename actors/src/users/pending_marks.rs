@@ -73,8 +73,8 @@ impl PendingMarks {
         all.sort_unstable_by_key(|mark| (mark.user, mark.room));
         for batch in all.chunks(BATCH) {
             users.environment.store.put_read_marks(batch).await?;
+            users.show_read_marks(batch);
             for &ReadMark { user, room, seq } in batch {
-                users.show_read_mark(user, room, seq);
                 authors.told(user, room, seq);
                 let mut marks = self.marks();
                 if marks.get(&(user, room)) == Some(&seq) {

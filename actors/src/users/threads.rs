@@ -138,10 +138,17 @@ impl Users {
     /// Tells the sessions of these users on all nodes.
     fn tell_of_thread(&self, users: Vec<UserId>, thread: ThreadHead) {
         let ThreadHead { room, root, head, read } = thread;
-        for users in users.chunks(MAX_NAMED) {
+        let message = |users: &[UserId]| {
             let users = users.iter().copied().map(RawId).collect();
-            let message = PeerMessage::Thread { room: RawId(room), root, head, read, users };
-            self.remote.broadcast(Priority::BestEffort, &message);
+            PeerMessage::Thread { room: RawId(room), root, head, read, users }
+        };
+        // The way through a user's home takes two messages.
+        if 2 * users.len() <= self.remote.others().len() {
+            users.iter().for_each(|user| self.send_to_nodes_of(*user, &message(&[*user])));
+        } else {
+            users
+                .chunks(MAX_NAMED)
+                .for_each(|users| self.remote.broadcast(Priority::BestEffort, &message(users)));
         }
         self.unread.thread(users, thread);
     }

@@ -34,6 +34,7 @@ use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
 use store::{
     StoreError,
+    marks::ReadMark,
     members::{MemberRecord, MemberState},
     overview::RoomOverview,
 };
@@ -92,8 +93,8 @@ enum UnreadMessage {
     Open { user: UserId, session: SessionId, room: RoomId, open: bool },
     /// Rooms on another node have new entries.
     RemoteHeads(Vec<(RoomId, HeadUpdate)>),
-    /// A user has read up to this entry.
-    ReadMark { user: UserId, room: RoomId, seq: Seq },
+    /// Users have read up to these entries.
+    ReadMarks(Vec<ReadMark>),
     /// Something is new in a thread, for these users.
     Thread { users: Vec<UserId>, thread: ThreadHead },
     /// A user's membership has changed.
@@ -198,8 +199,8 @@ impl UnreadHandle {
         }
     }
 
-    pub(crate) fn mark_read(&self, user: UserId, room: RoomId, seq: Seq) {
-        self.tell(UnreadMessage::ReadMark { user, room, seq });
+    pub(crate) fn mark_read(&self, marks: Vec<ReadMark>) {
+        self.tell(UnreadMessage::ReadMarks(marks));
     }
 
     pub(crate) fn thread(&self, users: Vec<UserId>, thread: ThreadHead) {
@@ -284,7 +285,12 @@ impl Actor for UnreadActor {
                     state.remote_head_changed(room, update);
                 }
             }
-            UnreadMessage::ReadMark { user, room, seq } => state.mark_read(user, room, seq, out),
+            UnreadMessage::ReadMarks(marks) => {
+                marks
+                    .into_iter()
+                    .for_each(|ReadMark { user, room, seq }| state.mark_read(user, room, seq, out));
+                state::merge_mark_lookups(out);
+            }
             UnreadMessage::Thread { users, thread } => state.thread(&users, thread, out),
             UnreadMessage::Member { user: EVERYBODY, room, .. } => state.room_deleted(room, out),
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),

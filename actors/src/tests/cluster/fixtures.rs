@@ -346,6 +346,8 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
             "heads with entries",
             PeerMessage::HeadsWithEntries { heads: vec![], entries: vec![(room, vec![])] },
         ),
+        ("for user", PeerMessage::ForUser { user: RawId(ANN), message: &[7] }),
+        ("reads", PeerMessage::Reads { marks: vec![(RawId(ANN), room, 7)] }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

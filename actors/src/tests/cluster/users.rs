@@ -20,6 +20,7 @@ use crate::{
     Clock, ClusterHandler,
     environment::ActorSettings,
     messages::{NewEntry, RoomCommand},
+    remote::wire::PeerMessage,
     session::Notice,
     test_support::{ANN, BOB, ROOM, draft, session, until},
     users::SignOutScope,
@@ -309,4 +310,32 @@ async fn changes_reach_own_sessions_and_watchers_on_other_nodes() {
     assert_eq!(changes(0), [Changed { profiles: Vec::new(), preferences: true }, profile.clone()]);
     assert_eq!(changes(1), [profile]);
     assert_eq!(changes(2), [], "a stranger");
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_concerns_one_user_goes_only_to_their_home_and_their_nodes() {
+    let cluster = Cluster::of(6, ActorSettings::default()).await;
+    cluster.room(Durability::Durable).await;
+    cluster.place(&[peer(1)]);
+    cluster.place(&[peer(1)]); // so that no home has just moved
+    let (_, sees) = listener(cluster.at(2), ANN, 1).await;
+    let has_heads = |threads| {
+        sees.frames
+            .lock()
+            .unwrap()
+            .iter()
+            .any(|frame| matches!(frame, ServerFrame::Heads(heads) if heads.threads.len() == threads))
+    };
+    until(|| has_heads(0)).await;
+    cluster.net.record();
+    cluster.at(3).users.preferences_changed(ANN);
+    cluster.at(3).users.thread_read(ANN, ROOM, 1, 2);
+    until(|| has_heads(1) && sees.changes.lock().unwrap().len() == 1).await;
+    let receivers = cluster.net.receivers(|sent| {
+        matches!(
+            sent,
+            PeerMessage::ForUser { .. } | PeerMessage::Thread { .. } | PeerMessage::PreferencesChanged { .. }
+        )
+    });
+    assert_eq!(receivers, [1, 1, 2, 2].map(peer));
 }

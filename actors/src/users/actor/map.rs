@@ -6,8 +6,9 @@ use std::{
     time::Duration,
 };
 
+use bytes::Bytes;
 use dashmap::{DashMap, mapref::entry::Entry};
-use protocol::{RoomId, Seq, SessionId, UserId, client::PresenceStatus};
+use protocol::{SessionId, UserId, client::PresenceStatus};
 use ractor::{ActorCell, ActorId, ActorRef, ActorRuntime, ActorStatus, MessagingErr};
 use tokio::time::{Instant, sleep_until};
 
@@ -64,13 +65,13 @@ impl UserMap {
         self.cast(user, UserMessage::SetStatus { session, status });
     }
 
-    /// Passes a read mark on to the user's other nodes. Does not start the actor.
-    pub(crate) fn read(self: &Arc<Self>, user: UserId, room: RoomId, seq: Seq, from: Option<PeerId>) {
+    /// Passes an encoded message on to the user's nodes, except `from`.
+    pub(crate) fn relay(self: &Arc<Self>, user: UserId, message: Bytes, from: Option<PeerId>) {
         let Some(mut slot) = self.slots.get_mut(&user) else { return };
         match &mut *slot {
-            Slot::Passive(state) => self.user(user).relay_read(state, room, seq, from),
+            Slot::Passive(state) => self.user(user).relay(state, &message, from),
             awake @ Slot::Awake { .. } => {
-                self.cast_to_slot(user, awake, UserMessage::Read { room, seq, from })
+                self.cast_to_slot(user, awake, UserMessage::Relay { message, from })
             }
         }
     }

@@ -530,3 +530,14 @@ fn look_up_marks(lookups: Vec<MarkLookup>, out: &mut Vec<Output>) {
         out.push(Output::Query(Query::Marks(lookups)));
     }
 }
+
+/// Makes one query of all that look up marks. It counts equal marks once, and asks each node once.
+pub(super) fn merge_mark_lookups(out: &mut Vec<Output>) {
+    let mut all = Vec::new();
+    out.retain_mut(|output| {
+        let Output::Query(Query::Marks(lookups)) = output else { return true };
+        all.append(lookups);
+        false
+    });
+    look_up_marks(all, out);
+}
