@@ -66,6 +66,7 @@ impl ClusterHandler for Inbound {
             .for_each(|room| self.resume_stream(room, peer));
         self.users.register_at_linked(peer);
         self.users.link_up(peer);
+        self.remote().feeds.cluster_changed(false);
         self.remote().servers.outdate_settings();
     }
 
@@ -88,6 +89,7 @@ impl ClusterHandler for Inbound {
         self.remote().subscriptions.remove(peer);
         self.users.peer_gone(peer, self.users.unread.peer_gone(peer));
         self.users.map.forget_peer(peer);
+        self.remote().feeds.cluster_changed(false);
     }
 
     fn rejoined(&self) {

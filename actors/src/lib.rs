@@ -63,7 +63,10 @@ pub use flush_scheduler::{FlushScheduler, PausedSocket};
 pub use inbound::Inbound;
 pub use peers::{ClusterHandler, PeerId, Peers};
 pub use recent::recent_entries_bytes;
-pub use remote::servers::{FeedVersions, ServerReporter, Servers};
+pub use remote::{
+    feeds::{FeedVersions, JournalPlace},
+    servers::{ServerReporter, Servers},
+};
 pub use rooms::Rooms;
 pub use session::{FrameEncoder, Notice, Outbox, Session};
 pub use start::Actors;

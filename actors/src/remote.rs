@@ -7,7 +7,7 @@
 //! * [`rpc`]: requests to other nodes that a caller waits for;
 //! * [`subscriptions`]: which nodes receive which rooms of this node; [`retries`]: those that are to be repaired;
 //! * [`receipts`]: how long entries take to reach other nodes;
-//! * [`servers`]: what servers tell each other for their administrators;
+//! * [`servers`]: what servers tell each other for their administrators; [`feeds`]: for backends;
 //! * [`proxy`]: a session of another node, as rooms and users of this node hold it.
 //!
 //! ```text
@@ -20,6 +20,7 @@
 //! by the session that waits for an answer, open requests by the forwarder, subscriptions and registrations as
 //! leases. Sequence numbers reveal a gap in a room's stream.
 
+pub(crate) mod feeds;
 pub(crate) mod forwarder;
 pub(crate) mod proxy;
 pub(crate) mod receipts;
@@ -40,6 +41,7 @@ use protocol::{RoomId, UserId};
 use telemetry::TraceContext;
 
 use self::{
+    feeds::FeedExchange,
     forwarder::Forwarder,
     receipts::ReceiptSampler,
     retries::Retries,
@@ -79,6 +81,7 @@ pub(crate) struct RemoteNodes {
     pub(crate) received_rooms: DashSet<RoomId>,
     pub(crate) receipt_sampler: ReceiptSampler,
     pub(crate) servers: ServerExchange,
+    pub(crate) feeds: FeedExchange,
     has_announced: AtomicBool,
 }
 
@@ -95,6 +98,7 @@ impl RemoteNodes {
             received_rooms: DashSet::new(),
             receipt_sampler: ReceiptSampler::default(),
             servers: ServerExchange::default(),
+            feeds: FeedExchange::default(),
             has_announced: AtomicBool::new(false),
         })
     }

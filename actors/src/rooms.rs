@@ -415,7 +415,7 @@ impl Rooms {
         Arc::clone(&self.context.changed_rooms)
     }
 
-    /// The same for the rooms of backends.
+    /// The changed rooms of backends: those whose journals this node writes, and those that it could not report to another.
     pub fn changed_backend_rooms(&self) -> Arc<ChangedRooms> {
         self.context.changed_backend_rooms.start();
         Arc::clone(&self.context.changed_backend_rooms)
@@ -434,7 +434,7 @@ impl Rooms {
     /// This node may own other rooms now, whose changes it has not seen.
     pub(crate) fn all_may_have_changed(&self) {
         self.context.changed_rooms.add_all();
-        self.context.changed_backend_rooms.add_all();
+        self.context.remote.feeds.cluster_changed(false);
     }
 
     /// Counters of rooms and audiences.

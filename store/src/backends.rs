@@ -47,6 +47,11 @@ impl BackendId {
         Self::marked(room.as_u128(), ROOM_MARK)
     }
 
+    /// The lowest id that a room of this backend can have. The ids of its other rooms follow.
+    pub const fn first_room(self) -> RoomId {
+        RoomId::from_u128(ROOM_MARK << 80 | (self.0 as u128) << 64)
+    }
+
     const fn marked(id: u128, mark: u128) -> Option<Self> {
         if id >> 80 == mark { Some(Self((id >> 64) as u16)) } else { None }
     }

@@ -1,18 +1,19 @@
 //! The feed of a backend: one journal for all its rooms, which says in which order their logs have grown.
 //!
 //! The journal has no messages, only ranges of entries. Its pages are numbered without gaps: a page is created by compare-and-set after
-//! the one before, so any server can append. A room's [`FeedRoom::upto`] moves only after its page is stored. So a range may be listed
-//! twice, but never before all earlier entries of its room.
+//! the one before. A range may be listed twice, but never before all earlier entries of its room. [`JournalWriter`] adds pages.
+
+mod writer;
 
 use std::{collections::BTreeMap, fmt, num::NonZeroU64, str::FromStr};
 
 use protocol::{Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
+pub use self::writer::JournalWriter;
 use crate::{
     Store, StoreError,
     backends::{Backend, BackendId},
-    backoff::Backoff,
     documents::{Lifetime, Record, Records},
     integrations::Receiver,
     kinds::{Kind, SLOTS},
@@ -20,14 +21,11 @@ use crate::{
 
 /// How long a page is kept: 30 days.
 pub const KEPT_FOR: Millis = 30 * 24 * 60 * 60 * 1_000;
-/// Most items of a page.
-const PAGE_ITEMS: usize = 200;
 /// Pages with one parent, which are read together.
 const PAGES_PER_PARENT: u64 = 16;
-/// How often a page is offered while other servers take its number.
-const TRIES: u32 = 12;
 
-/// How far a room is in the journal. It outlives the room, whose deletion has to get there, too.
+/// How far a room is in the journal, at least: see [`JournalWriter::current`].
+/// It outlives the room, whose deletion has to get there, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeedRoom {
     /// The room.
@@ -84,6 +82,12 @@ pub struct FeedPage {
     /// [`FeedCursor::incarnation`] when it was written. `None` before the first restore, and in pages of version 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     incarnation: Option<NonZeroU64>,
+    /// The first page that the [`FeedRoom`]s may not include yet. `None` if each page's writer stores them right after it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replay_from: Option<u64>,
+    /// New values of [`FeedRoom::checked`], in the page that has the last of their items.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    checked: Vec<(RoomId, Seq)>,
 }
 
 const fn page_key(backend: BackendId, number: u64) -> (u128, u128) {
@@ -219,36 +223,6 @@ impl<'a> Journal<'a> {
         Self { store, backend }
     }
 
-    /// Adds items, in this order.
-    pub async fn append(&self, items: &[FeedItem], now: Millis) -> Result<(), StoreError> {
-        for items in items.chunks(PAGE_ITEMS) {
-            let next = self.append_page(items, now).await? + 1;
-            let raised = |end: Option<FeedEnd>| {
-                end.is_none_or(|end| end.next < next).then_some(FeedEnd { backend: self.backend, next })
-            };
-            Records::new(self.store).change(Backend::key_of(self.backend), raised).await?;
-        }
-        Ok(())
-    }
-
-    async fn append_page(&self, items: &[FeedItem], at: Millis) -> Result<u64, StoreError> {
-        let mut backoff = Backoff::new(items[0].room.as_u128());
-        while backoff.tries() < TRIES {
-            let page = FeedPage {
-                backend: self.backend,
-                number: self.end().await?.page,
-                at,
-                items: items.to_vec(),
-                incarnation: NonZeroU64::new(self.store.incarnation_offset()),
-            };
-            if self.pages().create(&page).await? {
-                return Ok(page.number);
-            }
-            backoff.wait().await;
-        }
-        Err(StoreError::Unavailable("too many servers append to a feed at once".to_owned()))
-    }
-
     /// The place after the newest event.
     pub async fn end(&self) -> Result<FeedCursor, StoreError> {
         let known = Records::<FeedEnd>::new(self.store).get(Backend::key_of(self.backend)).await?;
@@ -344,6 +318,15 @@ mod tests {
         }
     }
 
+    async fn append(journal: Journal<'_>, upto: Seq, now: Millis) -> Result<(), StoreError> {
+        loop {
+            let mut writer = JournalWriter::open(journal).await?;
+            if writer.append(&[item(upto)], &[], now).await? {
+                return writer.close().await;
+            }
+        }
+    }
+
     /// The items from a page on, and whether there was a gap before them.
     async fn read_all(journal: Journal<'_>, mut cursor: Option<FeedCursor>) -> (Vec<Seq>, bool) {
         let (mut all, mut has_gap) = (Vec::new(), false);
@@ -364,9 +347,7 @@ mod tests {
     async fn pages_of_several_writers_are_all_read_and_belong_to_one_backend() {
         let store = MemoryStore::new();
         let journal = Journal::of(&store, SHOP);
-        try_join_all((1..=40).map(|upto| async move { journal.append(&[item(upto)], 0).await }))
-            .await
-            .unwrap();
+        try_join_all((1..=40).map(|upto| async move { append(journal, upto, 0).await })).await.unwrap();
         let (mut all, has_gap) = read_all(journal, None).await;
         all.sort_unstable();
         assert_eq!((all, has_gap), (Vec::from_iter(1..=40), false));
@@ -379,7 +360,7 @@ mod tests {
         let (journal, mut ends) = (Journal::of(&store, SHOP), Vec::new());
         for pages in [0..3, 3..5, 5..6] {
             for upto in pages {
-                journal.append(&[item(upto)], 0).await.unwrap();
+                append(journal, upto, 0).await.unwrap();
             }
             ends.push(journal.end().await.unwrap());
             crate::restores::begin_incarnation(&store, 0).await.unwrap();
@@ -399,7 +380,7 @@ mod tests {
         let store = MemoryStore::new();
         let journal = Journal::of(&store, SHOP);
         for upto in 0..20 {
-            journal.append(&[item(upto)], upto).await.unwrap();
+            append(journal, upto, upto).await.unwrap();
         }
         while store.delete_expired(KEPT_FOR + 17).await.unwrap() {}
         assert_eq!(read_all(journal, None).await, (vec![18, 19], false));
@@ -410,7 +391,7 @@ mod tests {
         assert_eq!(read_all(journal, restored).await, (vec![18, 19], true));
 
         while store.delete_expired(2 * KEPT_FOR).await.unwrap() {}
-        journal.append(&[item(20)], 2 * KEPT_FOR).await.unwrap();
+        append(journal, 20, 2 * KEPT_FOR).await.unwrap();
         assert_eq!(read_all(journal, at(20)).await, (vec![20], false), "no number is used again");
     }
 }

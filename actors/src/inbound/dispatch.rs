@@ -88,7 +88,9 @@ impl Inbound {
 
             // About servers.
             PeerMessage::SettingsChanged => remote.servers.outdate_settings(),
-            PeerMessage::FeedChanged { backend } => remote.servers.outdate_feed(BackendId(backend)),
+            PeerMessage::FeedChanged { backend } => remote.feeds.outdate(BackendId(backend)),
+            PeerMessage::FeedRoomChanged { room } => self.rooms.context.changed_backend_rooms.add(room.0),
+            PeerMessage::WatchFeed { backend } => remote.add_feed_watcher(BackendId(backend), peer),
             PeerMessage::KeyRevoked { backend } => remote.sessions.expire_tokens_of(BackendId(backend)),
             PeerMessage::RequestServerReport { call } => self.rooms.servers().send_report(peer, call),
             PeerMessage::ServerReport { call, report } => {

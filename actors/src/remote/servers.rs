@@ -1,8 +1,7 @@
-//! What servers tell each other apart from rooms and users: that the settings or a feed have changed, and how each server is doing. The node
+//! What servers tell each other apart from rooms and users: that the settings have changed, and how each server is doing. The node
 //! writes these reports and reads them; here they are only bytes.
 
 use std::{
-    collections::BTreeMap,
     sync::{
         Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
@@ -11,7 +10,6 @@ use std::{
 };
 
 use store::backends::BackendId;
-use tokio::sync::watch;
 
 use crate::{
     peers::PeerId,
@@ -24,12 +22,8 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Writes the report of this server from memory, without blocking. `None` while the server stops.
 pub type ServerReporter = Box<dyn Fn() -> Option<Vec<u8>> + Send + Sync>;
 
-/// For each backend, a number that rises when its feed changes.
-pub type FeedVersions = BTreeMap<BackendId, u64>;
-
 #[derive(Default)]
 pub(crate) struct ServerExchange {
-    feed_versions: watch::Sender<FeedVersions>,
     settings_version: AtomicU64,
     reporter: OnceLock<ServerReporter>,
     pub(crate) calls: PendingCalls<Vec<u8>>,
@@ -39,10 +33,6 @@ impl ServerExchange {
     /// The settings have changed, or this server may have missed that.
     pub(crate) fn outdate_settings(&self) {
         self.settings_version.fetch_add(1, Ordering::SeqCst);
-    }
-
-    pub(crate) fn outdate_feed(&self, backend: BackendId) {
-        self.feed_versions.send_modify(|versions| *versions.entry(backend).or_default() += 1);
     }
 }
 
@@ -63,26 +53,14 @@ impl Servers {
         self.tell_others(&PeerMessage::SettingsChanged);
     }
 
-    /// Follows the changes of feeds on all servers. One may be missed while a link is down.
-    pub fn feed_versions(&self) -> watch::Receiver<FeedVersions> {
-        self.0.servers.feed_versions.subscribe()
-    }
-
-    /// Wakes those who wait for a backend's feed, on all servers.
-    pub fn feed_changed(&self, backend: BackendId) {
-        self.0.servers.outdate_feed(backend);
-        self.tell_others(&PeerMessage::FeedChanged { backend: backend.0 });
-    }
-
     /// Closes the connections of a backend's users on all servers, because one of its keys is revoked.
     pub fn key_revoked(&self, backend: BackendId) {
         self.0.sessions.expire_tokens_of(backend);
         self.tell_others(&PeerMessage::KeyRevoked { backend: backend.0 });
     }
 
-    fn tell_others(&self, message: &PeerMessage<'_>) {
-        let others = self.0.peers().map(|peers| peers.others()).unwrap_or_default();
-        for peer in others.iter() {
+    pub(super) fn tell_others(&self, message: &PeerMessage<'_>) {
+        for peer in self.0.others().iter() {
             let _ = self.0.send(*peer, message);
         }
     }

@@ -155,7 +155,7 @@ pub(crate) enum PeerMessage<'a> {
     RequestServerReport { call: u64 },
     /// The answer to `RequestServerReport`, in JSON.
     ServerReport { call: u64, report: &'a [u8] },
-    /// To all nodes: the feed of this backend has grown, or its webhook has changed.
+    /// The feed of this backend has grown, or its webhook has changed.
     FeedChanged { backend: u16 },
     /// To all nodes: a key of this backend is revoked.
     KeyRevoked { backend: u16 },
@@ -169,6 +169,10 @@ pub(crate) enum PeerMessage<'a> {
     ForUser { user: User, message: &'a [u8] },
     /// To the home of these users: as a `Read` for each.
     Reads { marks: Vec<(User, Room, Seq)> },
+    /// To the node that writes the journal of this room's backend: the room has changed.
+    FeedRoomChanged { room: Room },
+    /// To that node: send `FeedChanged` for each page of the next minute.
+    WatchFeed { backend: u16 },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

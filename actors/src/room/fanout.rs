@@ -41,7 +41,7 @@ impl RoomActor {
     /// Tells those who follow the log in the background.
     fn note_change(&self) {
         self.context.changed_rooms.add(self.id);
-        if BackendId::of_room(self.id).is_some() {
+        if BackendId::of_room(self.id).is_some() && !self.context.remote.report_to_journal(self.id) {
             self.context.changed_backend_rooms.add(self.id);
         }
     }

@@ -296,7 +296,7 @@ impl Actor for UnreadActor {
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
             UnreadMessage::Author { user, room } => state.add_author(user, room),
             UnreadMessage::ProfileChanged(user) => state.profile_changed(user, out),
-            UnreadMessage::Outdated => state.outdate(now),
+            UnreadMessage::Outdated => self.outdate(state, now),
             UnreadMessage::MarksOutdated(user) => state.outdate_marks(user, now),
             UnreadMessage::Answer(answer) => {
                 if matches!(answer, Answer::Latest(_)) {
@@ -329,7 +329,7 @@ impl UnreadActor {
             self.sources.owners.summaries.outdate();
         }
         if may_be_lost {
-            state.outdate(now);
+            self.outdate(state, now);
         }
         state.look_up_deletions(out);
         if passes.take_news(now) {
@@ -338,6 +338,11 @@ impl UnreadActor {
             state.send_backlog(out);
         }
         state.reload_outdated(now, out);
+    }
+
+    fn outdate(&self, state: &mut UnreadState, now: Instant) {
+        state.outdate(now);
+        self.remote.feeds.cluster_changed(true);
     }
 
     fn write(&self, myself: &ActorRef<UnreadMessage>, state: &mut UnreadState, due: Due) {

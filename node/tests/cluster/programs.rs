@@ -1,6 +1,6 @@
 //! Bots, webhooks and backends on several nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::{net::Socket, rest::HttpMethod};
 use futures_util::future::join_all;
@@ -101,4 +101,49 @@ async fn copies_of_a_backend_store_each_message_once_and_hear_all_when_a_node_is
     // After a crash, servers close the sockets whose sign-ins they don't find.
     socket.send(&serde_json::from_value(json!({ "type": "ping", "id": 1 })).unwrap()).await.unwrap();
     frame_that(&mut socket, |frame| matches!(frame, ServerFrame::Pong(_)).then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_feed_has_each_event_once_while_its_journal_moves() {
+    const ROOMS: usize = 4;
+    let mut nodes = Nodes::three().await;
+    let key = create_key(&nodes.servers[0]);
+    let ask = async |server: &Server, request: &str, body| {
+        ask_until_done(server, &key, &request.replace(' ', " /v1/backend/"), &body).await
+    };
+    ask(&nodes.servers[0], "PUT settings", json!({ "unread_after_s": 1 })).await;
+    let (mut cursor, mut ids) = (String::new(), BTreeSet::new());
+    for place in 0..3 {
+        let other = (place + 1) % 3;
+        for room in 0..ROOMS {
+            ask(&nodes.servers[other], &format!("PUT rooms/{room}"), json!({ "members": ["ann", "bob"] }))
+                .await;
+            ask(
+                &nodes.servers[other],
+                &format!("PUT rooms/{room}/messages/{place}"),
+                json!({ "text": "Hello", "from": "ann" }),
+            )
+            .await;
+        }
+        nodes.servers[place].signal("TERM");
+        within("each message and its unread event", async {
+            while ids.len() < 2 * ROOMS * (place + 1) {
+                let batch =
+                    ask(&nodes.servers[other], &format!("GET feed?wait=25&after={cursor}"), Value::Null)
+                        .await;
+                batch["cursor"].as_str().unwrap().clone_into(&mut cursor);
+                for event in batch["events"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .filter(|event| event["body"]["text"] == "Hello")
+                {
+                    assert!(ids.insert(event["id"].to_string()), "twice: {event}");
+                }
+            }
+        })
+        .await;
+        nodes.servers[place].ended().await;
+        nodes.restart(place);
+    }
 }

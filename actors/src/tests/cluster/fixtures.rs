@@ -348,6 +348,8 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ),
         ("for user", PeerMessage::ForUser { user: RawId(ANN), message: &[7] }),
         ("reads", PeerMessage::Reads { marks: vec![(RawId(ANN), room, 7)] }),
+        ("feed room changed", PeerMessage::FeedRoomChanged { room }),
+        ("watch feed", PeerMessage::WatchFeed { backend: 7 }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

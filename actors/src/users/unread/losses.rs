@@ -1,4 +1,5 @@
-//! Finds out whether this node may have missed an *announcement*: a head, membership, read mark or sign-out, which a node sends once.
+//! Finds out whether this node may have missed an *announcement*: a head, membership, read mark, sign-out or report to a journal,
+//! which a node sends once.
 //!
 //! A link that stays up loses none, so a change of placement alone needs no repair. When a link begins or ends, a loss is assumed
 //! unless the other node rules it out:

@@ -1,117 +1,75 @@
-//! Adds the new entries of this node's rooms to the journals of their backends.
-//!
-//! What a crashed server had not added yet is found by comparing each room's head with its [`FeedRoom`]. That scan runs at the start and
-//! when rooms move, and is the only work that grows with the number of rooms.
+//! Adds the new entries of changed rooms to the journals that this server writes, and reports other rooms to their journals' servers.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::HashMap, time::Duration};
 
 use actors::ChangedRooms;
-use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::RoomId;
+use protocol::{RoomId, Seq};
 use store::{
     StoreError,
-    backends::{Backend, BackendId},
-    documents::{MAX_DOCUMENTS, Records},
-    feed::{FeedItem, FeedRoom, Journal},
-    kinds::SLOTS,
+    backends::BackendId,
+    feed::{FeedItem, FeedRoom},
 };
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::{sync::Notify, time::sleep};
 
-use super::{CONCURRENT, OWN_PAUSE};
-use crate::outgoing::OutgoingParts;
+use super::{
+    BATCH, OWN_PAUSE,
+    writers::{Addition, Writers, by_backend},
+};
 
 /// The pause after a batch. Meanwhile changes collect, so a busy server writes few pages.
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
-/// Rooms of one batch.
-const BATCH: usize = 200;
-/// After a move, a room's earlier owner may still have appended an entry, and then crashed.
-const SECOND_SCAN: Duration = Duration::from_secs(2 * 60);
-/// Between further scans.
-const SCAN_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Never returns. `grown` learns of the rooms whose messages may be unread.
-pub(super) async fn run(parts: &OutgoingParts, grown: &ChangedRooms) {
-    let changed = parts.rooms.changed_backend_rooms();
-    changed.add_all();
-    let mut next_scan = Instant::now() + SECOND_SCAN;
+/// Never returns. `grown` learns of the rooms whose messages may be unread, and `overflow` that more rooms have changed than were kept.
+pub(super) async fn run(writers: &Writers<'_>, grown: &ChangedRooms, overflow: &Notify) {
+    let changed = writers.parts.rooms.changed_backend_rooms();
     loop {
-        let changes = timeout_at(next_scan, changed.next()).await;
-        let result = match &changes {
-            Ok(changes) if !changes.all => add_changed(parts, &changes.rooms, grown).await,
-            Ok(_) | Err(_) => {
-                next_scan = Instant::now() + if changes.is_ok() { SECOND_SCAN } else { SCAN_INTERVAL };
-                scan(parts, grown).await
-            }
-        };
-        if let Err(error) = &result {
-            tracing::warn!(%error, "the feeds of backends wait for the database");
-            match changes {
-                Ok(changes) if !changes.all => changes.rooms.into_iter().for_each(|room| changed.add(room)),
-                Ok(_) | Err(_) => changed.add_all(),
+        let (changes, mut pause) = (changed.next().await, BATCH_PAUSE);
+        if changes.all {
+            overflow.notify_one();
+        }
+        for (backend, rooms) in by_backend(changes.rooms) {
+            if let Err(error) = add(writers, backend, &rooms, grown).await {
+                tracing::warn!(%error, "the feeds of backends wait for the database");
+                rooms.into_iter().for_each(|room| changed.add(room));
+                pause = OWN_PAUSE;
             }
         }
-        sleep(if result.is_ok() { BATCH_PAUSE } else { OWN_PAUSE }).await;
+        sleep(pause).await;
     }
 }
 
-async fn add_changed(
-    parts: &OutgoingParts,
-    rooms: &BTreeSet<RoomId>,
+/// Adds or reports these rooms of a backend, or else leaves them for the next batch.
+pub(super) async fn add(
+    writers: &Writers<'_>,
+    backend: BackendId,
+    rooms: &[RoomId],
     grown: &ChangedRooms,
 ) -> Result<(), StoreError> {
-    let records = &Records::<FeedRoom>::new(&*parts.store);
-    let read = stream::iter(rooms.iter().copied()).map(|room| records.get(FeedRoom::key_of(room)));
-    let found: Vec<Option<FeedRoom>> = read.buffered(CONCURRENT).try_collect().await?;
-    add(parts, &Vec::from_iter(found.into_iter().flatten()), grown).await
-}
-
-async fn scan(parts: &OutgoingParts, grown: &ChangedRooms) -> Result<(), StoreError> {
-    let backends = Records::<Backend>::new(&*parts.store).list(0).await?;
-    for slot in (0..SLOTS).filter(|_| !backends.is_empty()) {
-        let mut next = Some(0);
-        while let Some(first) = next {
-            let mut rooms = Records::<FeedRoom>::new(&*parts.store).list_from(slot, first).await?;
-            next = rooms.get(MAX_DOCUMENTS - 1).map(|last| last.room.as_u128() + 1);
-            rooms.retain(|room| parts.rooms.is_local(room.room));
-            add(parts, &rooms, grown).await?;
-        }
-    }
-    // Their webhooks may be this node's now.
-    backends.iter().for_each(|backend| parts.rooms.servers().feed_changed(backend.id));
-    Ok(())
-}
-
-async fn add(parts: &OutgoingParts, rooms: &[FeedRoom], grown: &ChangedRooms) -> Result<(), StoreError> {
+    let (servers, changed) = (writers.parts.rooms.servers(), writers.parts.rooms.changed_backend_rooms());
     for rooms in rooms.chunks(BATCH) {
-        let heads = parts.store.heads(&Vec::from_iter(rooms.iter().map(|room| room.room))).await?;
-        let mut items = BTreeMap::<BackendId, Vec<FeedItem>>::new();
-        for (FeedRoom { room, id, upto, .. }, head) in rooms.iter().zip(&heads) {
-            if let Some(backend) = BackendId::of_room(*room).filter(|_| head > upto) {
-                let item =
-                    FeedItem { room: *room, id: id.clone(), after: *upto, upto: *head, unread_by: None };
-                items.entry(backend).or_default().push(item);
-            }
+        if writers.is_elsewhere(backend) {
+            rooms
+                .iter()
+                .filter(|room| !servers.report_to_journal(**room))
+                .for_each(|room| changed.add(*room));
+        } else {
+            let next = if append(writers, backend, rooms).await? { grown } else { &changed };
+            rooms.iter().for_each(|room| next.add(*room));
         }
-        for (backend, items) in items {
-            append(parts, backend, items).await?;
-        }
-        let unchecked = rooms.iter().zip(heads).filter(|(room, head)| room.checked < *head);
-        unchecked.for_each(|(room, _)| grown.add(room.room));
     }
     Ok(())
 }
 
-async fn append(parts: &OutgoingParts, backend: BackendId, items: Vec<FeedItem>) -> Result<(), StoreError> {
-    Journal::of(&*parts.store, backend).append(&items, parts.clock.now()).await?;
-    parts.rooms.servers().feed_changed(backend);
-    let records = &Records::<FeedRoom>::new(&*parts.store);
-    let advance = |FeedItem { room, upto, .. }| async move {
-        let raised =
-            |stored: Option<FeedRoom>| Some(FeedRoom { upto, ..stored.filter(|stored| stored.upto < upto)? });
-        records.change(FeedRoom::key_of(room), raised).await.map(drop)
+async fn append(writers: &Writers<'_>, backend: BackendId, rooms: &[RoomId]) -> Result<bool, StoreError> {
+    let heads = writers.parts.store.heads(rooms).await?;
+    let heads: HashMap<RoomId, Seq> = rooms.iter().copied().zip(heads).collect();
+    let item = |FeedRoom { room, id, upto: after, .. }| {
+        let upto = *heads.get(&room).filter(|head| **head > after)?;
+        Some(FeedItem { room, id, after, upto, unread_by: None })
     };
-    stream::iter(items).map(advance).buffer_unordered(CONCURRENT).try_collect().await
+    let decide = |positions: Vec<FeedRoom>| Addition {
+        items: positions.into_iter().filter_map(item).collect(),
+        checked: Vec::new(),
+    };
+    writers.append(backend, rooms, decide).await
 }

@@ -3,78 +3,145 @@
 //! Timers are only in memory. [`FeedRoom::checked`] says where to go on after a restart.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     time::Duration,
 };
 
 use actors::ChangedRooms;
+use futures_util::{StreamExt, stream};
 use protocol::{Entry, Millis, RoomId, Seq, UserId};
 use store::{
     StoreError,
     backends::{Backend, BackendId},
     documents::Records,
-    feed::{FeedItem, FeedRoom, Journal},
+    feed::{FeedItem, FeedRoom},
     members::MemberState,
     paging::Pager,
     readable::Readable,
 };
-use tokio::time::{Instant, sleep_until};
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep_until},
+};
 
-use super::{CONCURRENT, OWN_PAUSE, recipients::Search};
+use super::{
+    BATCH, CONCURRENT, OWN_PAUSE,
+    recipients::Search,
+    writers::{Addition, Writers, by_backend},
+};
 use crate::outgoing::OutgoingParts;
 
 /// Entries or members that are read at once.
 const PAGE: usize = 200;
+/// A room that is due waits so long for others, with which it shares a page.
+const GATHERING: Duration = Duration::from_millis(250);
+
+/// What a room's messages that are old enough add to the journal.
+struct Check {
+    /// [`FeedRoom::checked`] before and afterwards.
+    checked: (Seq, Seq),
+    items: Vec<FeedItem>,
+    /// After how long the room has to be checked again.
+    again: Option<Duration>,
+}
 
 /// Never returns.
-pub(super) async fn run(parts: &OutgoingParts, grown: &ChangedRooms) {
+pub(super) async fn run(writers: &Writers<'_>, grown: &ChangedRooms, overflow: &Notify) {
     let (mut timers, mut timed) = (BTreeSet::<(Instant, RoomId)>::new(), HashSet::new());
     loop {
         let first = timers.first().map(|(due, _)| *due);
         tokio::select! {
             changes = grown.next() => {
+                if changes.all {
+                    overflow.notify_one();
+                }
                 timers.extend(changes.rooms.into_iter().filter(|room| timed.insert(*room)).map(|room| (Instant::now(), room)));
             }
-            () = sleep_until(first.unwrap_or_else(Instant::now)), if first.is_some() => {
-                let due = Vec::from_iter(timers.iter().copied().take_while(|(due, _)| *due <= Instant::now()).take(CONCURRENT));
-                let checks = due.iter().map(|(_, room)| check_or_retry(parts, *room));
-                for (again, timer) in futures_util::future::join_all(checks).await.into_iter().zip(due) {
-                    timers.remove(&timer);
-                    match again {
-                        Some(pause) => timers.insert((Instant::now() + pause, timer.1)),
-                        None => timed.remove(&timer.1),
-                    };
+            () = sleep_until(first.unwrap_or_else(Instant::now) + GATHERING), if first.is_some() => {
+                let due = timers.extract_if(..(Instant::now(), RoomId::from_u128(0)), |_| true);
+                let due: Vec<RoomId> = due.take(BATCH).map(|(_, room)| room).collect();
+                due.iter().for_each(|room| _ = timed.remove(room));
+                for (room, pause) in check_all(writers, due).await {
+                    timed.insert(room);
+                    timers.insert((Instant::now() + pause, room));
                 }
             }
         }
     }
 }
 
-async fn check_or_retry(parts: &OutgoingParts, room: RoomId) -> Option<Duration> {
-    let checked = check(parts, room).await;
-    checked
-        .inspect_err(|error| tracing::warn!(%error, room.id = %room, "can't look for unread messages"))
-        .unwrap_or(Some(OWN_PAUSE))
+/// Returns the rooms that have to be checked again, and after how long.
+async fn check_all(writers: &Writers<'_>, rooms: Vec<RoomId>) -> Vec<(RoomId, Duration)> {
+    let mut again = Vec::new();
+    for (backend, rooms) in by_backend(rooms) {
+        if writers.is_elsewhere(backend) {
+            // The journal has moved, so these rooms are reported to its new server.
+            rooms.into_iter().for_each(|room| writers.parts.rooms.changed_backend_rooms().add(room));
+            continue;
+        }
+        let mut done = check_and_append(writers, backend, &rooms).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "can't look for unread messages");
+            rooms.iter().map(|room| (*room, OWN_PAUSE)).collect()
+        });
+        again.append(&mut done);
+    }
+    again
 }
 
-/// Checks the messages that are old enough, and returns after how long the room has to be checked again.
-async fn check(parts: &OutgoingParts, room: RoomId) -> Result<Option<Duration>, StoreError> {
-    let store = &*parts.store;
-    let (records, Some(backend)) = (Records::<FeedRoom>::new(store), BackendId::of_room(room)) else {
-        return Ok(None);
+/// The same for the rooms of one backend.
+async fn check_and_append(
+    writers: &Writers<'_>,
+    id: BackendId,
+    rooms: &[RoomId],
+) -> Result<Vec<(RoomId, Duration)>, StoreError> {
+    let parts = writers.parts;
+    let Some(backend) = Records::<Backend>::new(&*parts.store).get(Backend::key_of(id)).await? else {
+        return Ok(Vec::new());
     };
-    let Some(feed) = records.get(FeedRoom::key_of(room)).await?.filter(|feed| feed.checked < feed.upto)
-    else {
-        return Ok(None);
+    let delay = Millis::from(backend.unread_after_s) * 1_000;
+    let mut positions = writers.positions(id, rooms).await?;
+    positions.retain(|feed| feed.checked < feed.upto);
+    let checks: Vec<_> = positions.into_iter().map(|feed| check_or_retry(parts, feed, delay)).collect();
+    let mut checks: BTreeMap<RoomId, Check> =
+        stream::iter(checks).buffer_unordered(CONCURRENT).collect().await;
+    let advanced: Vec<RoomId> =
+        checks.iter().filter(|(_, check)| check.checked.1 > check.checked.0).map(|(room, _)| *room).collect();
+    let decide = |positions: Vec<FeedRoom>| {
+        let mut addition = Addition::default();
+        for FeedRoom { room, checked, .. } in positions {
+            match checks.get_mut(&room) {
+                Some(check) if check.checked.0 == checked => {
+                    addition.items.append(&mut check.items);
+                    addition.checked.push((room, check.checked.1));
+                }
+                // Another server has checked the room meanwhile.
+                Some(check) => check.again = Some(Duration::ZERO),
+                None => {}
+            }
+        }
+        addition
     };
-    let Some(backend) = Records::<Backend>::new(store).get(Backend::key_of(backend)).await? else {
-        return Ok(None);
+    let is_appended = advanced.is_empty() || writers.append(id, &advanced, decide).await?;
+    let again = |(room, check): (RoomId, Check)| {
+        Some((room, if is_appended { check.again? } else { Duration::ZERO }))
     };
-    let (now, delay) = (parts.clock.now(), Millis::from(backend.unread_after_s) * 1_000);
+    Ok(checks.into_iter().filter_map(again).collect())
+}
+
+async fn check_or_retry(parts: &OutgoingParts, feed: FeedRoom, delay: Millis) -> (RoomId, Check) {
+    let check = check(parts, &feed, delay).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, room.id = %feed.room, "can't look for unread messages");
+        Check { checked: (feed.checked, feed.checked), items: Vec::new(), again: Some(OWN_PAUSE) }
+    });
+    (feed.room, check)
+}
+
+async fn check(parts: &OutgoingParts, feed: &FeedRoom, delay: Millis) -> Result<Check, StoreError> {
+    let (store, room, now) = (&*parts.store, feed.room, parts.clock.now());
     let is_there = store.room(room).await?.is_some_and(|room| !room.deleted);
     let log = Readable::unrestricted(store, room).await?.filter(|_| is_there);
     let (newest, waiting) = match log {
-        Some(log) => newest_message(log, &feed, now.saturating_sub(delay)).await?,
+        Some(log) => newest_message(log, feed, now.saturating_sub(delay)).await?,
         None => (None, None),
     };
     let mut items = Vec::new();
@@ -84,21 +151,11 @@ async fn check(parts: &OutgoingParts, room: RoomId) -> Result<Option<Duration>, 
         let item = |(user, upto)| FeedItem { room, id: feed.id.clone(), after, upto, unread_by: Some(user) };
         items.extend(notified.into_iter().map(item));
     }
-    if !items.is_empty() {
-        Journal::of(store, backend.id).append(&items, now).await?;
-        parts.rooms.servers().feed_changed(backend.id);
-    }
-    let checked = waiting.as_ref().map_or(feed.upto, |message| message.seq - 1);
-    if checked > feed.checked {
-        let raised = |stored: Option<FeedRoom>| {
-            Some(FeedRoom { checked, ..stored.filter(|stored| stored.checked < checked)? })
-        };
-        records.change(FeedRoom::key_of(room), raised).await?;
-    }
+    let checked = (feed.checked, waiting.as_ref().map_or(feed.upto, |message| message.seq - 1));
     let pause = |message: Entry| {
         if items.is_empty() { (message.at + delay).saturating_sub(now).min(delay) } else { delay }
     };
-    Ok(waiting.map(pause).map(Duration::from_millis))
+    Ok(Check { checked, again: waiting.map(pause).map(Duration::from_millis), items })
 }
 
 /// The newest unchecked message up to a time, and the first one after it.

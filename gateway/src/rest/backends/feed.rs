@@ -12,7 +12,7 @@ use store::{
     backends::{Backend, KeyScope},
     feed::{FeedCursor, Journal, StoredCursors},
 };
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep_until};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -84,19 +84,23 @@ async fn read(
     caller: BackendCaller,
     Query(query): Query<FeedQuery>,
 ) -> Result<Answer<FeedBatch>, Problem> {
-    let after = query.after.map(|text| parse_cursor("after", &text)).transpose()?;
+    let mut after = query.after.map(|text| parse_cursor("after", &text)).transpose()?;
     let wait = Duration::from_secs(query.wait.unwrap_or(0).min(MAX_WAIT_S))
         .min(rest.settings.request_timeout * 5 / 6);
-    let mut watch = FeedWatch::new(caller.id, rest.rooms.servers().feed_versions());
-    let batch = read_events(&*rest.store, &caller, after).await?;
-    if !batch.is_at_end || batch.gap {
-        return Ok(Answer(batch));
-    }
-    tokio::select! {
-        () = watch.changed() => Ok(Answer(read_events(&*rest.store, &caller, Some(batch.cursor)).await?)),
-        () = sleep(wait) => Ok(Answer(batch)),
-        // A server that stops waits for its requests.
-        () = rest.health.readiness_changed() => Ok(Answer(batch)),
+    let (servers, deadline) = (rest.rooms.servers(), Instant::now() + wait);
+    let mut watch = FeedWatch::new(caller.id, servers.feed_versions());
+    loop {
+        servers.watch_feed(caller.id);
+        let batch = read_events(&*rest.store, &caller, after).await?;
+        if !batch.is_at_end || batch.gap {
+            return Ok(Answer(batch));
+        }
+        tokio::select! {
+            () = watch.changed() => after = Some(batch.cursor),
+            () = sleep_until(deadline) => return Ok(Answer(batch)),
+            // A server that stops waits for its requests.
+            () = rest.health.readiness_changed() => return Ok(Answer(batch)),
+        }
     }
 }
 
