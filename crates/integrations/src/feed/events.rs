@@ -1,7 +1,8 @@
 //! Reads the entries that a journal names, and turns them into events with the product's own ids.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
+use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{
     Body, Entry, Kind, Millis, RoomId, Seq, UserId,
     entry::{Mask, MembershipChange},
@@ -14,7 +15,7 @@ use store::{
     readable::Readable,
 };
 
-use super::recipients::Search;
+use super::{CONCURRENT, recipients::Search};
 
 /// A batch ends after so many events or items of the journal.
 const BATCH_EVENTS: usize = 100;
@@ -85,6 +86,8 @@ pub async fn read_events(
 ) -> Result<FeedBatch, StoreError> {
     let part = Journal::of(store, backend.id).read(cursor).await?;
     let (mut reader, mut cursor) = (EventReader::new(store, backend), part.from);
+    let items: Vec<_> = part.pages.iter().flat_map(|page| &page.items).skip(cursor.item).collect();
+    reader.read_ahead(&items).await?;
     'pages: for page in &part.pages {
         for item in page.items.iter().skip(cursor.item) {
             if let Some(last) = reader.read_item(item, item.after.saturating_add(cursor.skipped)).await? {
@@ -123,6 +126,8 @@ struct EventReader<'a> {
     backend: &'a Backend,
     logs: HashMap<RoomId, Option<Readable<'a>>>,
     deleted_rooms: HashSet<RoomId>,
+    /// The entries of whole items, by room, `after` and `upto`.
+    ahead: HashMap<(RoomId, Seq, Seq), Vec<Entry>>,
     subjects: HashMap<UserId, Option<String>>,
     events: Vec<FeedEvent>,
     items: usize,
@@ -136,6 +141,7 @@ impl<'a> EventReader<'a> {
             backend,
             logs: HashMap::new(),
             deleted_rooms: HashSet::new(),
+            ahead: HashMap::new(),
             subjects: HashMap::new(),
             events: Vec::new(),
             items: 0,
@@ -145,6 +151,42 @@ impl<'a> EventReader<'a> {
 
     fn is_full(&self) -> bool {
         self.events.len().max(self.items) >= BATCH_EVENTS || self.bytes >= BATCH_BYTES
+    }
+
+    /// Reads as many of these items as a batch can have, all at the same time.
+    async fn read_ahead(&mut self, items: &[&FeedItem]) -> Result<(), StoreError> {
+        let mut count = 0;
+        let fits = |item: &&&FeedItem| {
+            count += if item.unread_by.is_some() { 1 } else { item.upto - item.after };
+            count <= BATCH_EVENTS as u64
+        };
+        let items = &items[..items.iter().take_while(fits).count()];
+        self.open_logs(items.iter().map(|item| item.room).collect()).await?;
+        let mut reads = Vec::new();
+        for &&FeedItem { room, after, upto, unread_by, .. } in items {
+            if let (Some(log), None) = (self.logs[&room], unread_by) {
+                reads.push(async move {
+                    Ok::<_, StoreError>(((room, after, upto), log.range(after, upto, BATCH_EVENTS).await?))
+                });
+            }
+        }
+        self.ahead = stream::iter(reads).buffer_unordered(CONCURRENT).try_collect().await?;
+        Ok(())
+    }
+
+    async fn open_logs(&mut self, mut rooms: BTreeSet<RoomId>) -> Result<(), StoreError> {
+        rooms.retain(|room| !self.logs.contains_key(room));
+        let store = self.store;
+        let open = |room| async move {
+            Ok::<_, StoreError>((room, Readable::unrestricted(store, room).await?, store.room(room).await?))
+        };
+        let reads: Vec<_> = rooms.into_iter().map(open).collect();
+        let found: Vec<_> = stream::iter(reads).buffer_unordered(CONCURRENT).try_collect().await?;
+        for (room, log, record) in found {
+            self.logs.insert(room, log);
+            self.deleted_rooms.extend(record.is_some_and(|record| record.deleted).then_some(room));
+        }
+        Ok(())
     }
 
     /// Adds the entries of an item after `after`. If the batch is full before the item's end, returns the last entry that was read.
@@ -171,14 +213,11 @@ impl<'a> EventReader<'a> {
     }
 
     async fn entries(&mut self, item: &FeedItem, after: Seq, limit: usize) -> Result<Vec<Entry>, StoreError> {
-        if !self.logs.contains_key(&item.room) {
-            self.logs.insert(item.room, Readable::unrestricted(self.store, item.room).await?);
-            let record = self.store.room(item.room).await?;
-            self.deleted_rooms.extend(record.filter(|room| room.deleted).map(|room| room.room));
-        }
+        self.open_logs([item.room].into()).await?;
         let Some(log) = self.logs[&item.room] else { return Ok(Vec::new()) };
         let mut entries = match item.unread_by {
             Some(user) => Vec::from_iter(self.unread_message(log, item, user).await?),
+            None if let Some(entries) = self.ahead.remove(&(item.room, after, item.upto)) => entries,
             None => log.range(after, item.upto, limit).await?,
         };
         if self.deleted_rooms.contains(&item.room) {
