@@ -108,6 +108,9 @@ tests:
       - { series: 'rookery_runtime_threads{instance="good"}', values: "2x30" }
       - { series: 'rookery_runtime_threads{instance="bad"}', values: "2x30" }
       - { series: 'rookery_errors_total{instance="good"}', values: "0x30" }
+      # A short queue is normal after a restart.
+      - { series: 'rookery_reads_waiting{instance="good"}', values: "0x22 900x2 0x5" }
+      - { series: 'rookery_reads_waiting{instance="bad"}', values: "40x30" }
       # One error is enough.
       - { series: 'rookery_errors_total{instance="bad"}', values: "0x20 1x10" }
     promql_expr_test:
@@ -118,6 +121,7 @@ tests:
           - { labels: '{alertname="RookeryPasswordsGuessed",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryTokensReused",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryFewDescriptors",instance="bad"}', value: 1 }
+          - { labels: '{alertname="RookeryReadsWait",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryBusy",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryErrors",instance="bad"}', value: 1 }
 

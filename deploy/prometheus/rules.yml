@@ -62,6 +62,8 @@ groups:
         expr: sum by (instance) (irate(rookery_auth_attempts_total{proof="password",outcome=~"refused|throttled"}[2m]))
       - record: instance:rookery_tokens_reused:increase1h
         expr: sum by (instance) (increase(rookery_auth_attempts_total{proof="refresh",outcome="reused"}[1h]))
+      - record: instance:rookery_reads_waiting:max
+        expr: max by (instance) (rookery_reads_waiting)
       - record: instance:rookery_open_fds:ratio
         expr: process_open_fds{job="rookery"} / process_max_fds{job="rookery"}
       - record: instance:rookery_memory:ratio
@@ -130,6 +132,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests per second because of server-side problems"
           action: "The label `code` of rookery_refusals_total names the reason: overloaded, unavailable (database) or internal (see the log)."
+      - alert: RookeryReadsWait
+        expr: instance:rookery_reads_waiting:max > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "GET requests have been waiting for their turn on {{ $labels.instance }} for five minutes"
+          action: "Check rookery_store_read_seconds. If the database is fast, one user or backend sends more requests at once than it may run."
       - alert: RookeryRequestsFail
         expr: instance:rookery_http_failures:now > 0.01 and instance:rookery_http_failures:ratio5m offset 2m > 0.01
         keep_firing_for: 1m

@@ -3,18 +3,18 @@
 
 use std::{
     collections::{BTreeMap, HashMap, hash_map::Entry},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
     time::Duration,
 };
 
 use protocol::UserId;
-use telemetry::metrics::Gauge;
+use store::backends::is_system_user;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout},
+    time::{Instant, sleep_until, timeout},
 };
 
-use crate::{Counters, SocketSettings};
+use crate::{Counters, SocketSettings, counters::QueueCounters};
 
 /// Maximum length of a queue; further work is refused at once. So many waiting sessions use about 60 MB.
 const MAX_WAITING: u64 = 10_000;
@@ -25,6 +25,8 @@ const USER_PLACES: usize = 512;
 const USER_STARTING: usize = 4;
 /// Requests of one user that may run at once: about those of a page load.
 const USER_READING: usize = 8;
+/// The same for a backend, which speaks for many users: half of all.
+const BACKEND_READING: usize = 32;
 const SESSION_LEASE: Duration = Duration::from_secs(15);
 const READ_LEASE: Duration = Duration::from_secs(5);
 /// The shortest pause of a refused client.
@@ -40,7 +42,7 @@ pub(crate) struct AdmissionQueue {
     max_wait: Duration,
     /// Work that runs for longer no longer counts, so that stuck work can't keep everybody out.
     lease: Duration,
-    waiting: Arc<Gauge>,
+    counters: Arc<QueueCounters>,
     inner: Mutex<QueueInner>,
 }
 
@@ -50,6 +52,8 @@ struct QueueInner {
     /// By the number of the [`Place`], so the oldest is first.
     running: BTreeMap<u64, Lease>,
     started: u64,
+    /// Whether a task waits for the end of the oldest lease.
+    has_timer: bool,
 }
 
 struct UserQueue {
@@ -79,25 +83,35 @@ impl AdmissionQueue {
             per_user: USER_STARTING,
             max_wait: settings.start_wait,
             lease: SESSION_LEASE,
-            waiting: Arc::clone(&counters.sessions_waiting),
+            counters: Arc::clone(&counters.session_queue),
             inner: Mutex::default(),
         })
     }
 
     /// For `GET` requests.
-    pub(crate) fn for_reads(concurrent: usize, max_wait: Duration) -> Arc<Self> {
+    pub(crate) fn for_reads(
+        concurrent: usize,
+        max_wait: Duration,
+        counters: Arc<QueueCounters>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             permits: Arc::new(Semaphore::new(concurrent)),
             per_user: USER_READING,
             max_wait,
             lease: READ_LEASE,
-            waiting: Arc::default(),
+            counters,
             inner: Mutex::default(),
         })
     }
 
     /// Waits until work of this user may run. `None` if too many wait, or it has waited for too long.
     pub(crate) async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
+        let place = self.wait_for_turn(user).await;
+        self.counters.refused.add(place.is_none().into());
+        place
+    }
+
+    async fn wait_for_turn(self: &Arc<Self>, user: UserId) -> Option<Place> {
         let (mut place, of_user) = self.join(user)?;
         let permits = async {
             let of_user = of_user.acquire_owned().await.ok()?;
@@ -109,32 +123,50 @@ impl AdmissionQueue {
         let number = inner.started;
         inner.running.insert(number, Lease { until: Instant::now() + self.lease, _permits });
         place.number = Some(number);
-        self.waiting.leave();
+        self.counters.waiting.leave();
+        if !std::mem::replace(&mut inner.has_timer, true) {
+            tokio::spawn(Self::expire_leases(Arc::downgrade(self)));
+        }
         Some(place)
     }
 
-    fn join(self: &Arc<Self>, user: UserId) -> Option<(Place, Arc<Semaphore>)> {
-        let (mut inner, now) = (self.lock(), Instant::now());
-        // No timer is needed: refused clients come again.
+    /// Runs for as long as there are leases.
+    async fn expire_leases(queue: Weak<Self>) {
+        while let Some(next) = queue.upgrade().and_then(|queue| queue.expire(Instant::now())) {
+            sleep_until(next).await;
+        }
+    }
+
+    /// Ends the leases that are over, and returns when the next one is.
+    fn expire(&self, now: Instant) -> Option<Instant> {
+        let mut inner = self.lock();
         while let Some(expired) = inner.running.first_entry().filter(|lease| lease.get().until <= now) {
             expired.remove();
+            self.counters.overdue.add(1);
         }
-        if self.waiting.get() >= MAX_WAITING {
+        inner.has_timer = !inner.running.is_empty();
+        inner.running.values().next().map(|lease| lease.until)
+    }
+
+    fn join(self: &Arc<Self>, user: UserId) -> Option<(Place, Arc<Semaphore>)> {
+        let mut inner = self.lock();
+        if self.counters.waiting.get() >= MAX_WAITING {
             return None;
         }
-        let new = || UserQueue { permits: Arc::new(Semaphore::new(self.per_user)), places: 0 };
+        let permits = if is_system_user(user) { BACKEND_READING } else { self.per_user };
+        let new = || UserQueue { permits: Arc::new(Semaphore::new(permits)), places: 0 };
         let of_user = inner.users.entry(user).or_insert_with(new);
         if of_user.places >= USER_PLACES {
             return None;
         }
         of_user.places += 1;
-        self.waiting.enter();
+        self.counters.waiting.enter();
         Some((Place { queue: Arc::clone(self), user, number: None }, Arc::clone(&of_user.permits)))
     }
 
     /// How long a refused client should stay away: the more wait, the longer, and not all equally long.
     pub(crate) fn pause(&self, random: u128) -> Duration {
-        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.waiting.get() as u32;
+        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.counters.waiting.get() as u32;
         MIN_PAUSE + Duration::from_millis((random % spread.as_millis()) as u64)
     }
 
@@ -148,7 +180,7 @@ impl Drop for Place {
         let mut inner = self.queue.lock();
         match self.number {
             Some(number) => drop(inner.running.remove(&number)),
-            None => self.queue.waiting.leave(),
+            None => self.queue.counters.waiting.leave(),
         }
         if let Entry::Occupied(mut of_user) = inner.users.entry(self.user) {
             of_user.get_mut().places -= 1;
@@ -164,10 +196,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     use futures_util::FutureExt;
-    use tokio::{
-        task::JoinSet,
-        time::{advance, sleep},
-    };
+    use tokio::{task::JoinSet, time::sleep};
 
     use super::*;
 
@@ -196,7 +225,7 @@ mod tests {
 
     fn is_empty(queue: &AdmissionQueue) -> bool {
         let inner = queue.lock();
-        inner.users.is_empty() && inner.running.is_empty() && queue.waiting.get() == 0
+        inner.users.is_empty() && inner.running.is_empty() && queue.counters.waiting.get() == 0
     }
 
     #[tokio::test(start_paused = true)]
@@ -206,7 +235,7 @@ mod tests {
         for expected in 0..5 {
             let (number, place) = sessions.join_next().await.unwrap().unwrap();
             assert_eq!((number, place.is_some()), (expected, true));
-            assert_eq!(u128::from(queue.waiting.get()), 4 - expected);
+            assert_eq!(u128::from(queue.counters.waiting.get()), 4 - expected);
         }
         assert!(is_empty(&queue));
     }
@@ -215,7 +244,7 @@ mod tests {
     async fn one_user_does_not_hold_up_the_others() {
         let queue = queue(USER_STARTING + 1);
         let _many = join(&queue, std::iter::repeat_n(1, USER_PLACES + 10)).await;
-        assert_eq!(queue.waiting.get() as usize, USER_PLACES - USER_STARTING);
+        assert_eq!(queue.counters.waiting.get() as usize, USER_PLACES - USER_STARTING);
         assert!(matches!(queue.enter(user(2)).now_or_never(), Some(Some(_))));
     }
 
@@ -226,6 +255,7 @@ mod tests {
         assert!(matches!(queue.enter(user(0)).now_or_never(), Some(None)));
         assert!(waiting.join_all().await.iter().all(|(_, place)| place.is_none()));
         assert_eq!(began.elapsed(), queue.max_wait);
+        assert_eq!(queue.counters.refused.get(), MAX_WAITING + 1);
         assert!(is_empty(&queue));
     }
 
@@ -242,15 +272,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_user_runs_eight_requests_at_once_and_each_counts_for_five_seconds() {
-        let queue = AdmissionQueue::for_reads(64, Duration::from_secs(20));
+        let queue = AdmissionQueue::for_reads(64, Duration::from_secs(20), Arc::default());
         let enter = |number| queue.enter(user(number)).now_or_never().flatten();
         let running: Vec<Place> = (0..9).filter_map(|_| enter(1)).collect();
         assert_eq!(running.len(), 8);
         assert!(enter(2).is_some());
-        advance(Duration::from_millis(4_999)).await;
-        assert!(enter(1).is_none());
-        advance(Duration::from_millis(1)).await;
-        assert!(enter(1).is_some());
+        let began = Instant::now();
+        assert!(queue.enter(user(1)).await.is_some(), "although no further request arrives");
+        assert_eq!((began.elapsed(), queue.counters.overdue.get()), (Duration::from_secs(5), 8));
     }
 
     #[tokio::test(start_paused = true)]

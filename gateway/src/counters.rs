@@ -14,6 +14,17 @@ pub const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// Classes of HTTP statuses, by the first digit.
 pub const STATUSES: [&str; 5] = ["1xx", "2xx", "3xx", "4xx", "5xx"];
 
+/// Counts of a queue in which work waits for the database.
+#[derive(Debug, Default)]
+pub struct QueueCounters {
+    /// Work that waits now.
+    pub waiting: Gauge,
+    /// Work that was refused because the queue was full, or the wait too long.
+    pub refused: Counter,
+    /// Work that has run for so long that it lost its slot.
+    pub overdue: Counter,
+}
+
 /// Counts since the gateway started.
 #[derive(Debug, Default)]
 pub struct Counters {
@@ -24,7 +35,7 @@ pub struct Counters {
     /// Identified WebSocket sessions.
     pub sessions: Gauge,
     /// Identified WebSockets that wait until their session may start.
-    pub sessions_waiting: Arc<Gauge>,
+    pub session_queue: Arc<QueueCounters>,
     /// WebSockets opened.
     pub sockets: Counter,
     /// TCP connections refused by a limit or without a TLS handshake.

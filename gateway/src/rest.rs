@@ -83,7 +83,11 @@ pub fn router(parts: RestParts) -> Router {
     let rest = Rest::new(RestContext {
         routes,
         rates: RateLimiters::new(&parts.settings, &parts.clock),
-        read_queue: AdmissionQueue::for_reads(parts.settings.concurrent_reads, parts.settings.read_wait),
+        read_queue: AdmissionQueue::for_reads(
+            parts.settings.concurrent_reads,
+            parts.settings.read_wait,
+            Arc::clone(&parts.read_counters),
+        ),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         parts,
         pins: tokio::sync::RwLock::default(),

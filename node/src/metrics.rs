@@ -22,7 +22,7 @@ mod webhooks;
 
 use std::{sync::Arc, time::Duration};
 
-use ::gateway::Meter;
+use ::gateway::{Meter, counters::QueueCounters};
 use actors::Clock;
 use integrations::HookCounters;
 use operations::{Operations, file_service::FileAccess};
@@ -49,6 +49,7 @@ pub(crate) struct Metrics {
     pub(crate) node: NodeContext,
     pub(crate) clock_check: Arc<ClockCheck>,
     pub(crate) meter: Meter,
+    pub(crate) read_counters: Arc<QueueCounters>,
     pub(crate) operations: Arc<Operations>,
     pub(crate) files: FileAccess,
     pub(crate) notifier: Option<Arc<Notifier>>,
@@ -72,6 +73,7 @@ impl Metrics {
         let subjects = [
             vec![process::build(), process::clock(node.clock.trusted_now().is_some())],
             gateway::read(&meter.counters, meter.unsent()),
+            gateway::read_queue(&self.read_counters),
             vec![gateway::proofs(self.operations.auth.events())],
             mail::read(
                 &self.operations.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),

@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use cluster::Cluster;
 use gateway::{
     Gateway, GatewayParts,
+    counters::QueueCounters,
     rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
 use integrations::Integrations;
@@ -125,6 +126,7 @@ struct Server {
     search: Option<MessageSearch>,
     advisor: Arc<ConnectAdvisor>,
     health: Health,
+    read_counters: Arc<QueueCounters>,
     /// `None` outside a cluster, and before [`Self::join_cluster`].
     cluster: Option<Cluster>,
 }
@@ -156,6 +158,7 @@ impl Server {
             search,
             advisor,
             health,
+            read_counters: Arc::default(),
             cluster: None,
         })
     }
@@ -174,6 +177,7 @@ impl Server {
             advise: self.advisor.advise(),
             sockets: self.advisor.sockets(),
             tracer: tracer.clone(),
+            read_counters: self.read_counters.clone(),
             settings: RestSettings { push_key, ..settings::rest(&config) },
         });
         let (identifier, settings) = (self.operations.auth.clone(), settings::sockets(&config)?);
@@ -248,6 +252,7 @@ impl Server {
             node: self.node.clone(),
             clock_check,
             meter: gateway.meter(),
+            read_counters: self.read_counters.clone(),
             operations: self.operations.clone(),
             files: self.files.clone(),
             notifier: self.notifications.notifier.clone(),

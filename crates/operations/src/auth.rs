@@ -35,7 +35,7 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
     Store,
     accounts::{SignIn, Ticket, UserRecord},
-    backends::BackendId,
+    backends::{Backend, BackendId},
     notifications::{BACKENDS_KEY, SIGN_IN_KEY},
 };
 use tokio::sync::OnceCell;
@@ -96,6 +96,7 @@ pub struct Auth {
     keys: Keys,
     signatures: SignatureCache,
     sign_in_reads: SharedReads<(UserId, DeviceId), SignInState>,
+    backend_reads: SharedReads<BackendId, Result<Option<Backend>, Refusal>>,
     passwords: Passwords,
     guesses: Guesses,
     events: AuthCounters,
@@ -134,6 +135,7 @@ impl Auth {
             keys,
             signatures,
             sign_in_reads: SharedReads::new(),
+            backend_reads: SharedReads::new(),
             passwords,
             guesses,
             events,

@@ -14,6 +14,7 @@ use telemetry::Tracer;
 
 use crate::{
     admission::AdmissionQueue,
+    counters::QueueCounters,
     rest::{
         advice::{ConnectAdvice, Sockets},
         health::Health,
@@ -42,6 +43,8 @@ pub struct RestParts {
     pub sockets: Sockets,
     /// Traces requests.
     pub tracer: Tracer,
+    /// Counts of the queue of `GET` requests.
+    pub read_counters: Arc<QueueCounters>,
     /// Settings from the configuration.
     pub settings: RestSettings,
 }

@@ -55,8 +55,9 @@ pub(crate) async fn authenticate(
         Permission::Backend(scope) => {
             let caller =
                 admit_backend(&rest, scope, request.headers(), address(request.extensions())).await?;
+            let user = caller.id.system_user();
             request.extensions_mut().insert(caller);
-            None
+            if route.is_queued() { Some(wait_to_read(&rest, user).await?) } else { None }
         }
         _ => {
             let (identity, place) = admit_user(&rest, route, request.uri().path(), request.headers()).await?;
@@ -99,7 +100,7 @@ async fn admit_user(
 }
 
 /// Refuses as `unavailable`, like a request that has timed out, so that clients of all releases retry.
-async fn wait_to_read(rest: &Rest, user: UserId) -> Result<Place, Problem> {
+pub(crate) async fn wait_to_read(rest: &Rest, user: UserId) -> Result<Place, Problem> {
     rest.read_queue.enter(user).await.ok_or_else(|| {
         let pause = rest.read_queue.pause(rest.random.bits());
         Problem::new(ErrorCode::Unavailable, "too many requests wait for the database: try again")

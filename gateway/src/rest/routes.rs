@@ -160,7 +160,7 @@ pub struct Route {
 }
 
 impl Route {
-    /// Whether a user's request waits in the queue of `GET` requests. Other methods skip it, because a client that sends its body
+    /// Whether a request waits in the queue of `GET` requests. Other methods skip it, because a client that sends its body
     /// slowly would block a place.
     pub(crate) fn is_queued(&self) -> bool {
         self.method == Method::GET && !self.access.is_transfer && !self.access.skips_queue

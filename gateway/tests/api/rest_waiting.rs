@@ -66,3 +66,20 @@ async fn searches_and_the_health_report_do_not_wait() {
     let health = server.get("/v1/admin/health").by(&boss).send().await.json();
     assert_eq!(health["detail"], "this server is starting or stopping");
 }
+
+#[tokio::test]
+async fn backends_wait_too_but_a_feed_without_events_takes_no_place() {
+    let full = server(Arc::default(), 0).await;
+    let shop = full.backend("shop").await;
+    for request in ["GET cursors/mail", "GET feed"] {
+        shop.ask(request, json!(null)).await.refused("unavailable");
+    }
+
+    let server = server(Arc::default(), 1).await;
+    let shop = server.backend("shop").await;
+    tokio::select! {
+        biased;
+        batch = shop.get("feed?wait=25") => panic!("{batch}"),
+        cursor = shop.get("cursors/mail") => assert_eq!(cursor, json!({ "cursor": null })),
+    }
+}

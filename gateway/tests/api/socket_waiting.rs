@@ -30,7 +30,7 @@ async fn identify(server: &SocketServer, token: &str) -> SocketClient {
 }
 
 async fn until_waiting(server: &SocketServer, count: u64) {
-    eventually("so many wait", || server.gateway.counters().sessions_waiting.get() == count).await;
+    eventually("so many wait", || server.gateway.counters().session_queue.waiting.get() == count).await;
 }
 
 #[tokio::test]

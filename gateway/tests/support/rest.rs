@@ -310,6 +310,7 @@ async fn start(
         advise: Arc::new(move || advised.lock().unwrap().clone()),
         sockets: Arc::new(Vec::new),
         tracer: telemetry::Tracer::off(),
+        read_counters: Arc::default(),
         settings,
     });
     RestServer {

@@ -2,7 +2,7 @@
 
 use gateway::{
     Counters,
-    counters::{METHODS, STATUSES, UnsentFrames},
+    counters::{METHODS, QueueCounters, STATUSES, UnsentFrames},
 };
 use operations::auth::events::{AuthCounters, AuthMethod, AuthOutcome};
 use protocol::{CloseCode, ErrorCode};
@@ -17,7 +17,7 @@ pub(super) fn read(counters: &Counters, unsent: UnsentFrames) -> Vec<Family> {
         Family::gauge(
             "rookery_sessions_waiting",
             "Authenticated WebSockets that wait for their session to start",
-            counters.sessions_waiting.get(),
+            counters.session_queue.waiting.get(),
         ),
         Family::gauge("rookery_outbox_bytes", "Bytes waiting to be sent to clients", unsent.bytes),
         Family::gauge("rookery_outbox_sockets", "WebSockets with data waiting to be sent", unsent.sockets),
@@ -74,6 +74,23 @@ pub(super) fn read(counters: &Counters, unsent: UnsentFrames) -> Vec<Family> {
             "rookery_http_request_seconds",
             "Time from an HTTP request to the head of its response",
             &counters.request_times,
+        ),
+    ]
+}
+
+/// The queue of `GET` requests.
+pub(super) fn read_queue(queue: &QueueCounters) -> Vec<Family> {
+    vec![
+        Family::gauge("rookery_reads_waiting", "GET requests that wait for their turn", queue.waiting.get()),
+        Family::total(
+            "rookery_reads_refused",
+            "GET requests refused because too many were waiting",
+            queue.refused.get(),
+        ),
+        Family::total(
+            "rookery_reads_overdue",
+            "GET requests that ran so long that they lost their slot",
+            queue.overdue.get(),
         ),
     ]
 }

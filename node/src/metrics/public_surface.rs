@@ -33,6 +33,7 @@ fn all() -> Vec<Family> {
         Disks::of(vec![("store", folder.path().to_owned())]).unwrap().read(),
         process::runtime(&runtime.metrics()),
         sockets::read(&Counters::default(), UnsentFrames::default()),
+        sockets::read_queue(&Default::default()),
         vec![sockets::proofs(&AuthCounters::default())],
         mail::read(&MailCounters::default()),
         jobs::read(0, 0, 0),

@@ -64,7 +64,9 @@ impl Auth {
     }
 
     pub(crate) async fn backend(&self, id: BackendId) -> Result<Option<Backend>, Refusal> {
-        Records::new(&*self.store).get(Backend::key_of(id)).await.map_err(store_failed)
+        // A key is checked before its request waits in the queue, so a flood must not reach the database.
+        let read = async { Records::new(&*self.store).get(Backend::key_of(id)).await.map_err(store_failed) };
+        self.backend_reads.get(id, read).await
     }
 
     pub(crate) async fn backend_named(&self, name: &str) -> Result<Option<Backend>, Refusal> {

@@ -20,6 +20,7 @@ use super::ids::PathId;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
+    guard::wait_to_read,
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -33,7 +34,7 @@ const MAX_CURSORS: usize = 20;
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Read));
     Routes::default()
-        .add(routes!(read), access.compressed())
+        .add(routes!(read), access.compressed().unqueued())
         .add(routes!(show_cursor), access)
         .add(routes!(advance_cursor), access)
         .add(routes!(put_settings), access)
@@ -91,7 +92,10 @@ async fn read(
     let mut watch = FeedWatch::new(caller.id, servers.feed_versions());
     loop {
         servers.watch_feed(caller.id);
+        // It has a place in the queue only while it reads.
+        let place = wait_to_read(&rest, caller.id.system_user()).await?;
         let batch = read_events(&*rest.store, &caller, after).await?;
+        drop(place);
         if !batch.is_at_end || batch.gap {
             return Ok(Answer(batch));
         }
