@@ -1,5 +1,5 @@
 /** A user with more rooms than the page loads at first. */
-import type { Id, Rookery } from "@rookery/sdk";
+import { Rookery, type Id } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, PASSWORD } from "../users.js";
@@ -9,6 +9,7 @@ const OLD = ["Mentioned", "Unread", "Favourite", "Sought", "Revived", "Quiet"];
 const rooms = new Map<string, Id>();
 let server: Server;
 let account: Rookery;
+let admin: Rookery;
 let grace: Rookery;
 let ada: Person;
 
@@ -19,6 +20,8 @@ const badge = (count: number) => until(async () => (await ada.page.title()).star
 
 beforeAll(async () => {
   server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
+  admin = new Rookery({ server: server.url });
+  await admin.register({ name: "edsger", password: PASSWORD, setup_token: await server.setupToken() });
   [account, grace] = [await connectUser(server, "ada"), await connectUser(server, "grace")];
   for (const name of OLD) rooms.set(name, (await account.rest.join((await grace.rest.createRoom({ name, visibility: "public" })).id)).id);
   await post("Mentioned", [account.me]);
@@ -37,6 +40,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await ada?.leave();
   account.close();
+  admin.close();
   grace.close();
   await server.stop();
   expect(ada.complaints).toEqual([]);
@@ -62,4 +66,21 @@ test("the switcher, marking all as read and the list's button reach the other ro
   await list().getByRole("button", { name: "Show older rooms" }).click();
   await link("Quiet").waitFor();
   expect([await list().getByRole("link").count(), await list().getByText("Show older rooms").count()]).toEqual([108, 0]);
+});
+
+test("the sidebar counts and loads older unread rooms, and its menu finds archived rooms", async () => {
+  const { page } = ada;
+  await post("Unread", []);
+  await admin.auth.request("PUT", `/v1/admin/rooms/${rooms.get("Quiet")}/archived`, { archived: true });
+  for (let at = 0; at < 100; at++) await account.rest.createRoom({ name: `Offer ${at}`, visibility: "private" });
+  await page.reload();
+  await ada.ready();
+  const more = page.getByRole("button", { name: "1 more unread room" });
+  await more.click();
+  await until(() => link("Unread").evaluate((one) => one === document.activeElement), "the focus on the room");
+  expect([await more.count(), await link("Quiet").count()]).toEqual([0, 0]);
+  await page.getByRole("button", { name: "List options" }).click();
+  await page.getByRole("menuitem", { name: "Archived rooms" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Quiet" }).click();
+  await page.getByRole("heading", { name: "Quiet", level: 1 }).waitFor();
 });

@@ -7,6 +7,7 @@
   import Popover from "../parts/Popover.svelte";
   import { words as attention } from "../texts/attention.js";
   import { words } from "../texts/list.js";
+  import ArchivedDialog from "./ArchivedDialog.svelte";
   import Count from "./Count.svelte";
   import MenuItem from "./MenuItem.svelte";
   import SectionDialog from "./SectionDialog.svelte";
@@ -15,6 +16,7 @@
   let { onopen }: { onopen: (what: "inbox" | "threads" | "keys") => void } = $props();
   let anchor = $state<HTMLElement | null>(null);
   let isCreating = $state(false);
+  let showsArchived = $state(false);
   const onclose = () => (anchor = null);
 </script>
 
@@ -38,9 +40,12 @@
     <MenuItem icon="check" text={words.markAllRead} {onclose} run={markAllRead} />
     <MenuItem icon={layout.isByActivity ? "hash" : "clock"} text={layout.isByActivity ? words.sortByName : words.sortByActivity} {onclose} run={() => layout.toggleOrder()} />
     <MenuItem icon="section" text={words.newSection} {onclose} run={() => (isCreating = true)} />
+    <MenuItem icon="archive" text={words.archivedRooms} {onclose} run={() => (showsArchived = true)} />
     <MenuItem icon="keys" text={words.keys} {onclose} run={() => onopen("keys")} />
   </Popover>
 {/if}
+<!-- Before the start, the list is a copy of the last visit, and may lack rooms without knowing it. -->
+{#if showsArchived && chat.started}<ArchivedDialog onclose={() => (showsArchived = false)} />{/if}
 {#if isCreating}<SectionDialog onclose={() => (isCreating = false)} onsave={(name) => layout.create(name)} />{/if}
 
 <style>

@@ -15,6 +15,7 @@
   import { words } from "../texts/list.js";
   import MoreRooms from "./MoreRooms.svelte";
   import OffScreen from "./OffScreen.svelte";
+  import OlderUnread from "./OlderUnread.svelte";
   import RoomMenu from "./RoomMenu.svelte";
   import RoomRow from "./RoomRow.svelte";
   import SectionDialog from "./SectionDialog.svelte";
@@ -137,6 +138,15 @@
     if (document.activeElement === document.body) nav?.querySelector<HTMLElement>(`a[href="${href}"]`)?.focus();
   }
 
+  /** Moves the focus to the first of these rooms. If folded sections hide all of them, turns on the filter, which shows them. */
+  async function reveal(rooms: Id[]) {
+    const first = () => shown.flatMap((one) => one.rooms).find(({ id }) => rooms.includes(id));
+    if (rooms.length && !first() && !layout.isUnreadOnly) layout.toggleFilter();
+    await tick();
+    const room = first();
+    if (room) nav?.querySelector<HTMLElement>(`a[href="${roomHref(room.id)}"]`)?.focus();
+  }
+
   function leave({ id }: ListedRoom) {
     asking = null;
     chat.leave(id).then(() => layout.assign(id, null), chat.tellError);
@@ -172,6 +182,7 @@
   </nav>
   {#if nav}<OffScreen list={nav} />{/if}
 </div>
+<OlderUnread onloaded={reveal} />
 
 {#if menu && menuRoom}
   {@const room = menuRoom}

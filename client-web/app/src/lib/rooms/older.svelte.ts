@@ -5,7 +5,7 @@ import { chat } from "../chat.svelte.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { settings } from "../settings/settings.svelte.js";
 import { layout } from "./layout.svelte.js";
-import { RoomQuery } from "./roomquery.js";
+import { countMissingUnread, RoomQuery } from "./roomquery.js";
 
 /** Rooms are loaded for the badge until it has reached this number. From then on, it says that there may be more. */
 const EXACT_BADGE = 100;
@@ -28,8 +28,7 @@ rookery.on("state", () => {
 const canLoad = (): boolean => chat.hasMoreRooms && chat.link.state === "ready";
 
 /** Whether rooms with unread messages are not loaded. */
-export const lacksUnread = (): boolean =>
-  chat.hasMoreRooms && chat.roomTotals.unread_rooms > chat.rooms.filter(({ role, unread }) => role && unread).length && !queries.unread.isComplete;
+export const lacksUnread = (): boolean => chat.hasMoreRooms && countMissingUnread(chat) > 0 && !queries.unread.isComplete;
 
 /** Loads rooms with unread messages until `isEnough`, or all. */
 export const loadUnread = (isEnough?: () => boolean): Promise<void> => queries.unread.load(isEnough);

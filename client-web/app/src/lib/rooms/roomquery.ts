@@ -22,3 +22,7 @@ export class RoomQuery {
     this.#next = (await this.rookery.findRooms({ ...this.filter, cursor: this.#next })).next ?? null;
   }
 }
+
+/** How many rooms with unread messages the list lacks. The totals don't count invitations. */
+export const countMissingUnread = ({ rooms, roomTotals }: Pick<Rookery, "rooms" | "roomTotals">): number =>
+  Math.max(0, roomTotals.unread_rooms - rooms.filter(({ role, unread }) => role && unread).length);
