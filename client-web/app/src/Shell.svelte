@@ -87,11 +87,13 @@
   needImportantRooms();
   chat.threads.needMarked();
 
-  // The room list shows the presence and the names of the people in conversations.
-  const MOST_WATCHED = 250;
+  /** Users of the open and the recent conversations, who are watched before they are on screen. `RoomSign` watches any others. */
+  const WATCHED_AHEAD = 100;
   watchUsers(() => {
+    const open = route.page === "room" ? chat.room(route.room) : undefined;
+    const inOpen = (open?.peer ? [open.peer] : (open?.people ?? [])).map(({ id }) => id);
     const peers = chat.rooms.flatMap((room) => room.peer?.id ?? []);
-    return [...new Set([...peers, ...chat.rooms.flatMap((room) => room.people?.map(({ id }) => id) ?? [])])].slice(0, MOST_WATCHED);
+    return [...new Set([...inOpen, ...peers, ...chat.rooms.flatMap((room) => room.people?.map(({ id }) => id) ?? [])])].slice(0, WATCHED_AHEAD);
   });
 
   const commands = $derived<Command[]>([

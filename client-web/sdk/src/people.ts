@@ -26,6 +26,8 @@ export interface PeopleEvents {
   profiles: Profile[];
   presence: UserPresence[];
   typing: { room: Id; users: Id[] };
+  /** More users are watched than the server allows. */
+  too_many: { limit: number };
 }
 
 /** Lists of members omit whether a bot belongs to a user or to a room, and own data, so such a profile still has to be requested. */
@@ -107,12 +109,16 @@ export class People extends Emitter<PeopleEvents> {
     return this.#presence.get(user);
   }
 
-  /** Receives the presence of these users, and changes of their profiles, until the returned function is called. */
+  /**
+   * Receives the presence of these users, and changes of their profiles, until the returned function is called. Users beyond the server's
+   * limit `watched_users` wait for a free place, and the client emits a `fault`.
+   */
   watch(users: Id[]): () => void {
     const fresh = users.filter((user) => !this.#watched.has(user));
     for (const user of users) this.#watched.set(user, (this.#watched.get(user) ?? 0) + 1);
     const room = Math.max(0, this.#most() - (this.#watched.size - fresh.length));
     this.#tell("watch", fresh.slice(0, room));
+    if (fresh.length > room) this.emit("too_many", { limit: this.#most() });
     for (const user of this.#outdated(fresh)) this.#wish(user);
     let watching = true;
     return () => {
@@ -172,6 +178,7 @@ export class People extends Emitter<PeopleEvents> {
   #watchAll(): void {
     const users = this.#first();
     this.#tell("watch", users);
+    if (this.#watched.size > users.length) this.emit("too_many", { limit: this.#most() });
     void this.#catchUp(this.#outdated(users));
     for (const user of this.#failed) this.#wish(user);
     this.#failed.clear();
@@ -211,7 +218,7 @@ export class People extends Emitter<PeopleEvents> {
     for (const user of users) {
       const left = this.#watched.get(user)! - 1;
       if (left > 0) this.#watched.set(user, left);
-      else if (this.#watched.delete(user)) gone.push(user);
+      else if (this.#watched.delete(user) && told.has(user)) gone.push(user);
     }
     this.#tell("unwatch", gone);
     // Users beyond the server's limit get the free places.

@@ -638,6 +638,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     });
     this.on("rooms", () => this.#conversations.roomsChanged());
     this.people.on("profiles", () => this.#conversations.peopleChanged());
+    this.people.on("too_many", (detail) => this.emit("fault", { what: "too many watched users", detail }));
     this.timelines.on("closed", (event) => this.#closed(event.room, event.code));
     this.timelines.on("reset", (event) => this.emit("reset", event));
     this.timelines.on("skipped", (event) => this.emit("skipped", event));

@@ -33,3 +33,23 @@ test("a user beyond the limit is watched as soon as there is a place", async () 
   await world.clock.until(() => world.server.of("watch").length === 2);
   expect(world.server.of("watch").map(({ users }) => users)).toEqual([[id("bob")], [id("eve")]]);
 });
+
+test("watching too many users causes a fault that names the limit, also on the next connection", async () => {
+  const world = new World();
+  world.server.limits.watched_users = 1;
+  const rookery = await world.tab();
+  const faults: unknown[] = [];
+  rookery.on("fault", (fault) => faults.push(fault));
+  const stopBob = rookery.people.watch([id("bob")]);
+  expect(faults).toEqual([]);
+  const stopEve = rookery.people.watch([id("eve")]);
+  expect(faults).toEqual([{ what: "too many watched users", detail: { limit: 1 } }]);
+  rookery.connection.stop();
+  rookery.connection.start();
+  await world.clock.until(() => faults.length === 2);
+  // `unwatch` has the same limit, so it omits users who were only waiting.
+  stopEve();
+  stopBob();
+  await world.clock.until(() => world.server.of("unwatch").length > 0);
+  expect(world.server.of("unwatch")).toMatchObject([{ users: [id("bob")] }]);
+});

@@ -1,12 +1,14 @@
 <script lang="ts">
   import type { PresenceStatus } from "@rookery/sdk";
+  import type { Attachment } from "svelte/attachments";
   import { initials, painted } from "../lib/people/colour.js";
   import { t } from "../lib/settings/language.svelte.js";
   import AvatarImage from "./AvatarImage.svelte";
 
   /** `avatar`: the id of their picture. `picture`: the URL of one that a backend has named. Without both, there are initials. */
-  let { name, colour, avatar, picture, size = "normal", status }: {
+  let { name, colour, avatar, picture, size = "normal", status, attach }: {
     name: string; colour: string; avatar: string | undefined; picture?: string | undefined; size?: "small" | "normal" | "large"; status?: PresenceStatus | undefined;
+    attach?: Attachment | undefined;
   } = $props();
   const WIDTHS = { small: 22, normal: 36, large: 64 };
   /** One letter where two could not be read. */
@@ -14,7 +16,7 @@
   const present = $derived(status && status !== "offline" && status !== "invisible");
 </script>
 
-<span class="avatar {size}">
+<span class="avatar {size}" {@attach attach}>
   <!-- No text: it would be part of what a button around it says. -->
   <span class="face" data-letters={letters} {@attach painted(colour)}><AvatarImage {avatar} {picture} width={WIDTHS[size]} /></span>
   {#if present}<span class="dot {status}"></span>{/if}

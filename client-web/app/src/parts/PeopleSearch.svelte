@@ -7,7 +7,7 @@
   import { Directory } from "../lib/people/directory.svelte.js";
   import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
-  import { watchUsers } from "../lib/people/watch.svelte.js";
+  import { watchOnScreen } from "../lib/people/watch.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
   import AccountBadge from "./AccountBadge.svelte";
@@ -38,9 +38,6 @@
   /** Enter came before the answer. */
   let isEntered = false;
 
-  /** People whose presence is shown. */
-  const MOST_WATCHED = 100;
-  watchUsers(() => (everybody ? shown.slice(0, MOST_WATCHED).map(({ id }) => id) : []));
   void directory?.more();
 
   $effect(() => {
@@ -105,7 +102,7 @@
     {@const name = profile.display_name + (isMe ? t.isYou : "")}
     {@const status = everybody ? chat.presence.get(profile.id) : undefined}
     {@const about = isMe ? words.notes : chat.statusText(profile.id)?.text}
-    <li>
+    <li {@attach everybody && watchOnScreen(profile.id)}>
       <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
         onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)}
         aria-label={[`${act} ${name}`, `@${profile.name}`, about, listBadgeOf(profile), status && t.status[status]].filter(Boolean).join(", ")}>

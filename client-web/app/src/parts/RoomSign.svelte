@@ -2,6 +2,7 @@
   import type { MyRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { initials, painted } from "../lib/people/colour.js";
+  import { watchOnScreen } from "../lib/people/watch.svelte.js";
   import { iconOf, isNotices } from "../lib/rooms/conversations.js";
   import Avatar from "./Avatar.svelte";
   import AvatarImage from "./AvatarImage.svelte";
@@ -13,16 +14,17 @@
   /** Of a group. */
   const FACES = 2;
   const WIDTHS = { small: 22, normal: 36, large: 64 };
+  const peer = $derived(room.peer?.id);
 </script>
 
 {#if isNotices(room)}<Logo size={WIDTHS[size]} />
 {:else if room.visibility === "direct"}
-  <Avatar {size} name={room.peer ? (chat.profiles.get(room.peer.id) ?? room.peer).display_name : chat.title(room)} colour={room.peer ? chat.colour(room.peer.id) : ""} avatar={room.peer && (chat.profiles.get(room.peer.id) ?? room.peer).avatar || undefined} status={room.peer ? (chat.presence.get(room.peer.id) ?? "offline") : undefined} />
+  <Avatar {size} attach={peer ? watchOnScreen(peer) : undefined} name={room.peer ? (chat.profiles.get(room.peer.id) ?? room.peer).display_name : chat.title(room)} colour={room.peer ? chat.colour(room.peer.id) : ""} avatar={room.peer && (chat.profiles.get(room.peer.id) ?? room.peer).avatar || undefined} status={room.peer ? (chat.presence.get(room.peer.id) ?? "offline") : undefined} />
 {:else if room.avatar && !room.archived}
   <span class="own {size}" aria-hidden="true"><AvatarImage avatar={room.avatar} width={WIDTHS[size]} /></span>
 {:else if room.people?.length}
   <span class="group {size}" aria-hidden="true">
-    {#each room.people.slice(0, FACES) as one (one.id)}<span class="face" data-letters={initials(one.display_name.trim().split(/\s+/)[0] ?? "")} {@attach painted(one.colour)}><AvatarImage avatar={one.avatar} width={WIDTHS[size] / 2} /></span>{/each}
+    {#each room.people.slice(0, FACES) as one (one.id)}<span class="face" data-letters={initials(one.display_name.trim().split(/\s+/)[0] ?? "")} {@attach painted(one.colour)} {@attach watchOnScreen(one.id)}><AvatarImage avatar={one.avatar} width={WIDTHS[size] / 2} /></span>{/each}
   </span>
 {:else}
   <span class="sign {size}" aria-hidden="true"><Icon name={iconOf(room)} size={size === "small" ? 16 : 28} /></span>

@@ -21,8 +21,6 @@
 
   type Line = { key: string; type: "heading"; text: string } | { key: string; type: "member"; member: Member };
   const RANK: Record<Role, number> = { member: 0, admin: 1, owner: 2 };
-  /** As many as the server tells about. */
-  const WATCHED = 60;
 
   let members = $state.raw<Member[]>([]);
   let banned = $state.raw<Member[]>([]);
@@ -59,7 +57,7 @@
   const scroller = new Scroller<Line>({
     home: "start", estimate: (line) => (line.type === "heading" ? 36 : 44), steady: () => true,
     moved: () => {
-      const users = scroller.rendered.flatMap((line) => (line.type === "member" && line.member.state === "joined" ? [line.member.user.id] : [])).slice(0, WATCHED);
+      const users = scroller.rendered.flatMap((line) => (line.type === "member" && line.member.state === "joined" ? [line.member.user.id] : []));
       if (users.join() !== seen.join()) seen = users;
     },
   });

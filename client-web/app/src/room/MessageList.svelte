@@ -51,7 +51,7 @@
   const FOUND_MS = 2_200;
   /** How often link previews wait for the pointer to rest. */
   const AIMING_WAITS = 10;
-  /** Authors whose names and pictures stay current. */
+  /** Authors whose names and pictures stay current, unless more are rendered. */
   const MOST_WATCHED = 100;
 
   const root = untrack(() => thread?.root);
@@ -97,7 +97,7 @@
     // `isAuthor` changes with the connection, and when the server had to be asked in another way.
     void [chat.link, chat.profiles.size];
     const unannounced = seen.filter((user) => authors.includes(user) || !chat.rookery.people.isAuthor(user));
-    return (authors = [...new Set([...unannounced, ...authors])].slice(0, MOST_WATCHED));
+    return (authors = [...new Set([...unannounced, ...authors])].slice(0, Math.max(MOST_WATCHED, new Set(unannounced).size)));
   });
 
   // The room may have changed while it was not open.
