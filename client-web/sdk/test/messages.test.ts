@@ -222,3 +222,17 @@ test("a body has the type of its kind, or is none", () => {
   expect(bodyOf({ kind: "message", body: { text: "x" } }, "reply")).toBeNull();
   expect(bodyOf({ kind: "message" }, "message")).toBeNull();
 });
+
+test("without the timeline route, opening a room and loading older messages skip pages that have only edits", async () => {
+  room = world.server.room("drafts");
+  for (const text of ["first", "second"]) {
+    const seq = say("bob", { text });
+    for (let version = 1; version <= 130; version++) say("bob", { text: `${text} ${version}` }, "edit", seq);
+  }
+  alice.open(room.id);
+  await until(() => messages().length > 0, "a message");
+  let hasMore: boolean | undefined;
+  void alice.loadOlderMessages(room.id).then((result) => (hasMore = result));
+  await until(() => hasMore !== undefined, "the older message");
+  expect([messages().map(({ text }) => text), hasMore]).toEqual([["first 130", "second 130"], false]);
+});

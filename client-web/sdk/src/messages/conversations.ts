@@ -78,8 +78,8 @@ export class Conversations {
     if (missing.length) void this.#load(room, missing);
     const isOpened = (timeline.live || timelines.isParked(room)) && lastSeq(timeline) >= timeline.head;
     if (isOpened && !conversation.history && messages.length < FIRST_SCREEN && hasOlder(timeline)) {
-      // The next change of the room asks again, unless the server lacks the route.
-      this.#history(room).older().catch(({ status }: Refusal) => status === 404 || (conversation.history = undefined));
+      // The next change of the room asks again.
+      this.older(room).catch(() => (conversation.history = undefined));
     }
     return conversation.messages;
   }
@@ -95,8 +95,7 @@ export class Conversations {
       return this.hasOlder(room);
     } catch (error) {
       if ((error as Refusal).status !== 404) throw error;
-      // A server of 0.2.0 has only the log.
-      return this.sources.timelines.older(room);
+      return this.#olderFromLog(room);
     }
   }
 
@@ -151,6 +150,15 @@ export class Conversations {
   #history(room: Id): History {
     const read = (before: Seq) => this.#read(room, { before, replies: true });
     return (this.#of(room).history ??= new History(this.sources.timelines.get(room), read, () => this.changed(room)));
+  }
+
+  /** A server of 0.2.0 has only the log, where a whole page may be edits and reactions. Reads on until a page has a message. */
+  async #olderFromLog(room: Id): Promise<boolean> {
+    const { timelines } = this.sources;
+    const { base } = timelines.get(room);
+    const oldest = this.get(room)[0]?.seq;
+    const hasMore = await timelines.older(room);
+    return hasMore && timelines.get(room).base < base && this.get(room)[0]?.seq === oldest ? this.#olderFromLog(room) : hasMore;
   }
 
   async #read(room: Id, query: TimelineQuery): Promise<TimelinePage> {
