@@ -115,3 +115,12 @@ test("a query loads only the pages that are needed, each once", async () => {
   await Promise.all([query.load(), query.load()]);
   expect([rookery.rooms.length, query.isComplete, requests.length]).toEqual([350, true, 4]);
 });
+
+test("with `opened`, a room can be included that was joined after the last page", async () => {
+  isOldServer = true;
+  const rookery = await connect("opened");
+  await rookery.loadMoreRooms();
+  const joined = room(TOTALS.rooms);
+  await rookery.includeRooms([joined.id]);
+  expect(rookery.room(joined.id)).toBeDefined();
+});

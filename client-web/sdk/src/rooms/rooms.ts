@@ -196,7 +196,8 @@ export class Rooms {
 
   async include(rooms: readonly Id[]): Promise<void> {
     const missing = [...new Set(rooms)].filter((room) => !this.#rooms.has(room));
-    if (this.hasMore && missing.length) await this.#load(this.pages.byIds(missing));
+    // With `opened`, even a list that was loaded to its end lacks the rooms that the user has joined since.
+    if ((this.hasMore || this.pages.scope === "opened") && missing.length) await this.#load(this.pages.byIds(missing));
   }
 
   /** Adds the rooms of a request that has just begun. `replaces`: removes all others. */
