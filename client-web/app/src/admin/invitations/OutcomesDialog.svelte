@@ -13,6 +13,7 @@
 
 <Dialog title={words.mailed(withOutcome("invited").length)} {onclose}>
   {#if withOutcome("rate_limited").length}<p class="note warn" role="alert">{words.sendAgain}</p>{/if}
+  {#if withOutcome("has_account").length}<p class="note">{words.haveAccounts}</p>{/if}
   <ul class="card rows">
     {#each Object.keys(TAGS).flatMap(withOutcome) as { recipient, outcome }}
       <li class="wrap"><bdi>{recipient}</bdi><span class="tag {TAGS[outcome]}">{words.outcomes[outcome]}</span></li>
