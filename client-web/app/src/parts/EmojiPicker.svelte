@@ -67,6 +67,7 @@
     {/if}
     <div class="grid" bind:this={grid} role="group" aria-label={text.trim() ? t.searchEmoji : t.emojiGroupNames[group]}>
       {#each shown as emoji, at (emoji.emoji)}{@render choice(likes.toned(emoji), emoji.name, at === 0)}{/each}
+      {#if text.trim() && shown.length === FOUND}<p class="soft tiny">{t.typeForMore}</p>{/if}
       {#if failed}<p class="soft tiny">{update.ready ? t.newVersion : t.somethingWrong} {#if !isEmbedded}<a href={location.href} onclick={reload}>{t.reload}</a>{/if}</p>{:else if text.trim() && groups.length && !shown.length}<p class="soft tiny">{t.nothingFound}</p>{/if}
     </div>
     <div class="tones" role="group" aria-label={t.skinTone}>

@@ -31,6 +31,7 @@
   import { isEmbedded } from "../lib/page/host.js";
   import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/settings/language.svelte.js";
   import type { Quotation } from "../lib/timeline/log.svelte.js";
+  import { abridged } from "../lib/messages/abridged.js";
   import { whileOnScreen } from "../lib/timeline/onscreen.js";
   import { longPress } from "../lib/input/press.js";
   import { isSystemIn } from "../lib/people/profiles.js";
@@ -139,7 +140,7 @@
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
-          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")}
+          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={abridged(reaction.users, 30, (user) => chat.name(user), t.andMore)}
             onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}{line.entry.reactions_truncated ? "+" : ""}</span></button></li>
         {/each}
       </ul>

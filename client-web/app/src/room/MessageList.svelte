@@ -159,7 +159,8 @@
   /** Tells screen readers what others have just said. The list itself is silent: it renders old messages, too. */
   function announce(from: number) {
     const news = lines.list.slice(from).filter((line): line is MessageLine => line.type === "message" && line.from !== me);
-    if (news.length) spoken = news.slice(-3).map((line) => `${chat.author(line.from)}: ${gist(line.text, line.files)}`).join("\n");
+    const newest = news.slice(-3).map((line) => `${chat.author(line.from)}: ${gist(line.text, line.files)}`);
+    if (news.length) spoken = newest.concat(news.length > newest.length ? t.andMore(news.length - newest.length) : []).join("\n");
   }
 
   // Opens the list where the history, the address, the last visit or the unread messages say, and follows the address later.

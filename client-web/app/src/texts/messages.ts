@@ -9,7 +9,7 @@ const en = {
   olderEdits: "Show older edits",
   folderProblems: {
     empty: (name: string) => `The folder ${name} has no files.`,
-    too_many: (name: string) => `The folder ${name} has too many files. Send it as a ZIP archive.`,
+    too_many: (name: string, most: number) => `The folder ${name} has more than ${most} files and folders. Send it as a ZIP archive.`,
     unreadable: (name: string) => `The browser could not read the folder ${name}. Drop its files instead.`,
   },
 };
@@ -22,7 +22,7 @@ const de: typeof en = {
   olderEdits: "Ältere Änderungen anzeigen",
   folderProblems: {
     empty: (name) => `Der Ordner ${name} enthält keine Dateien.`,
-    too_many: (name) => `Der Ordner ${name} enthält zu viele Dateien. Sende ihn als ZIP-Archiv.`,
+    too_many: (name, most) => `Der Ordner ${name} enthält mehr als ${most} Dateien und Ordner. Sende ihn als ZIP-Archiv.`,
     unreadable: (name) => `Der Browser konnte den Ordner ${name} nicht lesen. Ziehe stattdessen seine Dateien hierher.`,
   },
 };

@@ -25,7 +25,7 @@
     {#each rooms as room (room.id)}<Chip name={roomNameOf(room)} onremove={() => remove(room)} />{/each}
     <button class="button" type="button" bind:this={add} disabled={rooms.length >= MOST} onclick={() => (isChoosing = true)}><Icon name="plus" size={16} />{words.addRoom}</button>
   </div>
-  <small>{help}</small>
+  <small>{help}{#if rooms.length >= MOST}{` ${words.mostRooms(MOST)}`}{/if}</small>
 </div>
 {#if isChoosing}
   <ChooseRoom title={words.addRoom} accepts={(room) => !room.encrypted && !rooms.some((one) => one.id === room.id)}

@@ -64,7 +64,8 @@ export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = 
     if (isConversation(room)) throw new Misuse(words.onlyInRooms);
     if (room.role === "member") throw new Misuse(words.onlyAdministrators);
     const names = [...new Set(text.split(/[\s,]+/).filter(Boolean))];
-    if (!names.length || names.length > INVITED_MOST) misused("invite");
+    if (!names.length) misused("invite");
+    if (names.length > INVITED_MOST) throw new Misuse(words.tooManyInvited(INVITED_MOST));
     // All are looked up first, so that a wrong name invites nobody.
     const people = await Promise.all(names.map(personNamed));
     for (const profile of people) await inviteUser(room.id, profile);

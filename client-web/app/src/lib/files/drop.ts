@@ -2,7 +2,7 @@
 import type { Attachment } from "svelte/attachments";
 import { messageTexts as words } from "../../texts/messages.js";
 import { chat } from "../chat.svelte.js";
-import { readFolder } from "./folder.js";
+import { MOST_ENTRIES, readFolder } from "./folder.js";
 import { isEmbedded } from "../page/host.js";
 
 const hasFiles = (event: DragEvent): boolean => !!event.dataTransfer?.types.includes("Files");
@@ -30,7 +30,7 @@ async function filesIn({ items }: DataTransfer): Promise<File[]> {
 async function filesOfFolder(folder: FileSystemDirectoryEntry): Promise<File[]> {
   const files = await readFolder(folder).catch(() => "unreadable" as const);
   if (typeof files !== "string") return files;
-  chat.tell(words.folderProblems[files](folder.name));
+  chat.tell(words.folderProblems[files](folder.name, MOST_ENTRIES));
   return [];
 }
 

@@ -1,7 +1,7 @@
 /** Reads the files of a folder that was dropped. */
 
 /** Reading stops after this many files and folders: somebody may drop their whole disk. */
-const MOST_ENTRIES = 100;
+export const MOST_ENTRIES = 100;
 
 export type FolderProblem = "empty" | "too_many" | "unreadable";
 
