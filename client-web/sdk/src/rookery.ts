@@ -10,6 +10,7 @@ import { defined } from "./runtime/defined.js";
 import { Emitter } from "./runtime/emitter.js";
 import type { Encryption } from "./encryption/encryption.js";
 import type { EncryptionHooks } from "./encryption/hooks.js";
+import { EncryptionLoader, showsEncryption } from "./encryption/loader.js";
 import type { KeyStorage } from "./encryption/storage.js";
 import { readEntries, type EntriesOptions } from "./messages/entries.js";
 import { ExternalRooms } from "./rooms/externalrooms.js";
@@ -89,12 +90,6 @@ export interface EncryptionModule {
 /** The error of waits when the client ends. */
 const ending = (code: ErrorCode, reason?: string): Refusal => new Refusal(code, `the client has ended: ${reason || code}`, 0);
 
-/** Whether a frame or an answer has an encrypted room, or entries of one. */
-function showsEncryption(value: unknown): boolean {
-  const { encrypted, kind, body, root, changes, entries = changes, items = entries } = Object(value) as Partial<Room & Entry & Record<"root" | "changes" | "entries" | "items", unknown[]>>;
-  return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption) || (root && showsEncryption(root)));
-}
-
 /** See the top of this file. */
 export class Rookery extends Emitter<RookeryEvents> implements Client {
   readonly auth: Auth;
@@ -105,11 +100,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   readonly files: Files;
   #platform: Platform;
   #server: string;
-  #options: RookeryOptions;
-  /** Once this is set, all frames and REST requests pass through it. */
-  #encryption: Promise<EncryptionHooks> | undefined;
-  /** The same once it is loaded. */
-  #attached: EncryptionHooks | undefined;
+  #encryption: EncryptionLoader<EncryptionModule>;
   #requests: Requests;
   #conversations: Conversations;
   #sender: Sender | null = null;
@@ -140,10 +131,11 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     super();
     const server = serverUrl(options.server ?? "");
     this.#server = server;
-    this.#options = { ...options, server };
+    const resolved = { ...options, server };
+    this.#encryption = new EncryptionLoader(options.encryption, ({ attach }) => attach(this, resolved, this.#platform, this.#conversations));
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
-    const resumable = () => this.#encryption?.then((hooks) => hooks.storedDevices()).catch(() => []);
+    const resumable = () => this.#encryption.hooks()?.then((hooks) => hooks.storedDevices()).catch(() => []);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
     const { rooms: scope = "all" } = options;
@@ -151,7 +143,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
       latest: scope !== "opened", totals: scope !== "all", prepare: () => this.#externalUser?.prepare?.(),
-      receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
+      receive: (frame, pass) => this.#encryption.hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
     this.#requests = new Requests(this.#platform.clock, this.connection);
@@ -172,7 +164,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
     this.#rooms = new Rooms(this.#platform, this, this.#requests, new RoomPages(this.rest, scope), (name, event) => this.emit(name, event));
-    void this.#hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
+    void this.#encryption.hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
   }
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
@@ -258,7 +250,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   /** The keys of this device, and of encrypted rooms. Needs the option `encryption`. */
   async encryption(): Promise<Encryption> {
-    return (await this.#neededHooks()).encryption;
+    return (await this.#encryption.needed()).encryption;
   }
 
   /** Whether this device has kept its encryption keys when the last session ended: it does unless that was revoked. */
@@ -499,25 +491,9 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     await this.people.refresh(this.me);
   }
 
-  /** The part for encrypted rooms, if it is or was needed. */
-  #hooks(isNeeded?: unknown): Promise<EncryptionHooks> | undefined {
-    const options = this.#options;
-    if (isNeeded && options.encryption) {
-      this.#encryption ??= options.encryption().then(
-        ({ attach }) => (this.#attached = attach(this, options, this.#platform, this.#conversations)),
-        () => Promise.reject(new Refusal("unreachable", "the code for encrypted rooms cannot be loaded", 0)),
-      );
-    }
-    return this.#encryption;
-  }
-
-  #neededHooks(): Promise<EncryptionHooks> {
-    return this.#hooks(true) ?? Promise.reject(new Refusal("encrypted", "the option `encryption` is missing", 0));
-  }
-
   async #seal(pending: Pending): Promise<Body | string | null> {
     try {
-      return pending.code === "encrypted" || (await this.isEncrypted(pending.room)) ? await (await this.#neededHooks()).seal(pending) : null;
+      return pending.code === "encrypted" || (await this.isEncrypted(pending.room)) ? await (await this.#encryption.needed()).seal(pending) : null;
     } catch (error) {
       const { code } = error as Refusal;
       // To the outbox, a `conflict` would be about the message's number.
@@ -585,11 +561,11 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
         return this.auth.ask(method, path, body, options);
       },
       mustEncrypt: (room) => checkUser().then(() => this.#plainRooms.lookUp(room, true)),
-      encrypt: async (file, upload, signal) => (await this.#neededHooks()).encryptFile(file, upload, signal),
+      encrypt: async (file, upload, signal) => (await this.#encryption.needed()).encryptFile(file, upload, signal),
       requests: this.#requests,
       head: (room) => (this.room(room)?.durability === "durable" ? this.room(room)!.head : 0),
       isEncrypted: (room) => this.#plainRooms.isEncrypted(room),
-      trySeal: (pending) => this.#attached?.trySeal(pending),
+      trySeal: (pending) => this.#encryption.attached?.trySeal(pending),
       readTarget: (pending) => readTarget(this.rest, pending),
       seal: (pending) => this.#seal(pending),
     });
@@ -715,10 +691,10 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   async #ask<T>(method: string, path: string, body?: unknown): Promise<T> {
     const room = /(\w+)\/entries$/.exec(path)?.[1];
-    if (body && room && (await this.isEncrypted(room))) return (await this.#neededHooks()).post<T>(room, body);
+    if (body && room && (await this.isEncrypted(room))) return (await this.#encryption.needed()).post<T>(room, body);
     const answer = await this.auth.request<T>(method, path, body);
     const user = this.me;
-    await this.#hooks(showsEncryption(answer))?.then((hooks) => hooks.answered(path, body, answer), () => {});
+    await this.#encryption.hooks(showsEncryption(answer))?.then((hooks) => hooks.answered(path, body, answer), () => {});
     if (this.me && this.me !== user) throw otherUser();
     if (method === "PATCH" && path === "/v1/me") this.auth.profileChanged(answer as OwnProfile);
     return answer;
@@ -769,7 +745,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const user = this.#user;
     this.#forgetAll();
     if (this.#externalUser) this.emit("rooms", this.rooms);
-    this.#keysKept = this.#hooks(this.#platform.hasKeys?.())?.then((hooks) => hooks.signedOut(reason)).catch(() => false) ?? Promise.resolve(false);
+    this.#keysKept = this.#encryption.hooks(this.#platform.hasKeys?.())?.then((hooks) => hooks.signedOut(reason)).catch(() => false) ?? Promise.resolve(false);
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);
     await this.#keysKept;
