@@ -224,3 +224,12 @@ test.each<[string, Kind, Seq | null, number]>([
   await world.clock.advance(10_000);
   expect(checks).toBe(expected);
 });
+
+test("a preview that leaves out messages needs no request", async () => {
+  await connect();
+  say("one", "two", "three", "four");
+  world.server.tellAll({ type: "latest", room: room.id, entries: [room.log[1]!, room.log[4]!] });
+  world.server.tellAll({ type: "heads", rooms: [{ room: room.id, head: 5, unread: 4 }] });
+  await pass();
+  expect([preview(), listed().unread, news, cost()]).toEqual(["four", 4, ["one", "four"], FREE]);
+});

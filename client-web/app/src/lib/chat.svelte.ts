@@ -64,7 +64,7 @@ interface Link {
 
 class Chat {
   readonly rookery = new Rookery(isEmbedded ? { server, rooms: "opened", token: () => host.token() }
-    : { server, rooms: "recent", deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
+    : { server, rooms: "recent", previews: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
   /** What the page shows of encryption. Loaded with the first encrypted room. */
   encryption = $state.raw<EncryptionParts>();
   phase = $state<"starting" | "signed_out" | "ready">("starting");

@@ -59,6 +59,8 @@ export interface ConnectionOptions {
   latest?: boolean;
   /** Asks for `totals` frames, for a list that has only some rooms. */
   totals?: boolean;
+  /** Asks for short `latest` frames of large rooms. */
+  previews?: boolean | undefined;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
@@ -203,8 +205,8 @@ export class Connection extends Emitter<ConnectionEvents> {
     socket.onopen = () => {
       this.#identified = token;
       const resume = this.options.resume();
-      const { client, latest, totals } = this.options;
-      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }), ...(totals && { totals }) });
+      const { client, latest, totals, previews } = this.options;
+      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }) });
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };

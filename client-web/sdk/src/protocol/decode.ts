@@ -66,7 +66,7 @@ const historyFrom: Check = (value, path) => {
 /** Frames of the client, by type. */
 export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
   identify: {
-    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag), totals: maybe(flag),
+    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag), totals: maybe(flag), previews: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count) }))),
   },
   open: { id: count, room: id, after: maybe(count), incarnation: maybe(count) },

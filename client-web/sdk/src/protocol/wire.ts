@@ -145,6 +145,8 @@ export type ClientFrame =
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean }
   /** Asks for `totals` instead of the first `heads`, if the user has more than 100 rooms. */
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest?: boolean; totals: boolean }
+  /** Asks for short `latest` frames of large rooms. */
+  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean; totals?: boolean; previews: boolean }
   /** Asks for the `profiles` of at most 20 users of an open room. */
   | { type: "authors"; id: number; room: Id; users: Id[] }
   | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number }

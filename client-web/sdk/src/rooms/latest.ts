@@ -4,7 +4,7 @@ import type { Entry, Id, Seq } from "../protocol/wire.js";
 /** Entries that are kept for each room: as many as one frame may have. Beyond that, the oldest are dropped. */
 export const LATEST_ENTRIES = 100;
 
-/** Consecutive entries that end at `end`. Empty if they were applied with an earlier head. */
+/** Entries that end at `end`; consecutive unless they are previews. Empty if they were applied with an earlier head. */
 export interface Batch {
   entries: Entry[];
   end: Seq;

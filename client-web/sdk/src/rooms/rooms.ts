@@ -460,9 +460,10 @@ export class Rooms {
     if (!batch || !listed || position === undefined || this.#paging.has(room)) return false;
     const { entries, end } = batch;
     if (end < Math.max(listed.head, position)) return false;
-    const hasGap = (entries[0]?.seq ?? end + 1) > Math.min(position, this.#news.position(room) ?? position) + 1;
+    const first = entries[0]?.seq ?? end + 1;
+    const hasGap = first > Math.min(position, this.#news.position(room) ?? position) + 1;
     // A page would not reach further back than a full batch.
-    if (hasGap && entries.length < LATEST_ENTRIES) return false;
+    if (hasGap && end + 1 - first < LATEST_ENTRIES) return false;
     if (end > listed.head) this.#latest.appliedAhead(room, end);
     this.#apply(room, entries, false);
     return true;

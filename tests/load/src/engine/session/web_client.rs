@@ -62,7 +62,7 @@ impl WebClient {
             return encode(frame);
         }
         let mut identify = json!(frame);
-        for feature in ["changes", "latest", "totals"] {
+        for feature in ["changes", "latest", "previews", "totals"] {
             identify[feature] = true.into();
         }
         identify.to_string()
