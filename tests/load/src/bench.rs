@@ -3,26 +3,29 @@
 //! | module | commands |
 //! |---|---|
 //! | [`deliveries`] | `fanout`, `saturate` |
-//! | [`web_chat`] | `web-chat` |
+//! | [`web_chat`], with a [`community`] | `web-chat` |
 //! | [`paired`] | `guard`, `telemetry` |
 //! | [`connections`] | `idle`, `reconnect` |
 //! | [`stopped_reader`] | `stopped` |
 //! | [`sends`], compared with the [`disk`] alone | `sends` |
 //! | [`reads`] | `history`, `many-rooms` |
 //! | [`interference`] | `sign-ins`, `pictures`, `indexing` |
-//! | [`growth`] | `growth` |
+//! | [`growth`] and [`scale`], on several [`nodes`] | `growth`, `scale` |
 //! | [`peer_comparison`], as a [`comparison_table`] | `peers` |
 
 mod clients;
+mod community;
 mod comparison_table;
 pub(crate) mod connections;
 pub(crate) mod deliveries;
 mod disk;
 pub(crate) mod growth;
 pub(crate) mod interference;
+mod nodes;
 pub(crate) mod paired;
 pub(crate) mod peer_comparison;
 pub(crate) mod reads;
+pub(crate) mod scale;
 pub(crate) mod sends;
 pub(crate) mod stopped_reader;
 pub(crate) mod web_chat;

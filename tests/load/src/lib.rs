@@ -31,8 +31,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 use tokio::{runtime::Builder, task::LocalSet};
 
 use bench::{
-    connections, deliveries, growth, interference, paired, peer_comparison, reads, sends, stopped_reader,
-    web_chat,
+    connections, deliveries, growth, interference, paired, peer_comparison, reads, scale, sends,
+    stopped_reader, web_chat,
 };
 pub use engine::web_page::{ListedRoom, WebPage};
 
@@ -85,6 +85,8 @@ enum LoadCommand {
     Peers(peer_comparison::PeersOptions),
     /// What a room costs its owner, one of three nodes, as the room gets more members.
     Growth(growth::GrowthOptions),
+    /// What the same web clients cost the busiest server, the links and the database, as servers are added.
+    Scale(scale::ScaleOptions),
     /// Load test: simulates users on any server, checks what they receive, and writes a report.
     Run(scenario::RunOptions),
     /// Compares the reports of two runs.
@@ -135,6 +137,8 @@ async fn execute(cli: &Cli) -> Result<()> {
         LoadCommand::Guard(options) => paired::guard(&build()?, options).await,
         LoadCommand::Peers(options) => peer_comparison::run(&build()?, options).await,
         LoadCommand::Growth(options) => growth::run(&build()?, options).await,
+        LoadCommand::Scale(options) if options.names_servers() => scale::run(None, options).await,
+        LoadCommand::Scale(options) => scale::run(Some(&build()?), options).await,
         LoadCommand::Run(options) if options.names_servers() => scenario::run(options, None).await,
         LoadCommand::Run(options) => scenario::run(options, Some(&build()?)).await,
         LoadCommand::Compare(options) => scenario::compare(options),

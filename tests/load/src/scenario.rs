@@ -249,7 +249,7 @@ fn conditions(
 
 /// Milliseconds since the Unix epoch.
 #[expect(clippy::disallowed_methods, reason = "the report contains the time of the run")]
-fn now() -> u64 {
+pub(crate) fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 

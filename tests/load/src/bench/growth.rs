@@ -1,10 +1,7 @@
 //! What a room costs its owner as its members become more: three nodes share one database, and all clients are connected to the two
 //! nodes that don't own the room.
 
-use std::{
-    net::{TcpListener, UdpSocket},
-    time::Duration,
-};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
@@ -13,7 +10,7 @@ use tokio::time::sleep;
 
 use super::{
     clients::{Clients, Workload},
-    print_head,
+    nodes, print_head,
 };
 use crate::{
     engine::{accounts::Account, resources::ResourceProbe},
@@ -53,7 +50,7 @@ pub(crate) struct GrowthOptions {
 /// Runs the measurement and prints the table.
 pub(crate) async fn run(build: &Build, options: &GrowthOptions) -> Result<()> {
     let GrowthOptions { ref database, ref listeners, people, rate, seconds } = *options;
-    let nodes = cluster(build, database)?;
+    let nodes = nodes::configure(build, database, "growth", NODES)?;
     nodes[0].run("migrate", &[])?;
     let (mut owner, third) = (nodes[0].start()?, nodes[2].start()?);
     let mut second = Target::rookery(&nodes[1], people).await?;
@@ -73,37 +70,6 @@ pub(crate) async fn run(build: &Build, options: &GrowthOptions) -> Result<()> {
         measure(&owner.probe(), [half(&second)?, half(&third)?], rate, Duration::from_secs(seconds)).await?;
     }
     owner.stop().and_then(|()| second.stop()).and_then(|()| third.stop())
-}
-
-/// Configures nodes that form a cluster. What they share is in the folder of `build`.
-fn cluster(build: &Build, database: &str) -> Result<Vec<Build>> {
-    let (secret, tls) = (build.folder.path().join("secret"), build.folder.path().join("tls"));
-    std::fs::write(&secret, "a secret of a measurement on one machine")?;
-    // Free ports, which stay taken until all are chosen. Another process could take one before the node does.
-    let (mut gossips, mut links, mut seeds) = (Vec::new(), Vec::new(), Vec::new());
-    for index in 0..NODES {
-        gossips.push(UdpSocket::bind("127.0.0.1:0")?);
-        links.push(TcpListener::bind("127.0.0.1:0")?);
-        seeds.push(gossips[index].local_addr()?.to_string());
-    }
-    let node = |index: usize| {
-        let node = build.apart()?;
-        Ok(node.with_defaults(&[
-            "store.kind=scylla",
-            &format!("scylla.contact_points={database}"),
-            "scylla.keyspace=growth",
-            "scylla.replication=1",
-            "cluster.enabled=true",
-            &format!("cluster.node=node-{index}"),
-            &format!("cluster.seeds={}", seeds.join(",")),
-            &format!("cluster.secret_file={}", secret.display()),
-            &format!("cluster.development_tls={}", tls.display()),
-            &format!("cluster.gossip={}", seeds[index]),
-            &format!("cluster.link={}", links[index].local_addr()?),
-            &format!("admin.socket={}", node.folder.path().join("admin").display()),
-        ]))
-    };
-    (0..NODES).map(node).collect()
 }
 
 /// Creates rooms until this node owns one.

@@ -7,30 +7,16 @@ use anyhow::Result;
 use clap::Args;
 use client::{Rest, net::Server, rest::HttpMethod};
 use futures_util::FutureExt;
-use protocol::{RoomId, entry::Durability};
 use tokio::time::sleep;
 
-use super::{
-    clients::{MESSAGES, WARM_UP},
-    median, print_head, range,
-};
+use super::{clients::WARM_UP, community::Community, median, print_head, range};
 use crate::{
-    engine::{
-        accounts::all,
-        crowd::{Crowd, Measurement},
-        schedule::{ArrivalPattern, SEND_ONLY},
-        session::UserSession,
-        virtual_user::{Pace, RunContext, UserPlan},
-    },
+    engine::crowd::Measurement,
     print,
     server::{Build, free_address},
     target::Target,
 };
 
-/// Each user has a direct room with so many users before them, and so many after them.
-const NEIGHBOURS: usize = 3;
-/// Members of the two larger rooms of each user.
-const SIZES: [usize; 2] = [20, 200];
 /// The store's reads and its commits.
 const METRICS: [&str; 2] = ["rookery_store_read_seconds_count", "rookery_store_commits_total"];
 
@@ -54,10 +40,7 @@ pub(crate) struct WebChatOptions {
 struct ChatServer {
     target: Target,
     operators: Rest,
-    /// The number of rooms.
-    rooms: usize,
-    /// The rooms of each user: the larger ones, the direct ones with the following users, and those with the preceding users.
-    memberships: Vec<Vec<(usize, RoomId)>>,
+    community: Community,
 }
 
 struct Round {
@@ -71,20 +54,6 @@ struct Round {
 impl Round {
     fn cpu_us(&self) -> f64 {
         self.chat.cpu.server_micros() / self.chat.counts.sent as f64
-    }
-}
-
-/// The place of the open room among a user's rooms.
-fn open_room(person: usize) -> usize {
-    let (following, preceding) = (SIZES.len(), SIZES.len() + NEIGHBOURS);
-    match person % 10 {
-        // Two users have the same direct room open.
-        0 | 2 => following,
-        1 | 3 => preceding,
-        // The peer has it closed.
-        4..=6 => following + 1,
-        7 | 8 => 0,
-        _ => 1,
     }
 }
 
@@ -138,55 +107,14 @@ impl ChatServer {
         let address = free_address()?;
         let operators = Rest::new(Server::at(&format!("http://{address}"))?);
         let target = Target::rookery(&build.with(&[&format!("admin.listen={address}")]), count).await?;
-        let people = Rc::clone(&target.people);
-        let mut server = Self { target, operators, rooms: 0, memberships: vec![Vec::new(); count] };
-        for size in SIZES {
-            let create =
-                people.iter().step_by(size).map(|owner| owner.create_room("bench", Durability::Durable));
-            let rooms = all("rooms", create).await?;
-            all("members", (0..count).map(|person| people[person].join(rooms[person / size]))).await?;
-            server.add_rooms((0..count).map(|person| (person / size, rooms[person / size])));
-            server.rooms += rooms.len();
-        }
-        // Both users open a direct room: otherwise they don't see each other's presence.
-        for is_following in [true, false] {
-            for distance in 1..=NEIGHBOURS {
-                let peer =
-                    |person: usize| (person + if is_following { distance } else { count - distance }) % count;
-                let open = (0..count).map(|person| people[person].open_direct(&people[peer(person)]));
-                let rooms = all("direct rooms", open).await?.into_iter().enumerate();
-                let index =
-                    |person| (distance - 1) * count + if is_following { person } else { peer(person) };
-                server.add_rooms(rooms.map(|(person, room)| (index(person), room)));
-            }
-        }
-        server.rooms += NEIGHBOURS * count;
-        Ok(server)
-    }
-
-    /// Gives each user one more room. Indexes count from the rooms so far.
-    fn add_rooms(&mut self, rooms: impl Iterator<Item = (usize, RoomId)>) {
-        for (own, (index, room)) in self.memberships.iter_mut().zip(rooms) {
-            own.push((self.rooms + index, room));
-        }
+        let community = Community::in_small_rooms(Rc::clone(&target.people)).await?;
+        Ok(Self { target, operators, community })
     }
 
     async fn round(&self, round: usize, rate: f64, seconds: u32) -> Result<Round> {
-        let (probe, count) = (self.target.server()?.probe(), self.memberships.len());
-        let user = |person: usize| UserPlan {
-            account: Rc::new(self.target.people[person].clone()),
-            session: UserSession::web_client(
-                person as u32,
-                MESSAGES,
-                &self.memberships[person],
-                open_room(person),
-            ),
-            pace: Pace::at_rate(rate / count as f64, ArrivalPattern::Poisson, 0.0, SEND_ONLY),
-            seed: (round * count + person) as u64,
-        };
-        let (run, meter) =
-            (RunContext { reconnects: false, ..RunContext::new(self.rooms, 0) }, probe.start_meter()?);
-        let crowd = Crowd::connect(run, (0..count).map(user).collect(), f64::INFINITY).await?;
+        let (probe, count) = (self.target.server()?.probe(), self.community.people.len());
+        let meter = probe.start_meter()?;
+        let crowd = self.community.connect(round, rate).await?;
         let page_load_us = meter.read()?.server_micros() / count as f64;
         crowd.start();
         sleep(WARM_UP).await;

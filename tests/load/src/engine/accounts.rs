@@ -51,6 +51,12 @@ impl Account {
         Ok(Self::signed_in(rest.context("a sign-in was not refreshed")?))
     }
 
+    /// The same sign-in on another server of the cluster. Don't use this value afterwards: its tokens are no longer the newest.
+    pub(crate) fn moved_to(&self, server: &Server) -> Self {
+        let moved = Self::signed_in(Rest::new(server.clone()).signed_in(self.rest.current_session()));
+        Self { renewal: Cell::new(Some(Instant::now())), ..moved }
+    }
+
     fn signed_in(rest: Rest) -> Self {
         let token = RefCell::new(rest.session().access_token.clone());
         Self { rest, token, renewal: Cell::new(Some(Instant::now() + RENEWED_AT)) }
