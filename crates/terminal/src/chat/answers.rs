@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use client::events::Ending;
-use protocol::{Millis, RoomId, ServerFrame, server::Gap};
+use protocol::{Millis, RoomId, ServerFrame, server::Gap, limits::WATCHED_USERS};
 
 use super::state::{Answer, ChatState, Output, Request};
 use crate::rooms::Room;
@@ -17,6 +17,9 @@ impl ChatState {
                 let listed: HashSet<RoomId> = rooms.iter().map(|room| room.id).collect();
                 self.rooms.retain(|id, _| listed.contains(id));
                 self.list(rooms);
+                if self.rooms.values().filter(|room| room.peer.is_some()).count() > WATCHED_USERS {
+                    self.notice(format!("Presence is shown for your {WATCHED_USERS} newest conversations."), now);
+                }
                 if let Some(gone) = self.current.filter(|room| !self.rooms.contains_key(room)) {
                     self.lose(gone);
                 }
