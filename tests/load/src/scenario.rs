@@ -90,14 +90,14 @@ pub(crate) struct CompareOptions {
 pub(crate) async fn run(options: &RunOptions, build: Option<&Build>) -> Result<()> {
     let report = if let Some(build) = build {
         let server = build.start()?;
-        measure(options, vec![server.endpoint()], &server.probe(), build.settings.join(" ")).await?
+        measure(options, vec![server.endpoint()], &server.probe(), Some(build)).await?
     } else {
         let server = |url: &String| match &options.roots {
             Some(roots) => net::Server::at_tls(url, roots),
             None => net::Server::at(url),
         };
         let servers = options.url.iter().map(server).collect::<Result<_>>()?;
-        measure(options, servers, &ResourceProbe(options.pid.clone()), "given by URL".to_owned()).await?
+        measure(options, servers, &ResourceProbe(options.pid.clone()), None).await?
     };
     print(&report.text());
     report.write(&options.report)?;
@@ -110,11 +110,14 @@ async fn measure(
     options: &RunOptions,
     servers: Vec<net::Server>,
     probe: &ResourceProbe,
-    started_with: String,
+    build: Option<&Build>,
 ) -> Result<Report> {
+    let started_with = build.map_or_else(|| "given by URL".to_owned(), |build| build.settings.join(" "));
     let (began, conditions) = (now(), conditions(options, &servers, started_with));
     let durability = if options.ephemeral { Durability::Ephemeral } else { Durability::Durable };
-    let mut population = Population::new(servers, format!("load-{began:x}"), durability).await?;
+    let mut population =
+        Population::new(servers, build.and_then(Build::database), format!("load-{began:x}"), durability)
+            .await?;
     let (trials, search) = match options.scenario {
         Scenario::Capacity | Scenario::Ceiling => {
             let (trials, search) = find_limit(options, &mut population, probe).await?;

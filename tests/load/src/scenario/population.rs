@@ -2,6 +2,8 @@
 
 use std::{
     collections::{BTreeSet, HashSet},
+    ops::Range,
+    path::PathBuf,
     rc::Rc,
 };
 
@@ -11,14 +13,19 @@ use protocol::{RoomId, entry::Durability};
 use tokio::time::Instant;
 
 use super::plan::Plan;
-use crate::engine::{
-    accounts::{Account, all},
-    virtual_user::Memberships,
+use crate::{
+    copied_accounts,
+    engine::{
+        accounts::{Account, all},
+        virtual_user::Memberships,
+    },
 };
 
 /// All accounts, rooms and memberships of a run.
 pub(crate) struct Population {
     servers: Vec<Server>,
+    /// The SQLite database of a server that this program has started. Accounts are copied in it, which is much faster.
+    database: Option<PathBuf>,
     /// The start of the run.
     pub(crate) epoch: Instant,
     /// The number of the next message: numbers continue over all measurements.
@@ -35,12 +42,28 @@ pub(crate) struct Population {
 
 impl Population {
     /// Creates the owner, and nothing else yet.
-    pub(crate) async fn new(servers: Vec<Server>, prefix: String, durability: Durability) -> Result<Self> {
+    pub(crate) async fn new(
+        servers: Vec<Server>,
+        database: Option<PathBuf>,
+        prefix: String,
+        durability: Durability,
+    ) -> Result<Self> {
         let first = servers.first().context("no server")?;
         let owner = Rc::new(Account::register(first, format!("{prefix}-host")).await?);
         let (accounts, rooms, members) = (Vec::new(), Vec::new(), Memberships::default());
         let (epoch, next_message) = (Instant::now(), 0);
-        Ok(Self { servers, epoch, next_message, prefix, durability, owner, accounts, rooms, members })
+        Ok(Self {
+            servers,
+            database,
+            epoch,
+            next_message,
+            prefix,
+            durability,
+            owner,
+            accounts,
+            rooms,
+            members,
+        })
     }
 
     /// The rooms of this user.
@@ -52,17 +75,25 @@ impl Population {
 
     /// Creates missing accounts and rooms, and adjusts the memberships to the plan.
     pub(crate) async fn apply(&mut self, plan: &Plan) -> Result<()> {
-        let (servers, prefix, owner, durability) =
-            (&self.servers, &self.prefix, &self.owner, self.durability);
-        let register =
-            |number: usize| Account::register(&servers[number % servers.len()], format!("{prefix}-{number}"));
-        let accounts = all("accounts", (self.accounts.len()..plan.memberships.len()).map(register)).await?;
+        let accounts = self.create_accounts(self.accounts.len()..plan.memberships.len()).await?;
         self.accounts.extend(accounts.into_iter().map(Rc::new));
+        let (prefix, owner, durability) = (&self.prefix, &self.owner, self.durability);
         let create =
             |number| async move { owner.create_room(&format!("{prefix} {number}"), durability).await };
         let rooms = all("rooms", (self.rooms.len()..plan.rooms).map(create)).await?;
         self.rooms.extend(rooms);
         self.update_memberships(plan).await
+    }
+
+    async fn create_accounts(&self, numbers: Range<usize>) -> Result<Vec<Account>> {
+        let (servers, name) = (&self.servers, |number| format!("{}-{number}", self.prefix));
+        let Some(database) = &self.database else {
+            let register = |number: usize| Account::register(&servers[number % servers.len()], name(number));
+            return all("accounts", numbers.map(register)).await;
+        };
+        let copies =
+            copied_accounts::copy(database, &self.owner.rest.current_session(), numbers.map(name).collect())?;
+        all("accounts", copies.into_iter().map(|copy| Account::refreshed(&servers[0], copy))).await
     }
 
     async fn update_memberships(&self, plan: &Plan) -> Result<()> {
