@@ -31,8 +31,9 @@ use protocol::{
 use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 
 use self::{
+    latest::Fetch,
     loading::{Load, Outdated},
-    news::{Announced, Recipients},
+    news::Announced,
     tails::Tails,
     totals::UserTotals,
 };
@@ -81,8 +82,8 @@ pub(super) struct UnreadState {
     held: HashSet<RoomId>,
     /// Counts the rounds of news, which are about a second apart.
     round: u64,
-    /// Rooms whose new entries are being fetched, each with the updates that have come since.
-    fetching: HashMap<RoomId, (Recipients, Vec<HeadUpdate>)>,
+    /// Rooms whose new entries are being fetched.
+    fetching: HashMap<RoomId, Fetch>,
     tails: Tails,
     /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
@@ -244,8 +245,8 @@ impl UnreadState {
     }
 
     fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
-        if let Some((_, later)) = self.fetching.get_mut(&room) {
-            return later.push(update);
+        if let Some(fetch) = self.fetching.get_mut(&room) {
+            return fetch.updates.push(update);
         }
         self.tails.update(room, &update);
         self.note_deletions(room, &update);
@@ -371,6 +372,9 @@ impl UnreadState {
 
     fn mark_found(&mut self, lookup: MarkLookup, log: &LogCounts, out: &mut Vec<Output>) {
         let MarkLookup { user, room, mark: seq, is_new_mark } = lookup;
+        if let Some(fetch) = self.fetching.get_mut(&room).filter(|fetch| log.head > fetch.upto) {
+            return fetch.marks.push((lookup, log.clone()));
+        }
         if self.note_log(room, log) {
             self.grown.insert(room);
         }

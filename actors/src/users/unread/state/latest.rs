@@ -7,18 +7,28 @@
 use std::collections::HashMap;
 
 use protocol::{RoomId, Seq, UserId};
+use store::log::LogCounts;
 
 use super::{Output, UnreadState, news::Recipients};
 use crate::{
     messages::{LatestEntries, LatestRequest},
+    room_counts::HeadUpdate,
     users::unread::{
         latest_frame::{Detail, NewEntries},
-        query::Query,
+        query::{MarkLookup, Query},
     },
 };
 
 /// Users in one request: some 85 KB.
 const MAX_USERS: usize = 5_000;
+
+/// A room's request that is under way, and what waits for it because it would move the head.
+pub(super) struct Fetch {
+    pub(super) to: Recipients,
+    pub(super) upto: Seq,
+    pub(super) updates: Vec<HeadUpdate>,
+    pub(super) marks: Vec<(MarkLookup, LogCounts)>,
+}
 
 impl UnreadState {
     /// Sends the heads of these rooms now, or when the entries have come that their recipients want.
@@ -34,7 +44,10 @@ impl UnreadState {
                 Some(wanted) => {
                     let part = |users: &[UserId]| LatestRequest { users: users.to_vec(), ..wanted };
                     requests.extend(wanted.users.chunks(MAX_USERS).map(part));
-                    self.fetching.insert(room, (to, Vec::new()));
+                    self.fetching.insert(
+                        room,
+                        Fetch { to, upto: wanted.upto, updates: Vec::new(), marks: Vec::new() },
+                    );
                 }
             }
         }
@@ -83,13 +96,14 @@ impl UnreadState {
         }
         let fetched = std::mem::take(&mut self.fetching);
         let complete = fetched.iter().filter(|(room, _)| self.has_all_deletions(**room));
-        self.send_heads(complete.map(|(room, (to, _))| (*room, *to, found.get(room))), out);
-        for (room, (_, updates)) in fetched {
+        self.send_heads(complete.map(|(room, fetch)| (*room, fetch.to, found.get(room))), out);
+        for (room, Fetch { updates, marks, .. }) in fetched {
             if let Some(new) = found.remove(&room).filter(|_| !self.is_alone) {
                 self.tails.begin(room, new, self.round);
                 self.trim_tail(room);
             }
             updates.into_iter().for_each(|update| self.head_changed(room, update));
+            marks.into_iter().for_each(|(lookup, log)| self.mark_found(lookup, &log, out));
         }
     }
 }

@@ -120,7 +120,7 @@ impl UnreadState {
 
     /// Whether such a session is about to get the head of a room, with entries that it does not have yet.
     pub(super) fn awaits_entries(&self, room: RoomId, detail: Detail) -> bool {
-        let is_fetched = self.fetching.get(&room).is_some_and(|(to, _)| to.after(detail).is_some());
+        let is_fetched = self.fetching.get(&room).is_some_and(|fetch| fetch.to.after(detail).is_some());
         let is_held = detail == Detail::Previews && self.held.contains(&room);
         let is_listed = is_held || self.news.contains(&room) || self.grown.contains(&room);
         let is_new =

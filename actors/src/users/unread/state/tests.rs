@@ -498,3 +498,18 @@ fn a_mark_is_told_although_the_head_lacks_its_totals_for_a_moment() {
         assert_eq!(told_of_mark(&mut state, effects, 4, &LogCounts { head: 6, ..log }), [1]);
     }
 }
+
+#[test]
+fn the_count_of_a_read_mark_does_not_move_a_head_beyond_the_entries_that_are_being_fetched() {
+    let (mut state, (browser, sees)) = (UnreadState::new(true), session(USER, 1));
+    *sees.latest.lock().unwrap() = Some(Vec::new());
+    let load = Effects::of(|out| state.connect(browser, out)).load();
+    finish_load(&mut state, load, view());
+    state.head_changed(ROOM, update(7, 6));
+    assert_eq!(news(&mut state), [], "the entries are being fetched");
+    let Some(Query::Marks(lookups)) = mark_read(&mut state, 6).queries.pop() else { panic!("no lookup") };
+    let log = LogCounts { head: 9, total: totals(8), read: totals(5), ..LogCounts::default() };
+    answer(&mut state, Answer::Marks(lookups, Some(vec![log])));
+    let mark = ServerFrame::ReadMark(ReadMark { room: ROOM, seq: 6, unread: 3, mentions: 0 });
+    assert_eq!(answer(&mut state, Answer::Latest(Vec::new())).frames, [(1, mark)]);
+}
