@@ -91,8 +91,7 @@ pub struct ActorSettings {
     pub retention: RetentionPolicy,
     /// Rooms that are claimed from the store at the same time. Default 64.
     pub claims: usize,
-    /// While tasks wait for a processor, a room or socket that was written to pauses for this many times as long as that
-    /// took. 0: never. Default 8.
+    /// The factor for the pauses of rooms and sockets while tasks wait for a processor. With 0 there are none.
     pub pacing: u32,
 }
 

@@ -1,8 +1,9 @@
 //! Coalesced writes. While tasks wait for a processor, a room or a socket that was just written to pauses, and then gets
-//! in one write what has come meanwhile. The pause is `pacing` times as long as writing took, at most 5 ms for a room and
-//! 25 ms for a socket. Acknowledgements and other answers don't wait, and take along what does.
+//! in one write what has come meanwhile. A room pauses `pacing` times as long as writing took, at most 5 ms, and a socket
+//! for up to 68 ms. Acknowledgements and other answers don't wait, and take along what does.
 
 use std::{
+    collections::VecDeque,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -14,19 +15,23 @@ use tokio::runtime::Handle;
 
 /// Longest pause of a room. Its senders wait for answers meanwhile.
 const MAX_ROOM_PAUSE: Duration = Duration::from_millis(5);
-/// Shortest and longest pause of a socket.
-const MIN_SOCKET_PAUSE: Duration = Duration::from_millis(5);
-const MAX_SOCKET_PAUSE: Duration = Duration::from_millis(25);
+/// The pause of a socket for each unit of `pacing`. It does not follow the time of writes: a short pause ends before more has come, so
+/// nothing would be written, and it would stay short.
+const SOCKET_PAUSE: Duration = Duration::from_micros(8_500);
+/// Longest pause of a socket. It leaves about a third of 100 ms for the rest of a delivery.
+const MAX_SOCKET_PAUSE: Duration = Duration::from_millis(68);
+/// Time between two steps that resume some sockets.
+const RESUME_INTERVAL: Duration = Duration::from_millis(5);
 /// Sockets written to before other tasks run.
 const BURST: usize = 128;
 /// Time over which the load is averaged. Shorter bursts, such as one message to thousands of sessions, begin no pauses.
 const LOAD_INTERVAL: Duration = Duration::from_millis(300);
-/// Pauses begin when the runtime's threads are busy for this share of the time: then tasks wait for them. It is high,
+/// Pauses begin when the runtime's threads are busy for this share of the time: then tasks wait for them. It is no lower,
 /// because a thread also counts as busy while another program has its processor.
-const BUSY: f64 = 0.9;
+const BUSY: f64 = 0.7;
 /// Pauses end below this share. They halve the work themselves: with a higher one they would end under the load that began
 /// them, and each end would bring an interval of overload.
-const CALM: f64 = 0.35;
+const CALM: f64 = 0.25;
 
 /// A socket that can pause.
 pub trait PausedSocket: Send + Sync + 'static {
@@ -51,13 +56,13 @@ struct LoadSample {
 
 #[derive(Default)]
 struct PausedSockets {
-    sockets: Vec<Arc<dyn PausedSocket>>,
+    sockets: VecDeque<Arc<dyn PausedSocket>>,
     /// A task is going to resume them.
     is_scheduled: bool,
 }
 
 impl FlushScheduler {
-    /// After writing, the pause is `pacing` times as long as that took. With 0 there are no pauses.
+    /// Pauses grow with `pacing`. With 0 there are no pauses.
     pub fn new(pacing: u32) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let last = Mutex::new(LoadSample { at: Instant::now(), busy: Duration::ZERO });
@@ -106,38 +111,42 @@ impl FlushScheduler {
         // Neighbours in memory are at least their size apart: dividing by it spreads them over the queues.
         let place = Arc::as_ptr(&socket).addr() / size_of_val(&*socket).max(1) % self.queues.len();
         let mut queue = self.lock(place);
-        queue.sockets.push(socket);
+        queue.sockets.push_back(socket);
         if !std::mem::replace(&mut queue.is_scheduled, true) {
             tokio::spawn(Arc::clone(self).resume_sockets(place));
         }
     }
 
-    /// Resumes the sockets of a queue after each pause, until none is pausing.
+    /// Resumes the sockets of a queue in turn, until none is pausing. They are spread evenly over the pause: if all were written to at
+    /// once, the last ones and all other tasks would wait for that.
     async fn resume_sockets(self: Arc<Self>, place: usize) {
-        let mut pause = MIN_SOCKET_PAUSE;
+        let mut last_step = tokio::time::Instant::now();
         loop {
-            tokio::time::sleep(pause).await;
-            let mut sockets = std::mem::take(&mut self.lock(place).sockets);
-            let (mut kept, mut took) = (0, Duration::ZERO);
-            for burst in 0..sockets.len().div_ceil(BURST) {
-                let began = Instant::now();
-                for index in burst * BURST..sockets.len().min((burst + 1) * BURST) {
-                    if sockets[index].resume() {
-                        sockets.swap(index, kept);
-                        kept += 1;
-                    }
-                }
-                took += began.elapsed();
-                tokio::task::yield_now().await;
-            }
-            sockets.truncate(kept);
+            tokio::time::sleep_until(last_step + RESUME_INTERVAL).await;
+            let elapsed = std::mem::replace(&mut last_step, tokio::time::Instant::now()).elapsed();
+            let count = self.due_count(self.lock(place).sockets.len(), elapsed);
+            self.resume_oldest(place, count).await;
             let mut queue = self.lock(place);
-            queue.sockets.append(&mut sockets);
             if queue.sockets.is_empty() {
                 queue.is_scheduled = false;
                 return;
             }
-            pause = took.saturating_mul(self.pacing).clamp(MIN_SOCKET_PAUSE, MAX_SOCKET_PAUSE);
+        }
+    }
+
+    /// How many of so many sockets to resume for the `elapsed` time.
+    fn due_count(&self, paused: usize, elapsed: Duration) -> usize {
+        let pause = (SOCKET_PAUSE * self.pacing).clamp(RESUME_INTERVAL, MAX_SOCKET_PAUSE);
+        paused.min((paused as u128 * elapsed.as_micros()).div_ceil(pause.as_micros()) as usize)
+    }
+
+    async fn resume_oldest(&self, place: usize, mut count: usize) {
+        while count > 0 {
+            let mut sockets: Vec<_> = self.lock(place).sockets.drain(..count.min(BURST)).collect();
+            count -= sockets.len();
+            sockets.retain(|socket| socket.resume());
+            self.lock(place).sockets.extend(sockets);
+            tokio::task::yield_now().await;
         }
     }
 
@@ -155,13 +164,20 @@ mod tests {
     #[test]
     fn rooms_pause_only_while_the_threads_are_busy() {
         let scheduler = FlushScheduler::new(8);
-        for (share, is_pausing) in [(0.8, false), (0.95, true), (0.45, true), (0.3, false), (0.8, false)] {
+        for (share, is_pausing) in [(0.6, false), (0.75, true), (0.3, true), (0.2, false), (0.6, false)] {
             scheduler.record_load(share);
             assert_eq!(scheduler.is_pausing(), is_pausing, "{share}");
         }
         let never = FlushScheduler::new(0);
         never.record_load(1.0);
         assert!(!never.is_pausing());
+    }
+
+    #[test]
+    fn sockets_are_resumed_evenly_within_a_pause_that_grows_with_pacing() {
+        let due = |pacing, paused, elapsed| FlushScheduler::new(pacing).due_count(paused, elapsed);
+        assert_eq!([2, 8, 100].map(|pacing| due(pacing, 680, 5 * MS)), [200, 50, 50]);
+        assert_eq!([due(8, 1, 5 * MS), due(8, 680, 500 * MS)], [1, 680]);
     }
 
     #[test]

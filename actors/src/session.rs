@@ -91,7 +91,7 @@ pub enum FrameClass {
     Answer,
     /// As `Answer`: acknowledgements, which overtake entries that wait for a slow client.
     Acks,
-    /// Typing, presence, heads: dropped when more than a little is pending.
+    /// Typing, presence, heads: dropped when more than a little is pending. They also wait while the socket pauses.
     Ephemeral,
 }
 

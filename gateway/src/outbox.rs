@@ -379,7 +379,7 @@ impl Outbox for SocketOutbox {
                 FrameClass::Ephemeral => self.capacity,
             };
             let is_deferrable = class == FrameClass::Deferrable;
-            let may_wait = is_deferrable && inner.is_pausing;
+            let may_wait = (is_deferrable || class == FrameClass::Ephemeral) && inner.is_pausing;
             let acks = match class {
                 FrameClass::Acks => frames.len(),
                 FrameClass::EntriesAndAcks => frames.len() - 1,

@@ -486,6 +486,16 @@ async fn without_load_no_socket_pauses() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn typing_does_not_end_a_pause() {
+    let socket = FakeSocket::taking([]);
+    let outbox = pausing(Some(socket.clone()));
+    assert_eq!(outbox.push(&[frame(b't', 1)], FrameClass::Ephemeral), PushOutcome::Taken);
+    push_deferrable(&outbox, b'a');
+    pause().await;
+    assert_eq!((socket.writes.load(SeqCst), socket.written()), (2, b"--taa".to_vec()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_answer_takes_along_what_waits() {
     let socket = FakeSocket::taking([]);
     let outbox = pausing(Some(socket.clone()));
