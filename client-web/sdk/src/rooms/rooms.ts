@@ -22,8 +22,10 @@ import { isEqual, snapshots } from "../runtime/snapshots.js";
 import type { TimelinesEvents } from "../messages/timelines.js";
 import { DEFAULT_LIMITS, RESUME_ROOMS, type Entry, type Head, type Id, type Resume, type RoomTotals, type Seq, type ServerFrame, type Totals } from "../protocol/wire.js";
 
-/** Interval between `read` frames, since every new message may move the read mark. */
-const READS_EVERY_MS = 300;
+/** A `read` frame waits so long for further messages. */
+const READ_DELAY_MS = 300;
+/** Least time between two rounds of `read` frames. The server stores read marks once a second. */
+const READS_EVERY_MS = 1_000;
 /** Interval between two requests for last messages: five a second are far below the server's limit. */
 const LAST_LINE_EVERY_MS = 200;
 /** Last messages that are requested after connecting: the first screen shows no more rooms. */
@@ -79,6 +81,7 @@ export class Rooms {
   #erasures = new Map<Id, unknown>();
   /** Read marks that wait to be sent. */
   #reads = new Map<Id, Seq>();
+  #nextReadAt = 0;
   /** Read marks that were sent and have no `read_mark` yet. They are retried after a reconnect or a temporary refusal. */
   #unconfirmed = new Map<Id, Seq>();
   /** The user's newest message that was acknowledged on this connection. The server derives a read mark from it. */
@@ -243,7 +246,7 @@ export class Rooms {
     if (seq <= Math.max(this.#reads.get(room) ?? 0, this.#rooms.get(room)?.read_seq ?? 0)) return;
     this.#set(applyRead(this.#rooms, room, seq, this.#unread(room, seq)));
     if (seq <= (this.#written.get(room) ?? 0)) return;
-    if (this.#reads.size === 0) this.clock.setTimeout(() => this.#tellReads(), READS_EVERY_MS);
+    if (this.#reads.size === 0) this.clock.setTimeout(() => this.#tellReads(), Math.max(READ_DELAY_MS, this.#nextReadAt - this.clock.now()));
     this.#reads.set(room, seq);
   }
 
@@ -392,6 +395,7 @@ export class Rooms {
   #tellReads(): void {
     for (const [room, seq] of this.#reads) {
       if (!this.client.connection.send({ type: "read", room, seq })) return;
+      this.#nextReadAt = this.clock.now() + READS_EVERY_MS;
       this.#reads.delete(room);
       const listed = this.#rooms.get(room);
       // A retry must not mark newer messages as read: it stops at this head, and skips ephemeral rooms, which reuse positions.

@@ -22,6 +22,8 @@ use crate::engine::{
 
 /// Microseconds from an unread entry to the `read` frame, which covers all entries until then.
 const READ_AFTER: u64 = 300_000;
+/// The least time between two `read` frames. The server stores read marks once a second.
+const READ_EVERY: u64 = 1_000_000;
 /// Microseconds before each request for a preview.
 const PREVIEW_AFTER: u64 = 200_000;
 /// Least microseconds between two `typing` frames.
@@ -39,6 +41,7 @@ pub(crate) struct WebClient {
     /// The read mark in the open room.
     read_seq: Seq,
     read_due: Option<u64>,
+    read_not_before: u64,
     preview_due: Option<u64>,
     typing_not_before: u64,
 }
@@ -152,10 +155,10 @@ impl WebClient {
             self.read_due = None;
             return None;
         };
-        if *self.read_due.get_or_insert(now + READ_AFTER) > now {
+        if *self.read_due.get_or_insert(self.read_not_before.max(now + READ_AFTER)) > now {
             return None;
         }
-        (self.read_seq, self.read_due) = (seq, None);
+        (self.read_seq, self.read_due, self.read_not_before) = (seq, None, now + READ_EVERY);
         Some(ClientFrame::Read(Read { room: open.stream.room, seq }))
     }
 
@@ -187,6 +190,7 @@ impl UserSession {
             closed: Vec::new(),
             read_seq: 0,
             read_due: None,
+            read_not_before: 0,
             preview_due: None,
             typing_not_before: 0,
         };

@@ -201,6 +201,9 @@ async fn entries_within_the_interval_share_a_read_mark() {
     assert!(fixture.frames_within(READ_AFTER - 1).is_empty());
     fixture.entry("entries", OPEN, 12, &json!({}));
     assert_eq!(fixture.frames_within(1), [json!({ "type": "read", "room": OPEN, "seq": 12 })]);
+    fixture.entry("entries", OPEN, 13, &json!({}));
+    assert!(fixture.frames_within(SECOND - 1).is_empty());
+    assert_eq!(fixture.frames_within(1).len(), 1);
     assert!(fixture.frames_within(SECOND).is_empty());
 }
 
