@@ -1,0 +1,11 @@
+{{- if .Values.database.contactPoints -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+{{ include "rookery.metadata" (list . "") }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      {{- include "rookery.serverLabels" . | nindent 6 }}
+{{- end }}

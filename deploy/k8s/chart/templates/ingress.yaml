@@ -1,0 +1,58 @@
+{{- define "rookery.ingressAnnotations" -}}
+# Servers send a ping every 25 s ([limits] heartbeat_s), so WebSockets are never idle for longer. These keep controllers
+# from closing them earlier, or after a fixed time.
+nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
+nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
+nginx.org/websocket-services: {{ include "rookery.name" . }}
+nginx.org/proxy-read-timeout: 1h
+nginx.org/proxy-send-timeout: 1h
+haproxy.org/timeout-tunnel: 1h
+haproxy-ingress.github.io/timeout-tunnel: 1h
+projectcontour.io/websocket-routes: /
+# Contour's Envoy would end each download after 15 s.
+projectcontour.io/response-timeout: infinity
+# Rookery limits the size of files itself, and keeps what has arrived when a connection breaks.
+nginx.ingress.kubernetes.io/proxy-body-size: "0"
+nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
+nginx.org/client-max-body-size: "0"
+{{- end }}
+
+{{- $name := include "rookery.name" . }}
+{{- if .Values.httpRoute.parentRefs }}
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+{{ include "rookery.metadata" (list . "") }}
+spec:
+  parentRefs: {{ toJson .Values.httpRoute.parentRefs }}
+  hostnames: [{{ quote .Values.host }}]
+  rules:
+    - matches:
+        - path: {type: PathPrefix, value: /}
+      # Envoy would end each WebSocket and download after 15 s.
+      timeouts: {request: 0s, backendRequest: 0s}
+      backendRefs:
+        - {name: {{ $name }}, port: 80}
+{{- else if .Values.ingress.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+{{ include "rookery.metadata" (list . "") }}
+  annotations:
+    {{- mergeOverwrite (include "rookery.ingressAnnotations" . | fromYaml) .Values.ingress.annotations | toYaml | nindent 4 }}
+spec:
+  {{- with .Values.ingress.className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  tls:
+    - hosts: [{{ quote .Values.host }}]
+      secretName: {{ .Values.ingress.tlsSecret | default (print $name "-tls") | quote }}
+  rules:
+    - host: {{ quote .Values.host }}
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service:
+                name: {{ $name }}
+                port: {name: http}
+{{- end }}

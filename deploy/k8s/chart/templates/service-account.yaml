@@ -1,0 +1,4 @@
+apiVersion: v1
+kind: ServiceAccount
+{{ include "rookery.metadata" (list . "") }}
+automountServiceAccountToken: false
