@@ -34,6 +34,7 @@ async fn register(server: &RestServer, name: &str, token: &str) -> TestResponse 
 async fn the_link_makes_one_administrator_even_if_registration_is_closed() {
     let policy = Policy { registration: Some(Registration::Closed), ..Policy::default() };
     let server = server_with_policy(Arc::new(MemoryStore::new()), policy).await;
+    server.backend("shop").await.room("order", &["customer"]).await;
     let token = setup_token(&server).await;
     check(&server, &token).await.expect(204);
     register(&server, "no good", &token).await.refused("invalid");
@@ -43,7 +44,7 @@ async fn the_link_makes_one_administrator_even_if_registration_is_closed() {
     let user = &made.json()["user"];
     assert_eq!([&user["display_name"], &user["permissions"]["administration"]], ["Åsa Öberg", "full"]);
     assert_eq!(server.room_names(&signed_in(&made)).await, ["general"]);
-    assert_eq!(server.store.all_users(None, 10).await.unwrap().items.len(), 1);
+    assert_eq!(server.store.all_users(None, 10).await.unwrap().items.len(), 3, "two belong to the backend");
     check(&server, &token).await.refused("invite_invalid");
     assert!(server.operations.create_setup_link().await.is_err());
 }

@@ -5,7 +5,10 @@ use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
 };
-use store::accounts::UserRecord;
+use store::{
+    accounts::{AccountKind, UserRecord},
+    backends::BackendId,
+};
 
 use crate::{
     audit::Action,
@@ -18,6 +21,8 @@ use crate::{
 
 /// How long a setup link is valid: an hour.
 const LIFETIME: Millis = 60 * 60_000;
+/// A server with so many accounts or rooms of any kind is in use, and gets no first room.
+const FEW: usize = 100;
 
 impl Operations {
     /// Whether nobody has an account yet.
@@ -64,7 +69,7 @@ impl Operations {
         account: &UserRecord,
         token: &str,
     ) -> Result<(), Error> {
-        let (user, mut used, is_first_account) = (account.user, None, self.is_new_server().await?);
+        let (user, mut used, is_first_account) = (account.user, None, self.has_no_members().await?);
         self.change_administration(|document| {
             // This may be the repeat of a write whose outcome was unknown.
             if !document.administrators.contains(&user) {
@@ -87,6 +92,13 @@ impl Operations {
         Ok(())
     }
 
+    /// Backends and their users don't count.
+    async fn has_no_members(&self) -> Result<bool, Error> {
+        let accounts = self.store.all_users(None, FEW).await?;
+        Ok(accounts.next.is_none()
+            && accounts.items.iter().all(|account| account.kind != AccountKind::Member))
+    }
+
     async fn restore_setup_link(&self, user: UserId, link: Option<SetupLink>) -> Result<(), Error> {
         self.change_administration(|document| {
             document.administrators.retain(|administrator| *administrator != user);
@@ -98,12 +110,15 @@ impl Operations {
 
     /// Gives a server without rooms the same first room as the setup link does.
     pub(crate) async fn create_first_room(&self, administrator: UserId) -> Result<(), Error> {
-        if self.permissions(administrator).await?.needs_setup
-            && self.named_rooms("", None, 1).await?.items.is_empty()
-        {
+        if self.permissions(administrator).await?.needs_setup && self.has_only_rooms_of_backends().await? {
             self.create_general_room(Principal::Operator, administrator).await?;
         }
         Ok(())
+    }
+
+    async fn has_only_rooms_of_backends(&self) -> Result<bool, Error> {
+        let rooms = self.named_rooms("", None, FEW).await?.items;
+        Ok(rooms.len() < FEW && rooms.iter().all(|room| BackendId::of_room(room.room).is_some()))
     }
 
     async fn create_general_room(&self, who: Principal, owner: UserId) -> Result<(), Error> {

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use client::events::Ending;
-use protocol::{Millis, RoomId, ServerFrame, server::Gap, limits::WATCHED_USERS};
+use protocol::{Millis, RoomId, ServerFrame, limits::WATCHED_USERS, server::Gap};
 
 use super::state::{Answer, ChatState, Output, Request};
 use crate::rooms::Room;
@@ -18,7 +18,10 @@ impl ChatState {
                 self.rooms.retain(|id, _| listed.contains(id));
                 self.list(rooms);
                 if self.rooms.values().filter(|room| room.peer.is_some()).count() > WATCHED_USERS {
-                    self.notice(format!("Presence is shown for your {WATCHED_USERS} newest conversations."), now);
+                    self.notice(
+                        format!("Presence is shown for your {WATCHED_USERS} newest conversations."),
+                        now,
+                    );
                 }
                 if let Some(gone) = self.current.filter(|room| !self.rooms.contains_key(room)) {
                     self.lose(gone);

@@ -18,6 +18,7 @@ use crate::{
 async fn an_administrator_by_group_sees_the_setup_and_keeps_the_role() {
     let provider = TestProvider::start("staff").await;
     let server = server_of(vec![provider.with(staff_and_leads)]).await;
+    server.backend("shop").await.room("order", &["customer"]).await;
     let ann = provider.new_user(&server, "ann", &["staff"]).await;
     let lead = provider.new_user(&server, "lead", &["staff", "leads"]).await;
     assert_eq!(server.me(&ann).await["permissions"]["needs_setup"], Value::Null);
