@@ -57,7 +57,7 @@ const OPENS: &[&str] = &[
 /// Small, quick to start rather than quick, and nothing may outlive a lack of memory.
 const RUNTIME: &[&str] = &[
     "-Xms512m",
-    "-Xmx1g",
+    "-Xmx2g",
     "-XX:MaxDirectMemorySize=256m",
     "-Xss256k",
     "-XX:+UseSerialGC",
