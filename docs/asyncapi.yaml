@@ -95,6 +95,9 @@ channels:
       server.changed: { $ref: '#/components/messages/server.changed' }
       server.latest: { $ref: '#/components/messages/server.latest' }
       server.totals: { $ref: '#/components/messages/server.totals' }
+      server.streamed: { $ref: '#/components/messages/server.streamed' }
+      server.streamed_text: { $ref: '#/components/messages/server.streamed_text' }
+      server.streamed_end: { $ref: '#/components/messages/server.streamed_end' }
       server.profiles: { $ref: '#/components/messages/server.profiles' }
       server.refreshed: { $ref: '#/components/messages/server.refreshed' }
       server.pong: { $ref: '#/components/messages/server.pong' }
@@ -208,6 +211,9 @@ operations:
       - { $ref: '#/channels/socket/messages/server.changed' }
       - { $ref: '#/channels/socket/messages/server.latest' }
       - { $ref: '#/channels/socket/messages/server.totals' }
+      - { $ref: '#/channels/socket/messages/server.streamed' }
+      - { $ref: '#/channels/socket/messages/server.streamed_text' }
+      - { $ref: '#/channels/socket/messages/server.streamed_end' }
       - { $ref: '#/channels/socket/messages/server.goodbye' }
       - { $ref: '#/channels/socket/messages/server.error' }
 
@@ -229,6 +235,7 @@ components:
           latest: { type: boolean, description: Asks for the frame `latest`. }
           previews: { type: boolean, description: "With `latest`: asks for short, less frequent previews of large rooms." }
           totals: { type: boolean, description: Asks for the frame `totals`. }
+          streamed: { type: boolean, description: Asks for the frames about unfinished messages. }
           resume:
             type: object
             description: The position of the client in each room.
@@ -591,6 +598,46 @@ components:
           unread_rooms: { type: integer, minimum: 0 }
           unread: { type: integer, minimum: 0 }
           mentions: { type: integer, minimum: 0 }
+    server.streamed:
+      name: streamed
+      summary: An unfinished message in an open room, with its text so far. Only after `identify` with `streamed`.
+      payload:
+        type: object
+        required: [type, room, id, version, from, at, body]
+        properties:
+          type: { const: streamed }
+          room: { $ref: '#/components/schemas/RoomId' }
+          id: { type: string, pattern: '^[0-9a-f]{32}$' }
+          version: { type: integer, minimum: 0, description: Rises when another writer starts again. }
+          from: { $ref: '#/components/schemas/UserId' }
+          at: { $ref: '#/components/schemas/Millis' }
+          target: { $ref: '#/components/schemas/Seq' }
+          asked_by: { $ref: '#/components/schemas/UserId' }
+          body: { $ref: '#/components/schemas/Body' }
+          status: { type: string, maxLength: 200, description: What the writer is doing. }
+    server.streamed_text:
+      name: streamed_text
+      summary: More text of an unfinished message, or another status.
+      payload:
+        type: object
+        required: [type, room, id, text]
+        properties:
+          type: { const: streamed_text }
+          room: { $ref: '#/components/schemas/RoomId' }
+          id: { type: string, pattern: '^[0-9a-f]{32}$' }
+          text: { type: string }
+          status: { type: string, maxLength: 200, description: What the writer is doing. }
+    server.streamed_end:
+      name: streamed_end
+      summary: An unfinished message has become the entry `seq`, or is discarded.
+      payload:
+        type: object
+        required: [type, room, id]
+        properties:
+          type: { const: streamed_end }
+          room: { $ref: '#/components/schemas/RoomId' }
+          id: { type: string, pattern: '^[0-9a-f]{32}$' }
+          seq: { $ref: '#/components/schemas/Seq' }
     server.profiles:
       name: profiles
       summary: The answer to `authors`.

@@ -104,6 +104,9 @@ pub struct Features {
     /// With `latest`: asks for only as much of large rooms as a room list needs, and less often.
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub previews: bool,
+    /// Asks for [`crate::streamed::StreamedFrame`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub streamed: bool,
 }
 
 /// Asks for the profiles of users who are or were in an open room. Answered with [`crate::server::Profiles`].

@@ -23,6 +23,7 @@ use crate::{
     input,
     limits::{self, Rates},
     server::{Changed, Latest, Profiles, Totals, Welcome},
+    streamed::StreamedFrame,
 };
 
 /// Initial capacity of the output: most frames fit, and need no second allocation.
@@ -107,6 +108,16 @@ impl Encoding {
         Some(totals)
     }
 
+    /// Encodes a frame about an unfinished message.
+    pub fn encode_streamed(self, frame: &StreamedFrame) -> Vec<u8> {
+        self.encode(frame)
+    }
+
+    /// Decodes such a frame, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_streamed(self, bytes: &[u8]) -> Option<StreamedFrame> {
+        self.decode(bytes).ok()
+    }
+
     /// Encodes a `profiles`.
     pub fn encode_profiles(self, profiles: &Profiles) -> Vec<u8> {
         self.encode(&OptionalFrame::Profiles(Cow::Borrowed(profiles)))
@@ -145,7 +156,7 @@ impl Encoding {
     pub fn decode_features(self, identify: &[u8]) -> Features {
         // Clients that ask for none need not be parsed twice.
         let has = |name: &[u8]| identify.windows(name.len()).any(|word| word == name);
-        if has(b"changes") || has(b"latest") || has(b"totals") {
+        if has(b"changes") || has(b"latest") || has(b"totals") || has(b"streamed") {
             self.decode(identify).unwrap_or_default()
         } else {
             Features::default()

@@ -117,6 +117,14 @@ id! {
     WriterId
 }
 id! {
+    /// A streamed message in its room, before it has a sequence number.
+    StreamedId
+}
+id! {
+    /// Random id of one attempt to write a streamed message.
+    LeaseId
+}
+id! {
     /// One WebSocket connection.
     SessionId
 }

@@ -7,7 +7,7 @@
 //! * [`entry`]: entries of a room's log; [`moderation`]: those that only administrators cause; [`mentions`]: whom a message mentions;
 //!   [`threads`]: replies beside the room; [`files`]: files in messages; [`markup`]: what their text means;
 //!   [`current`]: messages after their edits; [`cards`]: structured messages of bots; [`encryption`]: sealed messages;
-//! * [`timeline`]: pages of messages with their edits, reactions and threads;
+//! * [`timeline`]: pages of messages with their edits, reactions and threads; [`streamed`]: messages that are still being written;
 //! * [`client`] and [`server`]: the frames, one enum for each direction;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
 //! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
@@ -48,6 +48,7 @@ pub mod markup;
 pub mod mentions;
 pub mod moderation;
 pub mod server;
+pub mod streamed;
 pub mod threads;
 pub mod timeline;
 mod value;
@@ -57,7 +58,7 @@ pub use close::CloseCode;
 pub use codec::{DecodeError, Encoding};
 pub use entry::{Body, Entry, Kind};
 pub use error::ErrorCode;
-pub use ids::{DeviceId, FileId, Incarnation, InviteId, RoomId, SessionId, UserId, WriterId};
+pub use ids::{DeviceId, FileId, Incarnation, InviteId, LeaseId, RoomId, SessionId, StreamedId, UserId, WriterId};
 pub use server::ServerFrame;
 
 /// Version of the protocol, as in `welcome`. It rises when old clients would misunderstand a frame.

@@ -174,6 +174,19 @@ fn totals_authors_and_profiles_are_written_as_they_were_read() {
 }
 
 #[test]
+fn frames_of_streamed_messages_are_written_as_they_were_read() {
+    let (json, packed) = (Encoding::Json, Encoding::MessagePack);
+    assert!(json.decode_features(br#"{"type":"identify","streamed":true}"#).streamed);
+    for fixture in optional_fixtures() {
+        let frame = json.decode_streamed(fixture.text.as_bytes());
+        assert_eq!(frame.is_some(), fixture.name.starts_with("streamed"), "{}", fixture.name);
+        let Some(frame) = frame else { continue };
+        assert_eq!(serde_json::from_slice::<Value>(&json.encode_streamed(&frame)).unwrap(), fixture.json());
+        assert_eq!(packed.decode_streamed(&packed.encode_streamed(&frame)), Some(frame));
+    }
+}
+
+#[test]
 fn messagepack_holds_the_same_map_as_json() {
     for fixture in all_fixtures() {
         let packed = match fixture.direction {

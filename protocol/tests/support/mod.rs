@@ -86,11 +86,14 @@ pub(crate) fn all_fixtures() -> Vec<Fixture> {
 }
 
 /// An `identify` that asks for an optional frame, and these frames. `ClientFrame` and `ServerFrame` can't hold them.
-pub(crate) fn optional_fixtures() -> [Fixture; 6] {
+pub(crate) fn optional_fixtures() -> [Fixture; 9] {
     [
         (Direction::Client, "identify"),
         (Direction::Server, "changed"),
         (Direction::Server, "latest"),
+        (Direction::Server, "streamed"),
+        (Direction::Server, "streamed_text"),
+        (Direction::Server, "streamed_end"),
         (Direction::Server, "totals"),
         (Direction::Client, "authors"),
         (Direction::Server, "profiles"),
