@@ -32,7 +32,8 @@ interface Wish {
 /** See the top of this file. */
 export class FileLinks {
   #known = new Map<string, Known>();
-  #wishes: Wish[] = [];
+  /** By their rooms. */
+  #wishes = new Map<Id, Wish[]>();
 
   /** `serverTime`: the present time by the server's clock. */
   constructor(private readonly clock: Clock, private readonly sources: { server: string; rest: Rest }, private readonly serverTime: () => Millis) {}
@@ -43,8 +44,8 @@ export class FileLinks {
     const known = this.#known.get(key);
     if (known && known.ends > this.clock.now() + LEFT_MS) return known.link;
     const link = new Promise<FileLink | null>((resolve, reject) => {
-      if (!this.#wishes.length) this.clock.setTimeout(() => this.#askAll(), TOGETHER_MS);
-      this.#wishes.push({ place, resolve, reject });
+      if (!this.#wishes.size) this.clock.setTimeout(() => this.#askAll(), TOGETHER_MS);
+      this.#wishes.set(place.room, [...(this.#wishes.get(place.room) ?? []), { place, resolve, reject }]);
     });
     const asked: Known = { link, ends: Infinity };
     // What can't be read now may be readable later.
@@ -57,10 +58,8 @@ export class FileLinks {
   }
 
   #askAll(): void {
-    const rooms = new Map<Id, Wish[]>();
-    for (const wish of this.#wishes) rooms.set(wish.place.room, [...(rooms.get(wish.place.room) ?? []), wish]);
-    this.#wishes = [];
-    for (const [room, wishes] of rooms) for (let at = 0; at < wishes.length; at += AT_ONCE) void this.#askFor(room, wishes.slice(at, at + AT_ONCE));
+    for (const [room, wishes] of this.#wishes) while (wishes.length) void this.#askFor(room, wishes.splice(0, AT_ONCE));
+    this.#wishes.clear();
   }
 
   async #askFor(room: Id, wishes: Wish[]): Promise<void> {

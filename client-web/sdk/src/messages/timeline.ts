@@ -129,11 +129,12 @@ function missing(timeline: Timeline, upto: Seq): Step {
 }
 
 function entries(timeline: Timeline, news: readonly Entry[]): Step {
-  let [next, outputs]: Step = [timeline, []];
+  let next = timeline;
+  const outputs: TimelineOutput[] = [];
   for (const run of runs(news)) {
     const [after, more] = next.hole ? beyond(next, next.hole, run) : append(next, run);
     next = after;
-    outputs = [...outputs, ...more];
+    outputs.push(...more);
   }
   return [masked(next, news), outputs];
 }

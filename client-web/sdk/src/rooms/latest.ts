@@ -11,40 +11,30 @@ export interface Batch {
 }
 
 /** See the top of this file. */
-export class LatestEntries {
-  #batches = new Map<Id, Batch>();
-
+export class LatestEntries extends Map<Id, Batch> {
   /** Appends to the entries that wait, if there is no gap between them. Otherwise replaces them. */
   add(room: Id, entries: readonly Entry[]): void {
     const [first, last] = [entries[0], entries.at(-1)];
     if (!first || !last) return;
-    const waiting = this.#batches.get(room);
+    const waiting = this.get(room);
     const before = waiting && waiting.end >= first.seq - 1 ? waiting.entries.filter(({ seq }) => seq < first.seq) : [];
-    this.#batches.set(room, { entries: [...before, ...entries].slice(-LATEST_ENTRIES), end: last.seq });
+    this.set(room, { entries: [...before, ...entries].slice(-LATEST_ENTRIES), end: last.seq });
   }
 
   /** The oldest entry that waits. */
   first(room: Id): Seq | undefined {
-    return this.#batches.get(room)?.entries[0]?.seq;
+    return this.get(room)?.entries[0]?.seq;
   }
 
   /** Removes and returns the batch of a room. */
   take(room: Id): Batch | undefined {
-    const batch = this.#batches.get(room);
-    this.#batches.delete(room);
+    const batch = this.get(room);
+    this.delete(room);
     return batch;
   }
 
   /** Entries up to `end` were applied before their head was announced. The server need not send them again. */
   appliedAhead(room: Id, end: Seq): void {
-    this.#batches.set(room, { entries: [], end });
-  }
-
-  forget(room: Id): void {
-    this.#batches.delete(room);
-  }
-
-  clear(): void {
-    this.#batches.clear();
+    this.set(room, { entries: [], end });
   }
 }

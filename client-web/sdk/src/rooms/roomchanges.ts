@@ -14,52 +14,42 @@ interface Position {
 }
 
 /** See the top of this file. A *change* is an entry about a room's settings, or about the user's own membership. */
-export class RoomChanges {
-  #positions = new Map<Id, Position>();
-
+export class RoomChanges extends Map<Id, Position> {
   /** The newest entry that the list reflects; undefined for a room that is not tracked. */
   position(room: Id): Seq | undefined {
-    return this.#positions.get(room)?.seq;
+    return this.get(room)?.seq;
   }
 
   /** Starts to track a room, unless it is tracked already. */
   begin(room: Id, seq: Seq): void {
-    if (!this.#positions.has(room)) this.#positions.set(room, { seq, changes: [] });
+    if (!this.has(room)) this.set(room, { seq, changes: [] });
   }
 
   /** Whether a description as of `head` is older than one that has arrived before. */
   isOutdated(room: Id, head: Seq): boolean {
-    return head < (this.#positions.get(room)?.describedAt ?? 0);
+    return head < (this.get(room)?.describedAt ?? 0);
   }
 
   /** The server has described a room as of `head`. Returns the changes that are newer than that description. */
   described(room: Id, head: Seq): Entry[] {
-    const known = this.#positions.get(room);
+    const known = this.get(room);
     const changes = known?.changes.filter(({ seq }) => seq > head) ?? [];
-    this.#positions.set(room, { seq: Math.max(head, known?.seq ?? 0), changes, describedAt: Math.max(head, known?.describedAt ?? 0) });
+    this.set(room, { seq: Math.max(head, known?.seq ?? 0), changes, describedAt: Math.max(head, known?.describedAt ?? 0) });
     return changes;
   }
 
   /** Accepts consecutive entries. Returns those that the list does not reflect yet, and whether entries before them were missed. */
   advance(room: Id, entries: readonly Entry[], me: Id): { fresh: Entry[]; hasGap: boolean } {
-    const known = this.#positions.get(room);
+    const known = this.get(room);
     const fresh = known ? entries.filter(({ seq }) => seq > known.seq) : [];
     if (!known || !fresh.length) return { fresh, hasGap: false };
     const changes = fresh.filter((entry) => entry.kind === "room" || bodyOf(entry, "membership")?.user === me);
-    this.#positions.set(room, { ...known, seq: fresh.at(-1)!.seq, changes: [...known.changes, ...changes].slice(-KEPT_CHANGES) });
+    this.set(room, { ...known, seq: fresh.at(-1)!.seq, changes: [...known.changes, ...changes].slice(-KEPT_CHANGES) });
     return { fresh, hasGap: fresh[0]!.seq > known.seq + 1 };
   }
 
   /** The log of a room has restarted, and has reached `head`. */
   reset(room: Id, head: Seq): void {
-    if (this.#positions.has(room)) this.#positions.set(room, { seq: head, changes: [] });
-  }
-
-  forget(room: Id): void {
-    this.#positions.delete(room);
-  }
-
-  clear(): void {
-    this.#positions.clear();
+    if (this.has(room)) this.set(room, { seq: head, changes: [] });
   }
 }

@@ -152,8 +152,8 @@ export class Rooms {
 
   drop(room: Id): void {
     for (const touched of this.#loads) touched.add(room);
-    this.#changes.forget(room);
-    this.#latest.forget(room);
+    this.#changes.delete(room);
+    this.#latest.delete(room);
     this.#searched.delete(room);
     this.#uncounted.delete(room);
     this.#set(dropRoom(this.#rooms, room));
@@ -351,7 +351,7 @@ export class Rooms {
     this.#reads.delete(room);
     this.#unconfirmed.delete(room);
     this.#written.delete(room);
-    this.#news.reset(room, seen);
+    this.#news.set(room, seen);
     this.#set(applyReset(this.#rooms, room, head));
     this.#restarted(room, head);
   }
@@ -359,7 +359,7 @@ export class Rooms {
   /** Changes may have been lost with the old log, or undone by a restored backup. */
   #restarted(room: Id, head: Seq): void {
     this.#changes.reset(room, head);
-    this.#latest.forget(room);
+    this.#latest.delete(room);
     this.#searched.delete(room);
     this.#learnAgain(room);
   }
@@ -434,10 +434,10 @@ export class Rooms {
   /** Gets the new entries of a room that is not open: from `latest`, or else from its history. */
   #followHead(before: ListedRoom, after: ListedRoom, isFirst: boolean): void {
     const room = after.id;
-    if (this.client.timelines.isOpen(room)) return this.#latest.forget(room);
+    if (this.client.timelines.isOpen(room)) return void this.#latest.delete(room);
     if (mayHaveRestarted(before, after)) {
       // Only a page can prove that.
-      this.#latest.forget(room);
+      this.#latest.delete(room);
       this.#wantLastLine(room);
     } else if (!this.#applyLatest(room) && after.head > before.head) {
       // The list says nothing certain about a room whose log may have restarted.
@@ -451,7 +451,7 @@ export class Rooms {
     const listed = this.#rooms.get(room);
     if (!listed || this.client.timelines.isOpen(room) || this.client.connection.state !== "ready") return;
     const isListed = (this.#changes.position(room) ?? 0) >= listed.head && (listed.last || this.#searched.has(room));
-    const missed = isListed && unseenIn(listed, this.#news.position(room) ?? 0);
+    const missed = isListed && unseenIn(listed, this.#news.get(room) ?? 0);
     if (!missed) return this.#wantLastLine(room);
     this.#tellNews(room, missed);
     this.#news.skip(room, listed.head);
@@ -465,7 +465,7 @@ export class Rooms {
     const { entries, end } = batch;
     if (end < Math.max(listed.head, position)) return false;
     const first = entries[0]?.seq ?? end + 1;
-    const hasGap = first > Math.min(position, this.#news.position(room) ?? position) + 1;
+    const hasGap = first > Math.min(position, this.#news.get(room) ?? position) + 1;
     // A page would not reach further back than a full batch.
     if (hasGap && end + 1 - first < LATEST_ENTRIES) return false;
     if (end > listed.head) this.#latest.appliedAhead(room, end);
@@ -486,7 +486,7 @@ export class Rooms {
       this.#described(told);
       if (this.#applyLatest(room)) return;
       // Its unread messages are news.
-      const hasNews = told.unread && (this.#news.position(room) ?? 0) < (told.head ?? 0);
+      const hasNews = told.unread && (this.#news.get(room) ?? 0) < (told.head ?? 0);
       if (told.role && (hasNews || !(this.#rooms.get(room)?.last || this.#searched.has(room)))) this.#wantLastLine(room);
     });
   }

@@ -1,5 +1,6 @@
 /** The files of messages that are being sent, in browsers: a database of its own, which versions without files leave alone. */
 import type { Id, Millis } from "../protocol/wire.js";
+import { openDatabase, transact } from "./database.js";
 
 /** A file in storage. */
 export interface StoredFile {
@@ -19,7 +20,6 @@ export interface FileStore {
   clear(user: Id, before?: Millis, needed?: ReadonlySet<string>): Promise<void>;
 }
 
-const VERSION = 1;
 const TABLE = "files";
 
 /** See the top of this file. */
@@ -52,21 +52,7 @@ export class IndexedDbFiles implements FileStore {
   }
 
   async #within(mode: IDBTransactionMode, work: (table: IDBObjectStore) => void): Promise<void> {
-    const opening = indexedDB.open(this.name, VERSION);
-    opening.onupgradeneeded = () => void opening.result.createObjectStore(TABLE, { keyPath: "id" });
-    const database = await new Promise<IDBDatabase>((resolve, reject) => {
-      opening.onsuccess = () => resolve(opening.result);
-      opening.onerror = () => reject(opening.error);
-    });
-    try {
-      await new Promise<void>((resolve, reject) => {
-        const transaction = database.transaction(TABLE, mode);
-        transaction.oncomplete = () => resolve();
-        transaction.onabort = () => reject(transaction.error);
-        work(transaction.objectStore(TABLE));
-      });
-    } finally {
-      database.close();
-    }
+    const database = await openDatabase(this.name, (created) => created.createObjectStore(TABLE, { keyPath: "id" }));
+    await transact(database, [TABLE], mode, work).finally(() => database.close());
   }
 }

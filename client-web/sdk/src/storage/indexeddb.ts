@@ -1,16 +1,10 @@
 /** Storage in browsers: one IndexedDB database for each server, shared by all tabs. */
 import type { Id } from "../protocol/wire.js";
+import { openDatabase, resultOf, transact } from "./database.js";
 import type { Change, Store, StoredSend, StoredSendQueue } from "./store.js";
 
-const VERSION = 1;
 const TABLES = ["writers", "lanes", "sends"] as const;
 type Table = (typeof TABLES)[number];
-
-const asked = <T>(request: IDBRequest<T>): Promise<T> =>
-  new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
 
 function create(database: IDBDatabase): void {
   database.createObjectStore("writers", { keyPath: "id" }).createIndex("user", "user");
@@ -27,9 +21,7 @@ export class IndexedDbStore implements Store {
   constructor(private readonly name: string) {}
 
   async #open(): Promise<IDBDatabase> {
-    const request = indexedDB.open(this.name, VERSION);
-    request.onupgradeneeded = () => create(request.result);
-    const database = await asked(request);
+    const database = await openDatabase(this.name, create);
     // Lets a tab with a newer version upgrade the database; this one opens it again when needed.
     database.onversionchange = () => database.close();
     return database;
@@ -46,17 +38,12 @@ export class IndexedDbStore implements Store {
   }
 
   #all<T>(table: Table, index: string, key: string): Promise<T[]> {
-    return this.#use((database) => asked(database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>));
+    return this.#use((database) => resultOf(database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>));
   }
 
   /** Runs `work` for each table, in one transaction. */
   #write(work: (store: IDBObjectStore, table: Table) => void, options?: IDBTransactionOptions): Promise<void> {
-    return this.#use((database) => new Promise((resolve, reject) => {
-      const transaction = database.transaction(TABLES, "readwrite", options);
-      transaction.oncomplete = () => resolve();
-      transaction.onabort = () => reject(transaction.error);
-      for (const table of TABLES) work(transaction.objectStore(table), table);
-    }));
+    return this.#use((database) => transact(database, TABLES, "readwrite", work, options));
   }
 
   async writers(user: Id): Promise<Id[]> {
