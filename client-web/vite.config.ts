@@ -10,7 +10,8 @@ import { worker } from "./worker.js";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 const alias = {
-  "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
+  "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
+  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
 };
 
 const application = (): UserConfig => ({

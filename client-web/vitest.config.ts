@@ -7,7 +7,8 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 // The longer names first: the last one is their prefix.
 const alias = {
   "@rookery/sdk/backend": here("sdk/src/backend/node.ts"), "@rookery/sdk/react": here("sdk/src/react/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
-  "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
+  "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"),
+  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
 };
 
 /** Files that run alone, after the others. */

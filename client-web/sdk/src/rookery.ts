@@ -16,7 +16,8 @@ import { readEntries, type EntriesOptions } from "./messages/entries.js";
 import { ExternalRooms } from "./rooms/externalrooms.js";
 import { ExternalUser } from "./auth/externaluser.js";
 import { Files } from "./files/files.js";
-import type { Message, Person } from "./messages/messages.js";
+import { personOf, systemOf } from "./messages/authorship.js";
+import type { Message } from "./messages/messages.js";
 import type { TimelinePage, TimelineQuery } from "./messages/pages.js";
 import type { DataOf } from "./protocol/owndata.js";
 import { People } from "./people.js";
@@ -42,9 +43,6 @@ import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, RoomTota
 
 /** Interval between `typing` frames. Other clients stop showing it after five seconds. */
 const TYPING_EVERY_MS = 3_000;
-
-/** The colour of people whose profile is not loaded. */
-const UNKNOWN_COLOUR = "#7a7f85";
 
 export interface RookeryOptions {
   /**
@@ -157,7 +155,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.people = new People(this.#platform, this.connection, this.rest);
     this.#conversations = new Conversations({
       timelines: this.timelines, people: this.people, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
-      person: (user) => this.#person(user), system: (room) => (this.room(room)?.external_id ? this.room(room)!.created_by : undefined),
+      person: (user) => personOf(this, user), system: (room) => systemOf(this.room(room)),
       // Nothing is made of messages that nobody looks at.
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
     });
@@ -700,13 +698,6 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     if (this.me && this.me !== user) throw otherUser();
     if (method === "PATCH" && path === "/v1/me") this.auth.profileChanged(answer as OwnProfile);
     return answer;
-  }
-
-  #person(id: Id): Person {
-    const own = this.auth.session?.user;
-    const profile = own?.id === id ? own : this.people.profile(id);
-    const { display_name: name = "", colour = UNKNOWN_COLOUR, avatar, picture } = profile ?? {};
-    return { id, name, colour, ...(avatar && { avatar }), ...(picture && { picture }) };
   }
 
   /** Stops, and forgets what is in memory. Unsent messages stay in storage, under their user. */

@@ -5,7 +5,8 @@ import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import {
-  RookeryProvider, useConnection, useMe, useMessages, usePresence, useProfile, useRookery, useRoom, useRooms, useSend, useTyping,
+  RookeryProvider, useConnection, useMe, useMessages, usePresence, useProfile, useRookery, useRoom, useRooms, useSend, useStreamedMessages,
+  useTyping, type StreamedRoomMessages,
 } from "@rookery/sdk/react";
 import { id, type FakeRoom } from "./fake.js";
 import { problem, Shop } from "./shop.js";
@@ -94,6 +95,28 @@ test("typing, presence and profiles follow the server", async () => {
   await shop.clock.until(() => shop.server.of("typing").length === 1);
   render(app());
   await shop.clock.until(() => shop.server.of("unwatch").length === 1);
+});
+
+test("a streamed message grows, is stopped, and has one key in every render", async () => {
+  const seen: StreamedRoomMessages[] = [];
+  const Answers = () => (seen.push(useStreamedMessages("order-17")), null);
+  const answer = () => seen.at(-1)!.messages[1];
+  render(createElement(RookeryProvider, { server: "http://test", token: shop.token, platform: shop.browser() }, createElement(Answers)));
+  await shop.clock.until(() => seen.at(-1)!.isLive);
+  const stream = { room: order.id, id: id("answer") };
+  shop.server.tellAll({ type: "streamed", ...stream, version: 1, from: id("bob"), at: 1, asked_by: id("alice"), body: { text: "On" } });
+  shop.server.tellAll({ type: "streamed_text", ...stream, text: " its" });
+  await shop.clock.until(() => answer()?.text === "On its");
+  seen.splice(0, seen.length - 1);
+  shop.intercept = (path) => {
+    if (!path.endsWith(`/${stream.id}/stop`)) return;
+    shop.server.say(order, { from: id("bob"), kind: "message", body: { text: "On its", streamed: { id: stream.id, end: "stopped" } } });
+    return new Response(null, { status: 204 });
+  };
+  await seen[0]!.stop(answer()!);
+  await shop.clock.until(() => answer()?.end === "stopped");
+  expect(new Set(seen.map(({ messages }) => messages.map(({ key }) => key).join())).size).toBe(1);
+  expect(shop.server.of("identify")).toMatchObject([{ streamed: true }]);
 });
 
 test("older messages are loaded, and loaded ones are marked as read", async () => {

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createRepository } from "../shop/installs.js";
 
 /** Most bytes that the SDK adds to a page, minified and compressed. */
-const BUDGET_BYTES = 44_000;
+const BUDGET_BYTES = 43_000;
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "rookery-install-"));
@@ -47,6 +47,11 @@ test("Node finds the entry for bots", async () => {
 
 test("Node finds the entry for other ways to sign in", async () => {
   const script = ways.map((way) => `import * as ${way} from "${way}/signin"; console.log(typeof ${way}.SignInFlows);`);
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+});
+
+test("Node finds the entry for streamed messages", async () => {
+  const script = ways.map((way) => `import * as ${way} from "${way}/streamed"; console.log(typeof ${way}.streamsOf);`);
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
 });
 

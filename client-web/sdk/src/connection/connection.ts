@@ -73,6 +73,8 @@ function write(socket: Socket | null, frame: ClientFrame): void {
 
 /** See the top of this file. */
 export class Connection extends Emitter<ConnectionEvents> {
+  /** Returns further fields for each `identify`. `@rookery/sdk/streamed` sets it. */
+  declare features?: () => Record<string, boolean>;
   #state: ConnectionState = "offline";
   #socket: Socket | null = null;
   #welcome: Welcome | null = null;
@@ -99,7 +101,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   #requests = 0;
   #offs: (() => void)[] = [];
 
-  constructor(private readonly platform: Platform, private readonly auth: Auth, private readonly options: ConnectionOptions) {
+  constructor(readonly platform: Platform, private readonly auth: Auth, private readonly options: ConnectionOptions) {
     super();
   }
 
@@ -185,9 +187,8 @@ export class Connection extends Emitter<ConnectionEvents> {
     this.#advised = false;
     if (!ask || misled) return url;
     const advised = await within(this.platform.clock, ASK_MS, ask).catch(() => null);
-    if (advised === null) return url;
-    this.#advised = true;
-    return advised;
+    if (advised) this.#advised = true;
+    return advised ?? url;
   }
 
   #dial(token: string, url: string): void {
@@ -206,7 +207,10 @@ export class Connection extends Emitter<ConnectionEvents> {
       this.#identified = token;
       const resume = this.options.resume();
       const { client, latest, totals, previews } = this.options;
-      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }) });
+      write(socket, {
+        type: "identify", id: this.nextId(), token, client, resume, changes: true,
+        ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }), ...this.features?.(),
+      });
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };

@@ -142,7 +142,7 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
 const isReadable = (entry: Pick<Entry, "kind" | "body">): boolean => entry.kind !== "edit" || !!bodyOf(entry, "edit");
 
 /** The new list, with the objects of the old one for messages that have not changed: then a page has to draw only the others. */
-export function keepSame(before: readonly Message[], after: Message[]): readonly Message[] {
+export function keepSame<T extends { key: string }>(before: readonly T[], after: T[]): readonly T[] {
   const old = new Map(before.map((message) => [message.key, message]));
   const kept = after.map((message) => {
     const known = old.get(message.key);

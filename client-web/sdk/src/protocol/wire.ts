@@ -242,6 +242,25 @@ export interface ReadMark { type: "read_mark"; room: Id; seq: Seq; unread: numbe
 export interface UserPresence { user: Id; status: PresenceStatus; last_seen?: Millis }
 /** What has to be loaded again: the profiles of watched users or the user's own, and the user's preferences. */
 export interface Changed { type: "changed"; profiles?: Id[]; preferences?: boolean }
+/** An unfinished message with its text so far. Only clients that use `@rookery/sdk/streamed` receive this frame and the next two. */
+export interface StreamedWhole {
+  type: "streamed";
+  room: Id;
+  id: Id;
+  /** Rises when another writer starts again. Within one version, the text only grows. */
+  version: number;
+  from: Id;
+  at: Millis;
+  target?: Seq;
+  /** The user who may stop it, besides the room's administrators. */
+  asked_by?: Id;
+  body: Body;
+  status?: string;
+}
+/** Appends `text`, and replaces or removes the status. */
+export interface StreamedText { type: "streamed_text"; room: Id; id: Id; text: string; status?: string }
+/** `seq`: its entry; missing if the message was discarded. */
+export interface StreamedEnd { type: "streamed_end"; room: Id; id: Id; seq?: Seq }
 export interface Goodbye { type: "goodbye"; code: number; reason: string; reconnect: boolean; after_ms: number }
 export interface ErrorFrame {
   type: "error";
@@ -255,6 +274,7 @@ export interface ErrorFrame {
 /** Frames of the server. */
 export type ServerFrame =
   | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed | Latest | Totals
+  | StreamedWhole | StreamedText | StreamedEnd
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
   | { type: "typing"; room: Id; user: Id }
