@@ -379,8 +379,15 @@ impl UnreadState {
             self.grown.insert(room);
         }
         let mark = self.users.get_mut(&user).and_then(|connected| connected.mark_in(room));
-        let Some(mark) = mark.filter(|mark| mark.seq == seq) else { return };
-        mark.totals = Some(log.read);
+        let Some(mark) = mark else { return };
+        if mark.seq == seq {
+            mark.totals = Some(log.read);
+        } else if is_new_mark {
+            return; // the newer mark has its own frame
+        } else if mark.totals.is_none() {
+            // That frame has no head, so the sessions still wait for this one.
+            return look_up_marks(vec![MarkLookup { mark: mark.seq, ..lookup }], out);
+        }
         if is_new_mark {
             let Some(frame) = self.mark_frame(user, room) else { return self.keep_mark(user, room) };
             out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer)));

@@ -219,7 +219,8 @@ fn the_store_counts_behind_a_mark_within_the_log() {
     assert_eq!(answer(&mut state, failed()), only_asks(lookup(false)));
     mark_read(&mut state, 7);
     assert_eq!(answer(&mut state, failed()), Effects::default(), "they are read");
-    assert_eq!(answer(&mut state, found()), Effects::default(), "it is about an earlier mark");
+    let head = Head { room: ROOM, head: 7, unread: 0, mentions: 0 };
+    assert_eq!(answer(&mut state, found()).heads(), [(1, head)], "with the count after the newer mark");
 }
 
 #[test]
