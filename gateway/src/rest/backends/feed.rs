@@ -90,10 +90,12 @@ async fn read(
         .min(rest.settings.request_timeout * 5 / 6);
     let (servers, deadline) = (rest.rooms.servers(), Instant::now() + wait);
     let mut watch = FeedWatch::new(caller.id, servers.feed_versions());
+    // No user has the empty id.
+    let reader = caller.user("");
     loop {
         servers.watch_feed(caller.id);
-        // It has a place in the queue only while it reads.
-        let place = wait_to_read(&rest, caller.id.system_user()).await?;
+        // It has a place in the queue only while it reads, and does not wait behind the backend's other requests.
+        let place = wait_to_read(&rest, reader).await?;
         let batch = read_events(&*rest.store, &caller, after).await?;
         drop(place);
         if !batch.is_at_end || batch.gap {
