@@ -7,7 +7,12 @@ use rookery_test_cassandra::{Cluster, ClusterOptions};
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args_os().skip(1);
-    let Some(command) = arguments.next() else { return complain("which command?") };
+    let Some(command) = arguments.next().filter(|command| !command.as_encoded_bytes().starts_with(b"-"))
+    else {
+        return complain(
+            "expected COMMAND [ARGUMENTS], which finds the node's address in ROOKERY_TEST_CASSANDRA",
+        );
+    };
     let options = ClusterOptions { can_restart: false, ..ClusterOptions::default() };
     let cluster = match Cluster::start(options) {
         Ok(cluster) => cluster,
