@@ -62,7 +62,8 @@ impl PeerKeys {
             opened => (opened?, keys, false),
         };
         // A datagram with the previous or next secret says nothing about the form of the current one.
-        if seal::key_id(datagram) == Some(used.sealing().id) {
+        let current = used.sealing().id;
+        if seal::key_id(datagram) == Some(current) && used.opening(current).count() == 1 {
             *self.peer(from) = PeerKey { uses_decoded, unanswered: 0 };
         }
         Ok(message)

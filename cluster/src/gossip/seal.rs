@@ -210,13 +210,15 @@ impl Opener {
         datagram: &[u8],
     ) -> Result<Option<Vec<u8>>, RejectReason> {
         let (header, sealed) = DatagramHeader::read(datagram)?;
-        let key = keys.opening(header.key).ok_or(RejectReason::UnknownKey)?;
+        keys.opening(header.key).next().ok_or(RejectReason::UnknownKey)?;
         if header.at.abs_diff(now) > MAX_CLOCK_SKEW_MS {
             return Err(RejectReason::Stale);
         }
         let aad = header.associated(&keys.cluster, self.me);
-        let opened = key.cipher.decrypt(&header.nonce(), Payload { msg: sealed, aad: &aad });
-        let part = opened.map_err(|_| RejectReason::Forged)?;
+        let opened = keys
+            .opening(header.key)
+            .find_map(|key| key.cipher.decrypt(&header.nonce(), Payload { msg: sealed, aad: &aad }).ok());
+        let part = opened.ok_or(RejectReason::Forged)?;
         self.replay.record(header.incarnation, header.counter, header.at, now)?;
         let message = (header.incarnation, header.counter - u64::from(header.index));
         self.reassembly.add(Fragment { message, index: header.index, count: header.count, part }, now)

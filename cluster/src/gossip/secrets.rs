@@ -27,7 +27,7 @@ pub struct ClusterSecret {
 pub struct SecretTooShort(usize);
 
 impl ClusterSecret {
-    /// Creates a secret. Different secrets need different ids.
+    /// Creates a secret. Two secrets may have the same id; a datagram is then tried with both.
     ///
     /// # Errors
     /// When `bytes` has less than 32 bytes.
@@ -87,7 +87,7 @@ impl fmt::Debug for ClusterSecret {
 pub struct ClusterSecrets {
     /// Encrypts outgoing datagrams and decrypts incoming ones.
     pub current: ClusterSecret,
-    /// Only decrypts: the previous or the next secret. It needs another id than `current`.
+    /// Only decrypts: the previous or the next secret.
     pub also: Option<ClusterSecret>,
 }
 
@@ -128,7 +128,7 @@ impl GossipKeys {
         Self {
             cluster: cluster.into(),
             current: current.key(cluster),
-            also: also.filter(|also| also.id != current.id).map(|secret| secret.key(cluster)),
+            also: also.filter(|also| *also != current).map(|secret| secret.key(cluster)),
             decoded: None,
             seals_in_two_forms: false,
         }
@@ -147,8 +147,8 @@ impl GossipKeys {
         &self.current
     }
 
-    pub(crate) fn opening(&self, id: u8) -> Option<&GossipKey> {
-        std::iter::once(&self.current).chain(&self.also).find(|key| key.id == id)
+    pub(crate) fn opening(&self, id: u8) -> impl Iterator<Item = &GossipKey> {
+        std::iter::once(&self.current).chain(&self.also).filter(move |key| key.id == id)
     }
 }
 
@@ -176,6 +176,6 @@ mod tests {
         let secret = |id| ClusterSecret::new(id, &[id; 32]).unwrap();
         let keys = GossipKeys::new("c", &ClusterSecrets { current: secret(2), also: Some(secret(1)) });
         assert_eq!(keys.sealing().id, 2);
-        assert!(keys.opening(1).is_some() && keys.opening(2).is_some() && keys.opening(3).is_none());
+        assert_eq!([1, 2, 3].map(|id| keys.opening(id).count()), [1, 1, 0]);
     }
 }

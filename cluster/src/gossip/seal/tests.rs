@@ -127,3 +127,14 @@ fn a_message_of_more_than_64_fragments_is_an_error() {
         Err(MessageTooLong(MAX_FRAGMENTS * MAX_PART_BYTES + 1))
     );
 }
+
+#[test]
+fn a_rotation_works_between_two_secrets_with_the_same_id() {
+    let secret = |byte| ClusterSecret::new(1, &[byte; 32]).unwrap();
+    let both = |current, also| {
+        GossipKeys::new("c", &ClusterSecrets { current: secret(current), also: Some(secret(also)) })
+    };
+    let outcomes = [both(1, 2), both(2, 1), both(2, 3)]
+        .map(|keys| rejection(&keys, address(), NOW, &sealed(b"hello")[0]));
+    assert_eq!(outcomes, [None, None, Some(RejectReason::Forged)]);
+}
