@@ -97,7 +97,7 @@ impl ClockCheck {
     pub(crate) async fn check(&self) {
         let checked = async {
             if let Some(generation) = &self.generation {
-                generation.keep(&*self.store, self.clock.now()).await?;
+                generation.keep(&*self.store).await?;
             }
             self.update(|note, reading| Ok(note.record(reading))).await
         };

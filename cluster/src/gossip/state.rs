@@ -177,13 +177,6 @@ impl GossipCore {
             }
         }
     }
-
-    /// The name of this node for the next restart of gossip.
-    pub(super) fn next_generation(&self, me: &NodeName) -> NodeName {
-        let now = self.settings.clock.now().saturating_mul(1_000);
-        let generation = now.max(me.generation().saturating_add(1));
-        NodeName::new(me.id(), generation).expect("the id comes from a valid name")
-    }
 }
 
 impl PublishedView {

@@ -17,6 +17,7 @@ use super::{
     metrics::count,
     state::GossipCore,
 };
+use crate::NodeName;
 
 /// Longest pause before a restart, after several short-lived instances.
 const MAX_RESTART_PAUSE: Duration = Duration::from_secs(5);
@@ -66,7 +67,9 @@ async fn run_instances(core: &Arc<GossipCore>) {
             () = core.shared.stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
-        let next = core.next_generation(&me);
+        // Not by the clock: the next start of the process has to exceed it, also if the clock is set back.
+        let next = NodeName::new(me.id(), me.generation().saturating_add(1))
+            .expect("the id comes from a valid name");
         core.set_generation(std::mem::replace(&mut me, next.clone()), next);
     }
 }
