@@ -171,6 +171,16 @@ impl Cluster {
         self.gossip.known_nodes()
     }
 
+    /// The ids of the silent nodes that keep this node isolated.
+    pub fn missing_nodes(&self) -> Vec<Arc<str>> {
+        self.gossip.missing_nodes()
+    }
+
+    /// Continues without these missing nodes. The caller knows that they serve nobody.
+    pub fn give_up_on(&self, gone: Vec<Arc<str>>) {
+        self.gossip.give_up_on(gone);
+    }
+
     /// State and counters of the links; `None` before they start and after they stop.
     pub fn links(&self) -> Option<LinksStats> {
         self.peers.links().map(|links| links.stats())

@@ -133,6 +133,14 @@ impl Gossip {
         self.shared.known_nodes().clone()
     }
 
+    pub(crate) fn missing_nodes(&self) -> Vec<Arc<str>> {
+        self.shared.missing_nodes().silent.clone()
+    }
+
+    pub(crate) fn give_up_on(&self, gone: Vec<Arc<str>>) {
+        self.shared.missing_nodes().gone = gone;
+    }
+
     /// The latest heartbeat of a node, which grows while the node is alive; 0 if it is not.
     pub(crate) fn heartbeat(&self, peer: PeerId) -> u64 {
         self.shared.heartbeat(peer)

@@ -20,7 +20,7 @@
 //! So a node that never saw another works alone. Of two nodes, the survivor goes on when the other is killed, and so do
 //! both halves of an even split: losing half is not losing more than half, and fencing in the store makes two owners of
 //! a room harmless. If one of three nodes loses both others at once, it stays isolated until one of them is back, in
-//! the same or a later generation, or until it is itself restarted.
+//! the same or a later generation, or until it learns in another way that they are gone ([`Membership::give_up_on`]).
 //!
 //! A node that is older than the previous release never becomes a member. It is reported as *outdated*.
 
@@ -247,6 +247,17 @@ impl Membership {
         members.sort_by(|one, other| one.name.cmp(&other.name));
         let lost = self.lost.values().cloned().collect();
         MembershipView { me: self.me.clone(), state, isolated: self.isolation.is_some(), members, lost }
+    }
+
+    /// The ids of the silent nodes that keep this node isolated.
+    pub(crate) fn missing(&self) -> Vec<Id> {
+        let silent = self.stable.iter().filter(|(_, since)| self.isolation.is_some() && since.is_some());
+        silent.map(|(id, _)| Arc::clone(id)).collect()
+    }
+
+    /// These nodes no longer count towards a majority, until they send heartbeats again.
+    pub(crate) fn give_up_on(&mut self, gone: &[Id]) {
+        self.stable.retain(|id, since| since.is_none() || !gone.contains(id));
     }
 
     /// Applies a snapshot, and returns the changes.

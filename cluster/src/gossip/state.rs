@@ -34,6 +34,7 @@ pub(super) struct GossipShared {
     /// The latest heartbeats of the nodes that are alive.
     heartbeats: Mutex<HashMap<PeerId, u64>>,
     known_nodes: Mutex<BTreeSet<KnownNode>>,
+    missing_nodes: Mutex<MissingNodes>,
     /// Notified when `local_keys` changed.
     pub(super) keys_changed: Notify,
     pub(super) stop: CancellationToken,
@@ -43,6 +44,15 @@ pub(super) struct GossipShared {
     pub(super) kill: Notify,
     #[cfg(test)]
     pub(super) freeze: Notify,
+}
+
+/// The ids of the nodes that keep this node isolated.
+#[derive(Default)]
+pub(super) struct MissingNodes {
+    /// As of the last snapshot.
+    pub(super) silent: Vec<Arc<str>>,
+    /// Those to give up on at the next snapshot.
+    pub(super) gone: Vec<Arc<str>>,
 }
 
 impl GossipShared {
@@ -56,6 +66,10 @@ impl GossipShared {
 
     pub(super) fn known_nodes(&self) -> MutexGuard<'_, BTreeSet<KnownNode>> {
         self.known_nodes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn missing_nodes(&self) -> MutexGuard<'_, MissingNodes> {
+        self.missing_nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The keys written after the write `known`, and the sequence number of the last write.
@@ -139,7 +153,9 @@ impl GossipCore {
         let heartbeats = snapshot.alive.iter().map(|node| (node.name.peer(), node.heartbeat)).collect();
         *self.shared.heartbeats.lock().unwrap_or_else(PoisonError::into_inner) = heartbeats;
         let mut published = self.published();
+        published.membership.give_up_on(&std::mem::take(&mut self.shared.missing_nodes().gone));
         let changes = published.membership.observe(snapshot);
+        self.shared.missing_nodes().silent = published.membership.missing();
         if changes.is_empty() {
             return;
         }

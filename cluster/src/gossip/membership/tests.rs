@@ -256,3 +256,18 @@ fn after_a_restart_of_gossip_a_node_is_isolated_until_a_majority_sends_heartbeat
     node.heartbeats("a.1 a.2 b.1 c.1");
     assert_eq!(node.view(), "a.2 b.1 c.1");
 }
+
+#[test]
+fn an_isolated_node_continues_without_the_nodes_that_it_gives_up_on_and_takes_them_back() {
+    let mut node = Node::new();
+    node.heartbeats("a.1 b.1 c.1");
+    assert_eq!(node.membership.missing(), []);
+    node.heartbeats_for_long("a.1");
+    let missing = node.membership.missing();
+    assert_eq!((missing.join(" "), node.view()), ("b c".into(), "a.1 b.1 c.1 isolated".into()));
+    node.membership.give_up_on(&missing);
+    node.heartbeats_for_long("a.1");
+    assert_eq!(node.view(), "a.1");
+    node.heartbeats("a.1 b.1 c.2");
+    assert_eq!(node.view(), "a.1 b.1 c.2");
+}
