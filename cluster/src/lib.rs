@@ -7,7 +7,7 @@
 //! * [`gossip`]: membership and failure detection over encrypted UDP;
 //! * [`placement`]: which node a room or user is placed on;
 //! * [`presence`]: the users who are online, replicated to every node;
-//! * [`advice`]: which node a new client should connect to;
+//! * [`advice`]: which node a new client should connect to; [`rebalancing`]: how many clients should reconnect;
 //! * [`link`]: messages between two nodes;
 //! * [`cluster`]: joins and runs all of these; [`peers`]: its side of the contract in [`actors::peers`].
 
@@ -23,6 +23,7 @@ pub mod peers;
 pub mod placement;
 pub mod presence;
 mod readiness;
+pub mod rebalancing;
 mod suspects;
 #[cfg(test)]
 mod test_support;

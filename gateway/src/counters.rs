@@ -38,6 +38,8 @@ pub struct Counters {
     pub session_queue: Arc<QueueCounters>,
     /// WebSockets opened.
     pub sockets: Counter,
+    /// Clients that were asked to reconnect, because other servers have fewer.
+    pub rebalanced: Counter,
     /// TCP connections refused by a limit or without a TLS handshake.
     pub turned_away: Counter,
     /// Upgrades refused because of handshake, origin or a limit.

@@ -169,6 +169,12 @@ impl Gateway {
         move || context.registry.ask_to_reconnect(context.settings.return_spread)
     }
 
+    /// A function that asks at most this many clients to reconnect at once, in the hope that they reach another server.
+    pub fn move_clients(&self) -> impl Fn(usize) + Send + Sync + use<> {
+        let context = Arc::clone(&self.context);
+        move |clients| context.counters.rebalanced.add(context.registry.ask_some_to_reconnect(clients))
+    }
+
     /// A function that reads the certificate and its key again, and logs the result. Open connections stay.
     pub fn reload_certificate(&self) -> impl Fn() + Send + Sync + 'static {
         let certificates = self.certificates.clone();

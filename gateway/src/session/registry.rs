@@ -60,6 +60,21 @@ impl SessionRegistry {
         }
     }
 
+    /// Tells at most this many clients to reconnect at once, and returns their number. It takes the oldest connections, so that no
+    /// client is asked twice in a row, and leaves out those that wait for an acknowledgement.
+    pub(crate) fn ask_some_to_reconnect(&self, clients: usize) -> u64 {
+        let mut open: Vec<_> =
+            self.lock().open.iter().map(|(number, outbox)| (*number, outbox.clone())).collect();
+        open.sort_unstable_by_key(|(number, _)| *number);
+        let is_quiet = |outbox: &Arc<SocketOutbox>| {
+            outbox.is_calm() && outbox.window(|window| window.oldest_try().is_none())
+        };
+        let asked: Vec<_> =
+            open.iter().filter_map(|(_, outbox)| outbox.upgrade()).filter(is_quiet).take(clients).collect();
+        asked.iter().for_each(|outbox| outbox.stop(Duration::ZERO));
+        asked.len() as u64
+    }
+
     /// Aborts the connections that are left.
     pub(crate) fn kill(&self) {
         self.outboxes().iter().for_each(|outbox| outbox.kill());
