@@ -116,7 +116,7 @@ test-long:
 
 test-clusters: rust web chromium cassandra s3 shell-tools
 	cargo test --workspace --locked --no-fail-fast --test store --test cluster --test black_box -- --ignored --test-threads 1 \
-		scylla_ rivals:: pauses:: upgrade:: many_people:: costs:: crash::
+		scylla_ rivals:: pauses:: rebalancing:: recovery:: upgrade:: many_people:: costs:: crash::
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
 

@@ -7,7 +7,8 @@
 //! * `serve`: starts and stops a server, `context`: what its parts start with, `stores`: opens its database, `open_files`: raises
 //!   their limit, and `service_manager`: tells systemd; `signals`: stop and reload;
 //! * `cluster_join`: joins the cluster, `cluster_database`: tells it whether the database responds, `cluster_view`: its state for
-//!   operators and metrics, and `advice`: which server clients should use;
+//!   operators and metrics, and `cluster_recovery`: continues without servers that are gone;
+//! * `advice`: which server clients should use; `rebalancing`: moves clients to emptier servers;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
 //! * `cleanup`: deletes old records; `finalisation`: ends an update from the previous release;
@@ -21,6 +22,7 @@ mod cli;
 mod clock_check;
 mod cluster_database;
 mod cluster_join;
+mod cluster_recovery;
 mod cluster_view;
 mod config;
 mod console;
@@ -39,6 +41,7 @@ mod open_files;
 mod preflight;
 #[cfg(test)]
 mod public_surface;
+mod rebalancing;
 mod serve;
 mod service_manager;
 mod settings;

@@ -30,6 +30,7 @@ use crate::{
     clock_check::ClockCheck,
     cluster_database,
     cluster_join::{self, ClusterJoin},
+    cluster_recovery,
     cluster_view::ClusterView,
     config::Config,
     context::NodeContext,
@@ -38,7 +39,7 @@ use crate::{
     health, identity_providers, mail, message_search,
     metrics::{Disks, Metrics},
     notifications::Notifications,
-    open_files,
+    open_files, rebalancing,
     service_manager::ServiceManager,
     settings,
     signals::{self, ReloadSignal, StopSignals},
@@ -204,7 +205,17 @@ impl Server {
             link_tls,
             self.operations.auth.clone(),
         ));
-        cluster.iter().for_each(|cluster| self.advisor.open(cluster));
+        if let Some(cluster) = &cluster {
+            self.advisor.open(cluster);
+            node.spawn_until_stop(cluster_recovery::run(node.clone(), cluster.clone()));
+            if node.config.cluster.rebalance {
+                node.spawn_until_stop(rebalancing::run(
+                    cluster.clone(),
+                    self.actors.users.clone(),
+                    gateway.move_clients(),
+                ));
+            }
+        }
         if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &node.opened) {
             node.spawn_until_stop(cluster_database::watch(
                 store.clone(),

@@ -114,6 +114,7 @@ kinds! {
     FeedCursors = "feed_cursors", Server, Permanent;
     FeedWebhook = "feed_webhook", Server, Permanent;
 
+    ServerHeartbeat = "server_heartbeat", Nobody, Expiring;
     Job = "job", Server, Permanent;
     PendingPurge = "pending_purge", Server, Permanent;
     Restore = "restore", Server, Permanent;

@@ -25,6 +25,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) seeds: Vec<String>,
     pub(crate) roles: Vec<ServerRole>,
     pub(crate) socket_url: String,
+    pub(crate) rebalance: bool,
     pub(crate) secret_file: PathBuf,
     pub(crate) previous_secret_file: PathBuf,
     pub(crate) certificate: PathBuf,

@@ -32,6 +32,11 @@ pub(super) fn read(counters: &Counters, unsent: UnsentFrames) -> Vec<Family> {
             "WebSocket upgrades rejected",
             counters.upgrades_refused.get(),
         ),
+        Family::total(
+            "rookery_sockets_rebalanced",
+            "Clients asked to reconnect because other servers have fewer",
+            counters.rebalanced.get(),
+        ),
         Family::total("rookery_frames_in", "Frames received from clients", counters.frames_in.get()),
         Family::total("rookery_bytes_in", "Bytes of frames received from clients", counters.bytes_in.get()),
         Family::total("rookery_frames_out", "Frames sent to clients", counters.frames_out.get()),

@@ -3,7 +3,7 @@
 //! * [`nodes`]: a cluster, and [`workload`]: clients that use all of it, and the check of what they saw;
 //! * [`ordering`]: nothing fails;
 //! * [`failover`]: a node is killed or suspended;
-//! * [`partitions`]: two nodes can't reach each other;
+//! * [`partitions`]: two nodes can't reach each other; [`recovery`]: most nodes are gone for good;
 //! * [`clocks`]: the clock of a node is far ahead;
 //! * [`database_cuts`]: one node or all can't reach the database;
 //! * [`scylla_rules`]: the database is as strict as ScyllaDB;
@@ -15,7 +15,7 @@
 //! * [`administration`]: what an administrator does on one server holds on the others; [`many_people`]: their lists with many accounts;
 //! * [`single_sign_on`]: an identity provider;
 //! * [`programs`]: bots and webhooks;
-//! * [`connect_advice`]: clients are told which node to connect to;
+//! * [`connect_advice`]: clients are told which node to connect to; [`rebalancing`]: they move to emptier nodes;
 //! * [`costs`], [`unread`]: what the actions of a web client and unread counts cost the database;
 //! * [`traces`]: the spans of a message on all nodes;
 //! * [`untrusted_nodes`]: nodes that must not join;
@@ -53,6 +53,8 @@ mod partitions;
 mod pauses;
 mod programs;
 mod prometheus;
+mod rebalancing;
+mod recovery;
 mod rest_traffic;
 mod restarts;
 mod scylla_rules;

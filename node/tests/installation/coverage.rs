@@ -12,6 +12,8 @@ const EXCEPTIONS: &[&str] = &[
     "document key_check",
     // Servers fetch pictures only from public IP addresses, and tests stay on loopback.
     "document preview_picture",
+    // Only the servers of a cluster write it.
+    "document server_heartbeat",
     // It has rows only during a migration and while a cluster runs.
     "Cql table schema_lock",
 ];

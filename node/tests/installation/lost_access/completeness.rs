@@ -95,6 +95,7 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         | Kind::FeedEnd
         | Kind::FeedCursors
         | Kind::FeedWebhook
+        | Kind::ServerHeartbeat
         | Kind::Job
         | Kind::PendingPurge
         | Kind::Restore
