@@ -10,6 +10,7 @@ mod leaving;
 mod replay;
 mod spans;
 pub(crate) mod state;
+mod streaming;
 
 use std::{
     sync::{
@@ -35,6 +36,7 @@ use crate::{
         wire::{PeerMessage, RawId, WireAck},
     },
     session::{FrameEncoder, Notice, Session},
+    streamed::StreamedUpdate,
 };
 
 /// Most bytes of bodies that wait in an audience's mailbox: sixteen full groups. Beyond it, sessions read the entries
@@ -68,6 +70,10 @@ pub(crate) enum AudienceMessage {
     Typing(UserId),
     /// Push `typing` to the next members. It queues behind the entries that have come meanwhile.
     ContinueTyping,
+    /// A streamed message has changed after the entry `head`.
+    Streamed { epoch: u64, head: Seq, update: Box<StreamedUpdate> },
+    /// Push what members lack of the streamed messages.
+    PushStreamed,
     /// Entries below this one are not stored any more.
     DropBelow { below: Seq },
     /// What this user has written was erased.
@@ -93,6 +99,8 @@ type AudienceMap = Children<RoomId, AudienceMessage, Arc<AudienceStatus>>;
 pub(crate) struct AudienceStatus {
     /// Bytes that wait in the mailbox.
     pub(crate) waiting: AtomicUsize,
+    /// Updates of streamed messages that wait there.
+    waiting_updates: AtomicUsize,
     /// The newest entry that was flushed.
     head: AtomicU64,
     /// The newest entry that was passed to the audience, flushed or not.
@@ -305,6 +313,8 @@ pub(crate) struct AudienceActorState {
     flush_is_due: bool,
     typing_is_due: bool,
     paused_until: Instant,
+    /// The earliest time for the next [`AudienceMessage::PushStreamed`]; `None` while one is on its way.
+    next_round: Option<tokio::time::Instant>,
 }
 
 impl Actor for AudienceActor {
@@ -330,6 +340,7 @@ impl Actor for AudienceActor {
             flush_is_due: false,
             typing_is_due: false,
             paused_until,
+            next_round: Some(tokio::time::Instant::now()),
         })
     }
 
@@ -405,6 +416,13 @@ impl Actor for AudienceActor {
                 }
             }
             AudienceMessage::ContinueTyping => actor.push_typing(&myself).await,
+            AudienceMessage::Streamed { epoch, head, update } => {
+                actor.update_streamed(epoch, head, *update).await
+            }
+            AudienceMessage::PushStreamed => {
+                actor.push_streamed().await;
+                return Ok(());
+            }
             AudienceMessage::DropBelow { below } => actor.state.drop_below(below),
             AudienceMessage::EraseUser(user) => actor.state.erase_user(user),
             AudienceMessage::RoomEnded => actor.state.room_ended(),
@@ -418,6 +436,7 @@ impl Actor for AudienceActor {
             #[cfg(test)]
             AudienceMessage::Panic => panic!("asked to fail"),
         }
+        actor.schedule_streamed(&myself);
         actor.status.head.store(actor.state.head(), Ordering::Relaxed);
         actor.status.epoch.store(actor.state.epoch(), Ordering::Relaxed);
         Ok(())

@@ -15,6 +15,8 @@ pub struct RoomCounters {
     /// Entries given to sessions of this node as part of the stream: one entry for a hundred sessions counts as a
     /// hundred.
     pub deliveries: Counter,
+    /// Bytes of the checkpoints of streamed messages that this node has stored.
+    pub checkpoint_bytes: Counter,
     /// Time from the first to the last session of a fan-out.
     pub fan_out_times: Histogram,
     /// Time from a commit until the last subscribed node has confirmed the entries, for a sample.
@@ -60,6 +62,7 @@ impl Default for RoomCounters {
             entries: Counter::default(),
             messages: Counter::default(),
             deliveries: Counter::default(),
+            checkpoint_bytes: Counter::default(),
             fan_out_times: Histogram::of_times(),
             propagation_times: Histogram::of_times(),
             append_times: Histogram::of_times(),

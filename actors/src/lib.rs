@@ -12,7 +12,7 @@
 //!
 //! * `flush_scheduler`: coalesces writes while tasks wait for a processor;
 //! * [`changed_rooms`]: which rooms have changed, for work in the background;
-//! * `messages`: what these actors send each other;
+//! * `messages`: what these actors send each other; [`streamed`]: the same for messages that are still being written;
 //! * [`users`]: the handle to all connected users; their status, their read marks and who watches them;
 //! * `remote`: rooms and users on other nodes; `inbound` handles the messages that come from there;
 //! * `start`: starts and stops all of it.
@@ -51,6 +51,7 @@ mod room_counts;
 pub mod rooms;
 pub mod session;
 mod start;
+pub mod streamed;
 #[cfg(test)]
 mod test_support;
 #[cfg(test)]

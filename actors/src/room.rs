@@ -4,7 +4,7 @@
 //! In reading order:
 //!
 //! * [`ownership`]: claims the room from the store, and hands it over;
-//! * [`state`]: what the room knows; with [`permissions`], [`dedup`] and [`pending`];
+//! * [`state`]: what the room knows; with [`permissions`], [`dedup`], [`pending`] and [`unfinished`];
 //! * [`storage`]: what the room asks of the store;
 //! * [`confirmation`]: makes sure that nobody else owns the room before it answers from memory;
 //! * [`fanout`]: passes committed groups to everybody who receives the room, here and on other nodes; with [`typists`];
@@ -21,6 +21,7 @@ mod spans;
 pub(crate) mod state;
 mod storage;
 mod typists;
+mod unfinished;
 
 use std::sync::{Arc, OnceLock, atomic::AtomicU64};
 
@@ -63,6 +64,7 @@ use crate::{
     peers::PeerId,
     remote::{RemoteNodes, receipts::CommitTimes, rpc::PendingCalls},
     session::{Notice, Refusal},
+    streamed::{StreamedCall, UnfinishedCounts},
     users::{
         authors::AuthorMarks,
         pending_marks::PendingMarks,
@@ -93,6 +95,8 @@ pub(crate) enum RoomMessage {
     Create(Box<NewRoom>, BotOwners, CommandResponder),
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
+    /// A request about a streamed message.
+    Streamed(Box<StreamedCall>),
     /// A node tells members of new entries. Only a room that is claimed answers.
     Latest(Box<LatestRequest>, oneshot::Sender<LatestEntries>),
     /// The store has answered the claim.
@@ -185,6 +189,7 @@ pub(crate) struct RoomContext {
     pub(crate) author_marks: AuthorMarks,
     pub(crate) pending_marks: PendingMarks,
     pub(crate) threads: ThreadChanges,
+    pub(crate) unfinished: UnfinishedCounts,
     pub(crate) presence: PresenceHandle,
     pub(crate) rooms: Arc<RoomMap>,
     pub(crate) supervisor: ActorCell,
@@ -307,6 +312,7 @@ impl Actor for RoomActor {
             }
             RoomMessage::Typing { user } => self.typing(actor, user),
             RoomMessage::Recent(recent) => self.take(&myself, actor, RoomInput::Recent(recent)),
+            RoomMessage::Streamed(call) => self.take(&myself, actor, RoomInput::Streamed(call)),
             RoomMessage::Latest(request, reply) => {
                 if let Phase::Serving { state, .. } = &actor.phase {
                     let _ = reply.send(state.latest(&request)); // the caller has stopped waiting
@@ -407,6 +413,12 @@ impl RoomActor {
             }
             RoomOutput::AnswerCommand { to, result } => to.send(result),
             RoomOutput::AnswerReader { to, page } => to.send(page),
+            RoomOutput::AnswerStreamed { to, result } => to.send(result),
+            RoomOutput::Streamed(update) => self.announce_streamed(actor, update),
+            RoomOutput::CheckEpoch if self.context.environment.store.is_shared() => {
+                self.read_epoch(myself, actor)
+            }
+            RoomOutput::CheckEpoch => {}
             RoomOutput::Retain => self.retain(myself),
             RoomOutput::DropBelow { below } => self.drop_below(actor, below),
             RoomOutput::AnswerRetention { to, result } => to.send(result),
@@ -437,7 +449,9 @@ impl RoomActor {
             Phase::Serving { state, .. } => {
                 let has_listeners =
                     || self.context.has_audience(self.id) || actor.remote_subscribers.has_any();
-                state.is_idle() && (state.durability() == Durability::Durable || !has_listeners())
+                state.is_idle()
+                    && !state.has_unfinished(self.context.environment.clock.read())
+                    && (state.durability() == Durability::Durable || !has_listeners())
             }
         };
         if idle {
@@ -474,6 +488,7 @@ impl RoomActor {
                 reply.send(Err(refusal.clone()))
             }
             RoomInput::Recent(recent) => recent.reply.send(Err(refusal.clone())),
+            RoomInput::Streamed(call) => call.reply.send(Err(refusal.clone())),
             RoomInput::Erase { reply, .. } => reply.send(Err(refusal.clone())),
             RoomInput::Retain { reply } => _ = reply.map(|reply| reply.send(Err(refusal.clone()))),
             RoomInput::WriterLoaded { .. }

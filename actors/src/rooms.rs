@@ -8,6 +8,7 @@ mod listing;
 mod placement;
 mod read_marks;
 mod requests;
+mod streamed;
 
 use std::{
     sync::{

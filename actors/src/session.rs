@@ -9,6 +9,7 @@ use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     server::{Changed, Latest, Totals},
+    streamed::StreamedFrame,
 };
 use serde::{Deserialize, Serialize};
 use store::StoreError;
@@ -24,6 +25,9 @@ pub trait FrameEncoder: Send + Sync + 'static {
 
     /// The same for a `latest`.
     fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes;
+
+    /// The same for a frame about a streamed message.
+    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes;
 }
 
 /// The write half of one client connection. Never blocks.
@@ -44,6 +48,11 @@ pub trait Outbox: Send + Sync + 'static {
 
     /// Whether short previews of large rooms are enough for the client.
     fn wants_previews(&self) -> bool {
+        false
+    }
+
+    /// Whether the client has asked for unfinished messages.
+    fn wants_streamed(&self) -> bool {
         false
     }
 
@@ -91,7 +100,7 @@ pub enum FrameClass {
     Answer,
     /// As `Answer`: acknowledgements, which overtake entries that wait for a slow client.
     Acks,
-    /// Typing, presence, heads: dropped when more than a little is pending. They also wait while the socket pauses.
+    /// Typing, presence, heads, unfinished text: dropped when more than a little is pending. They also wait while the socket pauses.
     Ephemeral,
 }
 

@@ -22,6 +22,7 @@ use crate::{
     remote::{RemoteNodes, rpc::PendingCalls},
     room::{MAX_HANDOVERS, RoomContext},
     rooms::Rooms,
+    streamed::UnfinishedCounts,
     users::{
         Users,
         actor::map::UserMap,
@@ -181,6 +182,7 @@ async fn start_rooms(
         author_marks: AuthorMarks::default(),
         pending_marks: PendingMarks::default(),
         threads: ThreadChanges::default(),
+        unfinished: UnfinishedCounts::default(),
         presence,
         rooms: map,
         supervisor: supervisor.get_cell(),

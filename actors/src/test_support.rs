@@ -13,6 +13,7 @@ use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
     server::{Changed, Latest, Totals},
+    streamed::StreamedFrame,
 };
 use telemetry::TraceContext;
 
@@ -117,6 +118,10 @@ impl FrameEncoder for PlainFrames {
         encoding.encode_server(frame).into()
     }
 
+    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes {
+        encoding.encode_streamed(frame).into()
+    }
+
     fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
         encoding.encode_latest(latest).into()
     }
@@ -131,6 +136,7 @@ pub(crate) struct RecordingOutbox {
     pub(crate) latest: Mutex<Option<Vec<Latest>>>,
     /// `None` unless it asks for them.
     pub(crate) totals: Mutex<Option<Vec<Totals>>>,
+    pub(crate) streamed: Mutex<Vec<StreamedFrame>>,
     pub(crate) wants_previews: Mutex<bool>,
     /// Whether it drops ephemeral frames.
     pub(crate) is_slow: Mutex<bool>,
@@ -149,6 +155,9 @@ impl Outbox for RecordingOutbox {
         for bytes in frames {
             match Encoding::Json.decode_server(bytes) {
                 Ok(frame) => self.frames.lock().unwrap().push(frame),
+                Err(_) if let Some(frame) = Encoding::Json.decode_streamed(bytes) => {
+                    self.streamed.lock().unwrap().push(frame)
+                }
                 Err(_) => self
                     .latest
                     .lock()
@@ -167,6 +176,10 @@ impl Outbox for RecordingOutbox {
 
     fn wants_previews(&self) -> bool {
         *self.wants_previews.lock().unwrap()
+    }
+
+    fn wants_streamed(&self) -> bool {
+        true
     }
 
     fn wants_totals(&self) -> bool {

@@ -7,6 +7,7 @@ use protocol::{
     Encoding, ServerFrame,
     limits::Rates,
     server::{Changed, Latest, Profiles, Totals, Welcome},
+    streamed::StreamedFrame,
 };
 
 /// The first byte: the flag of a final fragment, and the opcode.
@@ -29,6 +30,10 @@ impl FrameEncoder for Frames {
 
     fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_latest(latest))
+    }
+
+    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_streamed(frame))
     }
 }
 

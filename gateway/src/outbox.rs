@@ -432,6 +432,10 @@ impl Outbox for SocketOutbox {
         self.lock().features.previews
     }
 
+    fn wants_streamed(&self) -> bool {
+        self.lock().features.streamed
+    }
+
     fn wants_totals(&self) -> bool {
         self.lock().features.totals
     }

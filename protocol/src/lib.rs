@@ -58,7 +58,9 @@ pub use close::CloseCode;
 pub use codec::{DecodeError, Encoding};
 pub use entry::{Body, Entry, Kind};
 pub use error::ErrorCode;
-pub use ids::{DeviceId, FileId, Incarnation, InviteId, LeaseId, RoomId, SessionId, StreamedId, UserId, WriterId};
+pub use ids::{
+    DeviceId, FileId, Incarnation, InviteId, LeaseId, RoomId, SessionId, StreamedId, UserId, WriterId,
+};
 pub use server::ServerFrame;
 
 /// Version of the protocol, as in `welcome`. It rises when old clients would misunderstand a frame.

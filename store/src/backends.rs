@@ -7,7 +7,7 @@
 
 use std::{fmt, ops::Deref};
 
-use protocol::{Millis, RoomId, UserId};
+use protocol::{Entry, Millis, RoomId, UserId, WriterId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -66,6 +66,9 @@ impl BackendId {
 pub fn is_system_user(user: UserId) -> bool {
     user == BackendId(user.as_u128() as u16).system_user()
 }
+
+/// The field in which an answer in the name of a user has its id.
+pub const ANSWER_ID: &str = "answer_id";
 
 /// The product's id for a user, a room or a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -162,6 +165,19 @@ impl Backend {
         let mut bits = [0; 16];
         hasher.finalize_xof().fill(&mut bits);
         u128::from_be_bytes(bits)
+    }
+
+    /// The idempotency key of its message with this id.
+    pub fn writer_of_message(&self, room: RoomId, id: &str) -> WriterId {
+        WriterId::from_u128(self.derive("message", &[&room.to_bytes(), id.as_bytes()]))
+    }
+
+    /// Whether it has sent this entry as an answer in the name of a user. A user can write [`ANSWER_ID`], but can't derive the writer.
+    pub fn has_answered_with(&self, room: RoomId, entry: &Entry) -> bool {
+        let marked = entry.body.as_ref().filter(|body| body.as_json().contains(ANSWER_ID));
+        let fields: DataObject = marked.and_then(|body| body.parse().ok()).unwrap_or_default();
+        let id = fields.get(ANSWER_ID).and_then(Value::as_str);
+        id.is_some_and(|id| entry.writer == Some(self.writer_of_message(room, id)))
     }
 
     /// The keys that work at this time.

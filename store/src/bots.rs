@@ -10,6 +10,8 @@ use crate::{
     kinds::{Kind, SLOTS},
 };
 
+/// The id of a message that answers an entry or an event begins with this.
+pub const ANSWER_PREFIX: &str = "answer-";
 /// The first 48 bits of a bot's id.
 const MARK: u128 = 0xb07a_cc00_17ed;
 const RANDOM_BITS: u32 = 80;
@@ -179,6 +181,17 @@ impl Position {
         let mut id = [0; 16];
         hasher.update(&self.seed.to_bytes()).update(&seq.to_be_bytes()).finalize_xof().fill(&mut id);
         WriterId::from_bytes(id)
+    }
+
+    /// The writer of the streamed message with this id. `answer-SEQ` is the answer to that entry.
+    pub fn writer_of_stream(&self, id: &str) -> WriterId {
+        if let Some(seq) = id.strip_prefix(ANSWER_PREFIX).and_then(|seq| seq.parse().ok()) {
+            return self.writer_of_answer(seq);
+        }
+        let mut hasher = blake3::Hasher::new_derive_key("rookery 2026-12 writer of a streamed message");
+        let mut writer = [0; 16];
+        hasher.update(&self.seed.to_bytes()).update(id.as_bytes()).finalize_xof().fill(&mut writer);
+        WriterId::from_bytes(writer)
     }
 }
 

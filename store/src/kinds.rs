@@ -71,6 +71,7 @@ kinds! {
     BotToken = "bot_token", User, Permanent;
     Exemption = "exemption", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
+    UnfinishedMessage = "unfinished_message", Nobody, Expiring;
     InboxEntry = "inbox_entry", User, Expiring;
     ErasedMessages = "erased_messages", Room, Permanent;
 

@@ -12,7 +12,7 @@
 //! * [`groups`], [`group_names`]: group conversations; [`strangers`]: who knows whom, and limits for the others;
 //! * [`reader`]: what a user may read; [`history`]: pages of a log, without [`deleted`] content;
 //! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
-//! * [`timeline`]: pages of messages with their edits, reactions and threads;
+//! * [`timeline`]: pages of messages with their edits, reactions and threads; [`streamed`]: checkpoints of unfinished messages;
 //! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
 //! * [`account_policy`]: what an account may do in each state; `account_columns`: how that state is stored;
@@ -95,6 +95,7 @@ pub mod scylla;
 mod search;
 pub mod sqlite;
 pub mod strangers;
+pub mod streamed;
 pub mod threads;
 pub mod timeline;
 pub mod unread;

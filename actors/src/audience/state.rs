@@ -6,20 +6,21 @@
 //! [restricted](store::readable::restricted): frames are the same for all.
 
 mod joining;
+mod streamed;
 mod typing;
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeMap, HashMap, VecDeque},
     sync::Arc,
 };
 
 use protocol::{
-    Entry, ErrorCode, Kind, RoomId, Seq, ServerFrame, SessionId, UserId,
+    Entry, ErrorCode, Kind, RoomId, Seq, ServerFrame, SessionId, StreamedId, UserId,
     entry::{Mask, Membership, MembershipChange, RoomChange},
     server::{Ack, Reset},
 };
 
-use self::typing::TypingRound;
+use self::{streamed::GrowingMessage, typing::TypingRound};
 use super::{
     batch::{FrameBuilder, OutgoingBatch, ack_session, push_ack, settle},
     leaving::Leaving,
@@ -48,6 +49,7 @@ pub(crate) struct AudienceState {
     index: HashMap<SessionId, usize>,
     pending: VecDeque<Delivery>,
     typing: Vec<TypingRound>,
+    streamed: BTreeMap<StreamedId, GrowingMessage>,
 }
 
 struct Member {
@@ -73,6 +75,7 @@ impl AudienceState {
             index: HashMap::new(),
             pending: VecDeque::new(),
             typing: Vec::new(),
+            streamed: BTreeMap::new(),
         }
     }
 
@@ -100,6 +103,7 @@ impl AudienceState {
             return; // from an owner that was replaced and has not noticed
         }
         self.epoch = snapshot.epoch;
+        self.end_streamed_by(&snapshot.recent);
         let replay = self.replay_of(snapshot.recent);
         if snapshot.incarnation != self.frames.incarnation {
             self.frames.incarnation = snapshot.incarnation;
@@ -276,6 +280,7 @@ impl AudienceState {
             acks.into_iter().for_each(|ack| ack_session(&*self.frames.encode, &session, ack));
         }
         self.head = batch.last;
+        self.end_streamed_by(&batch.entries);
         batch.entries.into_iter().for_each(|entry| self.replay.push(entry));
         batch.dead.into_iter().for_each(|session| self.leave(session));
         if let Some((user, code)) = batch.removed {

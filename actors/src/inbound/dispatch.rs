@@ -79,6 +79,7 @@ impl Inbound {
             PeerMessage::OthersTyping { room, user } => {
                 audiences.existing(room.0).iter().for_each(|link| link.typing(user.0));
             }
+            PeerMessage::Streamed { room, epoch, head, update } => self.streamed(room.0, epoch, head, update),
             PeerMessage::DropBelow { room, below } => {
                 audiences.existing(room.0).iter().for_each(|link| link.drop_below(below));
             }

@@ -116,6 +116,14 @@ impl Inbound {
         }
     }
 
+    pub(super) fn streamed(&self, room: RoomId, epoch: u64, head: Seq, update: &[u8]) {
+        let Some(link) = self.rooms.context.audiences.existing(room) else { return };
+        match serde_json::from_slice(update) {
+            Ok(update) => link.streamed(epoch, head, update),
+            Err(_) => tracing::error!(room.id = %room, "can't decode a peer's update of a streamed message"),
+        }
+    }
+
     /// Tells the owner that nobody receives the room here, unless a session is opening it: the message could arrive after
     /// that session's admission, and end its subscription.
     pub(super) fn unsubscribe(&self, owner: PeerId, room: RoomId) {

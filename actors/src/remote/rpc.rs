@@ -13,6 +13,7 @@ use crate::{
     messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
     peers::PeerId,
     session::Refusal,
+    streamed::{StreamedReply, StreamedRequest},
 };
 
 /// A request to a room. Nodes exchange the names of variants and fields as JSON.
@@ -34,6 +35,8 @@ pub(crate) enum RoomRequest {
     DeleteReported { deletion: NewEntry, reported_at: Millis },
     /// Add an entry for the room's backend.
     PostForBackend(NewEntry),
+    /// About a streamed message; only after finalisation.
+    Streamed(StreamedRequest),
 }
 
 impl RoomRequest {
@@ -73,6 +76,8 @@ pub(crate) enum RoomResponse {
     Retained(RetentionOutcome),
     /// What the erasure has removed.
     Erased(Erased),
+    /// The state of a streamed message.
+    Streamed(StreamedReply),
 }
 
 /// How a call to another node ended.

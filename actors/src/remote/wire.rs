@@ -173,6 +173,8 @@ pub(crate) enum PeerMessage<'a> {
     FeedRoomChanged { room: Room },
     /// To that node: send `FeedChanged` for each page of the next minute.
     WatchFeed { backend: u16 },
+    /// From the owner, only after finalisation: a [`crate::streamed::StreamedUpdate`] in JSON, which follows the entry `head`.
+    Streamed { room: Room, epoch: u64, head: Seq, update: &'a [u8] },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -30,6 +30,7 @@ use crate::{
     },
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
     session::Refusal,
+    streamed::StreamedUpdate,
     users::unread::Overviews,
 };
 
@@ -106,6 +107,7 @@ impl RoomActor {
         });
         if self.context.remote.send(peer, &snapshot).is_ok() {
             remote_subscribers.subscribe(peer);
+            state.streamed_snapshot().for_each(|update| self.send_streamed(state, &[peer], &update));
         } else {
             self.interrupt_stream(remote_subscribers, peer);
         }
@@ -328,7 +330,12 @@ impl RoomActor {
         let snapshot = self.snapshot(state);
         actor.audience = self.context.audiences.start(self.id, snapshot);
         let left = match &actor.audience {
-            Some(link) => link.admit(state.epoch(), admit).err(),
+            Some(link) => {
+                state
+                    .streamed_snapshot()
+                    .for_each(|update| link.streamed(state.epoch(), state.head(), update));
+                link.admit(state.epoch(), admit).err()
+            }
             None => Some(admit),
         };
         drop(left); // its guard tells the session to ask again
@@ -375,6 +382,26 @@ impl RoomActor {
         for peer in actor.remote_subscribers.subscribers() {
             let types = PeerMessage::OthersTyping { room: RawId(self.id), user: RawId(user) };
             self.context.remote.send_best_effort(*peer, &types);
+        }
+    }
+
+    pub(super) fn announce_streamed(&self, actor: &RoomActorState, update: StreamedUpdate) {
+        let Phase::Serving { state, .. } = &actor.phase else { return };
+        if actor.remote_subscribers.has_any() {
+            self.send_streamed(state, actor.remote_subscribers.subscribers(), &update);
+        }
+        if let Some(link) = &actor.audience {
+            link.streamed(state.epoch(), state.head(), update);
+        }
+    }
+
+    fn send_streamed(&self, state: &RoomState, peers: &[PeerId], update: &StreamedUpdate) {
+        let update = &serde_json::to_vec(update).expect("an update has a JSON form");
+        let message =
+            PeerMessage::Streamed { room: RawId(self.id), epoch: state.epoch(), head: state.head(), update };
+        for peer in peers {
+            // In order with the entries. If it is lost, the next refresh has the whole text.
+            let _ = self.context.remote.send(*peer, &message);
         }
     }
 

@@ -18,14 +18,15 @@ pub(crate) mod io;
 mod overview;
 pub(crate) mod retention;
 pub(crate) mod send;
+mod streamed;
 
 use std::{
-    collections::{HashMap, HashSet, VecDeque},
+    collections::{BTreeMap, HashMap, HashSet, VecDeque},
     time::Duration,
 };
 
 use protocol::{
-    Entry, ErrorCode, Incarnation, InviteId, Kind, Millis, RoomId, Seq, UserId, WriterId,
+    Entry, ErrorCode, Incarnation, InviteId, Kind, Millis, RoomId, Seq, StreamedId, UserId, WriterId,
     entry::{Durability, Visibility},
     limits,
     server::{Gap, Opened, Page, Reset},
@@ -44,7 +45,7 @@ use self::{
     overview::LastMessage,
     retention::RetentionRun,
 };
-use super::{dedup::Writers, pending::PendingEntry, permissions};
+use super::{dedup::Writers, pending::PendingEntry, permissions, unfinished::Unfinished};
 use crate::{
     environment::Now,
     messages::{AdmittedSession, BotOwners, OpenAttempt, RecentRequest, SendRequest},
@@ -117,6 +118,7 @@ pub(crate) struct RoomState {
     deleted_content: DeletedContent,
     writers: Writers,
     parked: HashMap<WriterId, ParkedSends>,
+    unfinished: BTreeMap<StreamedId, Box<Unfinished>>,
     invite_uses: HashMap<InviteId, u32>,
     /// The uptime of the last entry that has counted for each user in slow mode.
     last_sent: HashMap<UserId, Duration>,
@@ -185,6 +187,7 @@ impl RoomState {
             deleted_content,
             writers,
             parked: HashMap::new(),
+            unfinished: BTreeMap::new(),
             invite_uses: HashMap::new(),
             last_sent: HashMap::new(),
             uptime: Duration::ZERO,
@@ -210,6 +213,7 @@ impl RoomState {
             RoomInput::TargetLoaded { writer, target, found } => {
                 self.target_loaded(writer, target, found, now, out)
             }
+            RoomInput::Streamed(call) => self.handle_streamed(*call, now, out),
             RoomInput::Recent(recent) => self.read_recent(recent, out),
             RoomInput::AppendPermitted => {
                 self.is_permit_requested = false;

@@ -21,6 +21,7 @@ use crate::{
     },
     room::RoomMessage,
     session::Refusal,
+    streamed::StreamedCall,
 };
 
 /// A room that moves or restarts asks to come again within this time, in milliseconds. Whoever waits for an answer gets
@@ -187,6 +188,17 @@ impl Rooms {
                     Ok(Err(_)) => Err(room_restarts()),
                     Err(_) => Err(out_of_reach()),
                 }
+            }
+            RoomRequest::Streamed(request) => {
+                let ((reply, answer), counts) = (oneshot::channel(), self.context.unfinished.clone());
+                self.cast(room, OPEN_BYTES + request.bytes(), |permit| {
+                    RoomMessage::Streamed(Box::new(StreamedCall {
+                        request,
+                        counts,
+                        reply: Responder::new(reply, Some(permit)),
+                    }))
+                })?;
+                answered(answer).await.map(RoomResponse::Streamed)
             }
             RoomRequest::Retain => {
                 let (reply, answer) = oneshot::channel();

@@ -7,6 +7,7 @@ mod net;
 mod pauses;
 mod rooms;
 mod storm;
+mod streamed;
 mod subscriptions;
 mod traces;
 mod unread;

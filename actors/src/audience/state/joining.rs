@@ -93,6 +93,7 @@ impl AudienceState {
     pub(crate) fn leave(&mut self, session: SessionId) {
         let Some(index) = self.index.remove(&session) else { return };
         self.members.swap_remove(index);
+        self.streamed.values_mut().for_each(|growing| _ = growing.positions.remove(&session));
         if let Some(moved) = self.members.get(index) {
             self.index.insert(moved.session.id, index);
         }

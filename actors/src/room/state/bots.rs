@@ -137,10 +137,10 @@ impl RoomState {
     }
 
     /// The user for whom an entry counts in slow mode; `None` if the entry is exempt. A bot's entries count for its owner, and the
-    /// answer to a command for the user who has run it.
+    /// answer to a command for the user who has run it. A streamed message has counted when it was started.
     pub(super) fn slow_mode_subject(&self, entry: &NewEntry) -> Option<UserId> {
         let is_limited = |user: &UserId| self.limited_member(*user).role < Role::Admin;
-        let author = Some(entry.user).filter(is_limited)?;
+        let author = Some(entry.user).filter(is_limited).filter(|_| !self.is_unfinished(entry.writer))?;
         if self.is_room_bot(author) {
             let user = command_user(&entry.body).filter(|_| entry.kind.is_message())?;
             return user.as_str()?.parse().ok().filter(is_limited);
@@ -150,13 +150,15 @@ impl RoomState {
 
     /// For an entry of a user's bot in a direct room: asks whether the other member has blocked the bot's owner.
     pub(super) fn block_question(&self, entry: &NewEntry) -> Option<RoomOutput> {
-        let owner = *self.bot_owners.get(&entry.user).filter(|_| self.is_direct())?;
-        let person = self.members.keys().copied().find(|user| *user != entry.user)?;
-        (person != owner && !is_bot(person)).then_some(RoomOutput::LoadBlock {
-            writer: entry.writer,
-            person,
-            owner,
-        })
+        let (person, owner) = self.possible_block(entry.user)?;
+        Some(RoomOutput::LoadBlock { writer: entry.writer, person, owner })
+    }
+
+    /// For a user's bot in a direct room: the other member, and the bot's owner, whom that member may have blocked.
+    pub(super) fn possible_block(&self, author: UserId) -> Option<(UserId, UserId)> {
+        let owner = *self.bot_owners.get(&author).filter(|_| self.is_direct())?;
+        let person = self.members.keys().copied().find(|user| *user != author)?;
+        (person != owner && !is_bot(person)).then_some((person, owner))
     }
 
     /// Takes the answer to [`Self::block_question`].

@@ -87,6 +87,7 @@ impl RoomState {
     ) {
         let result = match self.check_command(by, &command, now) {
             Ok(true) => {
+                self.stop_streamed_before(by, &command, now);
                 self.remove_bots_before(by, &command, now, trace);
                 self.apply_command(by, command, now, trace);
                 return self.respond_when_durable(reply);

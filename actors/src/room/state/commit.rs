@@ -110,6 +110,7 @@ impl RoomState {
         delivery.entries.push(entry);
         if waiting.entry.n > 0 {
             self.writers.commit(waiting.entry.writer, waiting.entry.n, waiting.seq, waiting.at);
+            after.extend(self.commit_streamed(waiting.entry.writer, waiting.seq));
         }
         if waiting.entry.trace.is_sampled() {
             delivery.entry_traces.push((waiting.seq, waiting.entry.trace));

@@ -170,6 +170,7 @@ impl RoomState {
     fn erase_from_memory(&mut self, user: UserId, out: &mut Vec<RoomOutput>) {
         self.recent_entries.erase(user);
         self.writers.forget_content(user);
+        self.erase_streamed(user, out);
         out.push(RoomOutput::EraseFromMemory { user });
     }
 }

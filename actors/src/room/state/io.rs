@@ -21,6 +21,7 @@ use crate::{
         Responder, RetentionOutcome, RoomCommand, SendRequest,
     },
     session::{Refusal, Session},
+    streamed::{StreamedCall, StreamedReply, StreamedUpdate},
 };
 
 /// What the store has done in a part of an erasure.
@@ -56,6 +57,8 @@ pub(crate) enum RoomInput {
     BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
+    /// A request about a streamed message.
+    Streamed(Box<StreamedCall>),
     /// The append that was requested may start now.
     AppendPermitted,
     /// Apply the retention policy. Without `reply`, the room itself looks whether something is due.
@@ -79,7 +82,7 @@ pub(crate) enum RoomInput {
 pub(crate) enum Unconfirmed {
     /// A request that is decided once the owner is confirmed.
     Request(Box<RoomInput>),
-    /// An answer: a [`RoomOutput::Refuse`], `AnswerCommand` or `AnswerErasure`.
+    /// An answer: a [`RoomOutput::Refuse`], `AnswerCommand`, `AnswerStreamed` or `AnswerErasure`.
     Answer(Box<RoomOutput>),
 }
 
@@ -118,6 +121,7 @@ impl RoomInput {
             | Self::Command { .. }
             | Self::Create { .. }
             | Self::Recent(_)
+            | Self::Streamed(_)
             | Self::Retain { reply: Some(_) }
             | Self::Erase { .. } => true,
             Self::WriterLoaded { .. }
@@ -164,6 +168,12 @@ pub(crate) enum RoomOutput {
     AnswerCommand { to: CommandResponder, result: Result<RoomRecord, Refusal> },
     /// Answer a reader.
     AnswerReader { to: Responder<Page>, page: Result<Page, Refusal> },
+    /// Answer a request about a streamed message.
+    AnswerStreamed { to: Responder<StreamedReply>, result: Result<StreamedReply, Refusal> },
+    /// Tell everybody who receives the room of a streamed message.
+    Streamed(StreamedUpdate),
+    /// Look in the store whether this is still the owner. Nothing waits for the result.
+    CheckEpoch,
     /// Run one step of retention; answered by `RetentionPartDone`.
     Retain,
     /// Drop entries below this one from all memory.
@@ -201,6 +211,7 @@ impl RoomOutput {
             }
             Self::AnswerCommand { to, .. } => Self::AnswerCommand { to, result: Err(refusal) },
             Self::AnswerErasure { to, .. } => Self::AnswerErasure { to, result: Err(refusal) },
+            Self::AnswerStreamed { to, .. } => Self::AnswerStreamed { to, result: Err(refusal) },
             other => other,
         }
     }

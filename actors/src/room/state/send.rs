@@ -141,11 +141,7 @@ impl RoomState {
                 if self.is_direct() && send.reported_at.is_none() {
                     self.before_direct_entry(&send.entry, now);
                 }
-                if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
-                    && let Some(user) = self.slow_mode_subject(&send.entry)
-                {
-                    self.last_sent.insert(user, self.uptime);
-                }
+                self.count_for_slow_mode(&send.entry);
                 self.enqueue(send, now);
             }
             Ok(SendCheck::NeedsTarget(target)) => {
@@ -163,7 +159,7 @@ impl RoomState {
         self.answer(refused(send, refusal), out);
     }
 
-    fn check(&self, send: &SendRequest, now: Millis) -> Result<SendCheck, Refusal> {
+    pub(super) fn check(&self, send: &SendRequest, now: Millis) -> Result<SendCheck, Refusal> {
         let entry = &send.entry;
         if let Some(reported_at) = send.reported_at {
             return self.check_reported(entry, reported_at);
@@ -268,6 +264,14 @@ impl RoomState {
                 .any(|entry| entry.kind == Kind::Deletion && entry.target == Some(target))
     }
 
+    pub(super) fn count_for_slow_mode(&mut self, entry: &NewEntry) {
+        if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
+            && let Some(user) = self.slow_mode_subject(entry)
+        {
+            self.last_sent.insert(user, self.uptime);
+        }
+    }
+
     fn check_slow_mode(&self, record: &RoomRecord, entry: &NewEntry) -> Result<(), Refusal> {
         let pause = Millis::from(record.slow_mode_s) * 1_000;
         if pause == 0 {
@@ -296,7 +300,7 @@ impl RoomState {
         (asked.0 == seq).then_some(asked.1)
     }
 
-    fn enqueue(&mut self, send: SendRequest, now: Millis) {
+    pub(super) fn enqueue(&mut self, send: SendRequest, now: Millis) {
         if send.entry.kind == Kind::Deletion {
             let asked = self.parked.values_mut().filter_map(|parked| parked.asked.as_mut());
             asked.for_each(|(target, is_deleted)| *is_deleted |= Some(*target) == send.entry.target);
@@ -382,7 +386,9 @@ impl RoomState {
                 again.sends.append(&mut parked.sends);
             }
         }
-        self.writers.forget_unused(writer);
+        if !self.is_unfinished(writer) {
+            self.writers.forget_unused(writer);
+        }
     }
 
     pub(super) fn refuse_parked(&mut self, writer: WriterId, error: &StoreError, out: &mut Vec<RoomOutput>) {

@@ -7,8 +7,8 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use protocol::{
-    Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, RoomId, SessionId, UserId,
-    WriterId,
+    Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, RoomId, SessionId, StreamedId,
+    UserId, WriterId,
     client::{HistoryFrom, PresenceStatus},
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Mask, Role, Visibility},
@@ -34,6 +34,7 @@ use crate::{
     },
     room_counts::{HeadUpdate, RoomCounts},
     session::Refusal,
+    streamed::{StreamedReply, StreamedRequest},
 };
 
 const ROOM: RoomId = RoomId::from_u128(0x0101_0000_0000_0000_0000_0000_0000_0002);
@@ -350,6 +351,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("reads", PeerMessage::Reads { marks: vec![(RawId(ANN), room, 7)] }),
         ("feed room changed", PeerMessage::FeedRoomChanged { room }),
         ("watch feed", PeerMessage::WatchFeed { backend: 7 }),
+        ("streamed", PeerMessage::Streamed { room, epoch: 3, head: 4, update: b"{}" }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
@@ -532,6 +534,7 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         ("recent, after", recent(Some(HistoryFrom::After(42)))),
         ("recent, around", recent(Some(HistoryFrom::Around(42)))),
         ("recent", recent(None)),
+        ("streamed", RoomRequest::Streamed(StreamedRequest::Expire(StreamedId::from_u128(9)))),
         ("retain", RoomRequest::Retain),
         ("erase", RoomRequest::Erase { user: BOB }),
     ]
@@ -556,6 +559,7 @@ fn answers_today() -> Vec<(&'static str, CallOutcome)> {
         ("answer, a page without id", answer(RoomResponse::Page(page(None)))),
         ("answer, retained", answer(RoomResponse::Retained(RetentionOutcome { first: 73, removed: 74 }))),
         ("answer, erased", answer(RoomResponse::Erased(Erased { erased: 75, already: 76 }))),
+        ("answer, streamed", answer(RoomResponse::Streamed(StreamedReply::Ended(Some(77))))),
         ("answer, refused", CallOutcome::Answered(Err(refusal()))),
         (
             "answer, refused, bare",

@@ -515,6 +515,7 @@ impl Node {
             | RoomOutput::EraseDeleted { .. }
             | RoomOutput::EraseFromMemory { .. }
             | RoomOutput::AnswerErasure { .. } => {}
+            RoomOutput::AnswerStreamed { .. } | RoomOutput::Streamed(_) | RoomOutput::CheckEpoch => {}
             RoomOutput::Retire => self.restart_room(),
         }
     }

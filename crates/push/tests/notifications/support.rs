@@ -82,6 +82,10 @@ impl FrameEncoder for NullEncoder {
         Bytes::new()
     }
 
+    fn encode_streamed(&self, _: &protocol::streamed::StreamedFrame, _: Encoding) -> Bytes {
+        Bytes::new()
+    }
+
     fn encode_latest(&self, _: &protocol::server::Latest, _: Encoding) -> Bytes {
         Bytes::new()
     }
