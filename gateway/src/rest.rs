@@ -6,6 +6,7 @@
 //!   same for webhooks;
 //! * `context`: what handlers share; `extract`: their input; `views`, `server_views`, `file_descriptor`, `schema` and `problem`: their output;
 //! * the handlers: `accounts`, `sign_in`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `backends`, `administration` and `server`;
+//! * `streams`: what `integrations` and `backends` share for streamed messages;
 //! * [`settings`], [`health`] and [`advice`]: what the node provides.
 //!
 //! ```text
@@ -66,7 +67,8 @@ mod server;
 mod server_views;
 pub mod settings;
 mod sign_in;
-pub(crate) mod timeline_schema;
+pub(crate) mod streams;
+mod timeline_schema;
 pub(crate) mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};
@@ -94,6 +96,7 @@ pub fn router(parts: RestParts) -> Router {
         reporting: tokio::sync::Mutex::default(),
         conversions: Arc::default(),
         huge_payloads: tokio::sync::Semaphore::new(senders::HUGE_PAYLOADS),
+        running_additions: tokio::sync::Semaphore::new(streams::RUNNING_ADDITIONS).into(),
         openapi,
     });
     let routes = Router::from(router)

@@ -80,7 +80,7 @@ impl Metrics {
             ),
             jobs::read(queue.backlog(), queue.succeeded.get(), queue.failed.get()),
             self.files.get().map_or_else(Vec::new, |files| files::read(files.counters())),
-            rooms::read(rooms.counters(), rooms.waiting()),
+            rooms::read(rooms.counters(), rooms.waiting(), rooms.unfinished_messages()),
             notifier
                 .as_ref()
                 .map_or_else(Vec::new, |one| notifications::read(one.counters(), one.under_way())),

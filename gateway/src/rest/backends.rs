@@ -6,6 +6,7 @@ mod members;
 mod messages;
 mod own_data;
 mod rooms;
+mod streams;
 mod users;
 mod webhook;
 
@@ -16,6 +17,7 @@ pub(super) fn routes() -> Routes {
         .merge(rooms::routes())
         .merge(members::routes())
         .merge(messages::routes())
+        .merge(streams::routes())
         .merge(feed::routes())
         .merge(webhook::routes())
         .merge(own_data::routes())

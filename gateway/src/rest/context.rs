@@ -72,6 +72,8 @@ pub(crate) struct RestContext {
     pub(crate) conversions: Arc<tokio::sync::Mutex<()>>,
     /// A permit for each of GitHub's huge payloads that is in memory.
     pub(crate) huge_payloads: tokio::sync::Semaphore,
+    /// A permit for each addition to a streamed message that is being applied.
+    pub(crate) running_additions: Arc<tokio::sync::Semaphore>,
     /// The OpenAPI document, encoded once.
     /// Made at the first request, because few servers ever get one.
     pub(crate) openapi: LazyLock<Bytes, Box<dyn FnOnce() -> Bytes + Send>>,

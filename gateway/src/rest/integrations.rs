@@ -11,6 +11,7 @@ mod hooks;
 mod outgoing_hooks;
 mod posting;
 mod previews;
+mod streams;
 
 use super::context::Routes;
 
@@ -18,6 +19,7 @@ pub(super) fn routes() -> Routes {
     bots::routes()
         .merge(bot_tokens::routes())
         .merge(answers::routes())
+        .merge(streams::routes())
         .merge(feed::routes())
         .merge(hooks::routes())
         .merge(outgoing_hooks::routes())

@@ -132,6 +132,10 @@ impl Problem {
     pub(crate) fn code(&self) -> ErrorCode {
         self.0.code
     }
+
+    pub(crate) fn detail(&self) -> &str {
+        &self.0.detail
+    }
 }
 
 impl From<Refusal> for Problem {

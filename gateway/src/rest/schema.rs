@@ -339,6 +339,8 @@ pub(crate) struct FeedEvent {
     from_id: String,
     /// Whether the backend has written it as the system.
     system: bool,
+    /// True if the backend has sent it in the name of a user, with an id that begins with `answer-`. Absent otherwise.
+    answer: Option<bool>,
     /// The entry that it answers, edits, deletes or reacts to.
     target: Option<u64>,
     /// Its content. Absent if it is deleted or erased.

@@ -187,3 +187,18 @@ async fn a_webhook_gets_signed_batches_and_never_gives_up() {
     }
     assert_eq!(seqs, [1, 2, 3, 4]);
 }
+
+#[tokio::test]
+async fn only_the_answers_of_the_backend_are_marked_as_such() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let room = shop.room("help", &["ada"]).await;
+    for id in ["answer-1", "mail-1"] {
+        shop.done(&format!("PUT rooms/help/messages/{id}"), json!({ "text": "Hi", "from": "ada" })).await;
+    }
+    let forged = json!({ "kind": "message", "body": { "text": "Hi", "answer_id": "answer-1" } });
+    server.send_entry(&shop.sign_in("ada").await, room, forged).await.expect(201);
+    let events = shop.get("rooms/help/entries").await;
+    let messages = events["items"].as_array().unwrap().iter().filter(|event| event["type"] == "message");
+    assert_eq!(json!(messages.map(|event| &event["answer"]).collect::<Vec<_>>()), json!([true, null, null]));
+}

@@ -61,7 +61,7 @@ async fn restricted_users_have_these_routes_and_no_others() {
         GET me/notifications, GET me/push, GET me/sign-in, GET sessions, GET users/{user}/rooms, \
         PATCH me, POST device-codes/{code}/approval, POST me/confirmation, POST me/keys/packages, POST me/recovery-codes, \
         POST me/second-factor-setups, POST me/sso/responses, POST me/sso/{provider}/authorizations, \
-        POST tickets, PUT ROOM/members/{user}/role, PUT direct/{user}, PUT me/avatar, PUT me/digest, PUT me/email, \
+        POST streams, POST tickets, PUT ROOM/members/{user}/role, PUT direct/{user}, PUT me/avatar, PUT me/digest, PUT me/email, \
         PUT me/keys, PUT me/keys/approvals, PUT me/notifications, PUT me/password, \
         PUT me/push";
     let server = server().await;

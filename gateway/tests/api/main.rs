@@ -72,4 +72,5 @@ mod socket_rooms;
 mod socket_slow;
 mod socket_unread;
 mod socket_waiting;
+mod streams;
 mod two_worlds;

@@ -44,7 +44,8 @@ async fn each_scope_allows_its_routes_and_no_others() {
         POST ROOM/group/packages, GET ROOM/group/backup, PUT ROOM/group/backup";
     let files = "GET ROOM/uploads, POST ROOM/uploads, GET /v1/uploads/{upload}, HEAD /v1/uploads/{upload}, \
         PATCH /v1/uploads/{upload}, DELETE /v1/uploads/{upload}, POST ROOM/links";
-    let write = "PUT /v1/me/status, PUT /v1/direct/{user}, POST ROOM/entries, PUT ROOM/entries/{seq}/answer";
+    let write = "PUT /v1/me/status, PUT /v1/direct/{user}, POST ROOM/entries, PUT ROOM/entries/{seq}/answer, \
+        PUT ROOM/streams/{id}, POST /v1/streams, POST ROOM/streams/{id}/stop";
     let join = "GET /v1/rooms/public, POST ROOM/join, POST ROOM/leave, POST /v1/invites/preview";
     for (scope, expected) in [("read", read), ("write", write), ("join", join), ("files", files)] {
         let bot = server.create_bot(&ann, scope, json!({ "scopes": [scope] })).await;

@@ -38,7 +38,7 @@ fn all() -> Vec<Family> {
         mail::read(&MailCounters::default()),
         jobs::read(0, 0, 0),
         files::read(&FileCounters::default()),
-        rooms::read(&RoomCounters::default(), MailboxDepth::default()),
+        rooms::read(&RoomCounters::default(), MailboxDepth::default(), 0),
         notifications::read(&push::PushCounters::default(), 0),
         super::webhooks::read(&integrations::HookCounters::default()),
         database::sqlite(SqliteStats::default()),

@@ -3,7 +3,7 @@
 use actors::counters::{AppendOutcome, MailboxDepth, RoomCounters};
 use telemetry::metrics::Family;
 
-pub(super) fn read(counts: &RoomCounters, waiting: MailboxDepth) -> Vec<Family> {
+pub(super) fn read(counts: &RoomCounters, waiting: MailboxDepth, unfinished: usize) -> Vec<Family> {
     let appends =
         AppendOutcome::ALL.map(|outcome| (outcome.word().to_owned(), counts.appends(outcome).get()));
     vec![
@@ -33,6 +33,16 @@ pub(super) fn read(counts: &RoomCounters, waiting: MailboxDepth) -> Vec<Family> 
             "rookery_propagation_seconds",
             "Time from a commit until the last server with subscribers has confirmed the entries, for a sample",
             &counts.propagation_times,
+        ),
+        Family::gauge(
+            "rookery_streamed_unfinished",
+            "Streamed messages that are being written",
+            unfinished as u64,
+        ),
+        Family::total(
+            "rookery_streamed_checkpoint_bytes",
+            "Bytes stored for unfinished messages",
+            counts.checkpoint_bytes.get(),
         ),
         Family::totals("rookery_appends", "Appends to room logs, by outcome", "outcome", appends),
         Family::histogram(

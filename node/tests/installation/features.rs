@@ -67,6 +67,7 @@ async fn backend(site: &mut Installation) {
     site.rooms.desk = text(&site.send(SHOP, "PUT /v1/backend/rooms/desk", room).await["room_id"]);
     site.send(SHOP, "PUT /v1/backend/webhook", json!({ "url": site.receivers.url(FEED) })).await;
     site.send(SHOP, "PUT /v1/backend/rooms/order/messages/1", json!({ "text": "Shipped" })).await;
+    streamed_message(site).await;
     site.admit(CUSTOMER, Login::Backend).await;
     let (_, download) = site.share_file(CUSTOMER, CUSTOMER, &site.rooms.order, "receipt").await;
     site.model.invariants.push(download);
@@ -76,6 +77,16 @@ async fn backend(site: &mut Installation) {
         &["/users/customer", "/rooms/order", "/rooms/order/members", "/rooms/order/entries"],
     );
     site.watch(CUSTOMER, "/v1", &["/me", "/rooms?limit=100"]);
+}
+
+/// Its checkpoint exists only until the message ends, so the coverage is noted in between.
+async fn streamed_message(site: &mut Installation) {
+    let (start, lease) = ("PUT /v1/backend/rooms/order/streams/2", "1".repeat(32));
+    let started = site.send(SHOP, start, json!({ "lease": lease })).await;
+    site.coverage.note(site.storage.engine(), &site.storage.dump().await);
+    let end = json!({ "stream": started["stream"], "lease": lease, "offset": 0, "text": "On its way", "end": "finished" });
+    site.send(SHOP, "POST /v1/backend/streams", json!({ "additions": [end] })).await;
+    site.model.invariants.push(Probe::shows(SHOP, "/v1/backend/rooms/order/entries", "On its way"));
 }
 
 /// Stores all that a member of the square can store about themselves. Returns the markers in it, which an erasure has to remove.

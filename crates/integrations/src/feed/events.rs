@@ -36,6 +36,8 @@ pub struct FeedEvent {
     from: Option<String>,
     from_id: UserId,
     system: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    answer: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     target: Option<Seq>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -248,6 +250,7 @@ impl<'a> EventReader<'a> {
     }
 
     async fn add(&mut self, item: &FeedItem, entry: Entry) -> Result<(), StoreError> {
+        let answer = self.backend.has_answered_with(item.room, &entry);
         let Entry { seq, at, from, kind, target, body, masked, .. } = entry;
         let membership =
             body.as_ref().filter(|_| kind == Kind::Membership).and_then(|body| body.parse().ok());
@@ -265,7 +268,8 @@ impl<'a> EventReader<'a> {
         };
         let (room, from_id, system) = (item.id.clone(), from, from == self.backend.id.system_user());
         let from = self.subject(from_id).await?;
-        let event = FeedEvent { id, kind, room, seq, at, from, from_id, system, target, body, masked, user };
+        let event =
+            FeedEvent { id, kind, room, seq, at, from, from_id, system, answer, target, body, masked, user };
         self.bytes += event.bytes();
         self.events.push(event);
         Ok(())

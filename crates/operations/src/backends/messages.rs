@@ -3,9 +3,9 @@
 //! Each request has a writer of its own, which follows from what identifies the request. The room stores one entry for a writer and its
 //! counter, so a repeat is recognised in the same way as that of any client.
 
-use actors::rooms::NewEntry;
+use actors::{rooms::NewEntry, streamed::WriteAccess};
 use protocol::{
-    Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
+    Body, Entry, ErrorCode, Kind, LeaseId, RoomId, Seq, UserId, WriterId,
     current::{TRUSTED, UNEDITABLE},
     entry::BodyError,
     mentions::Mentions,
@@ -13,12 +13,13 @@ use protocol::{
 };
 use serde_json::json;
 use store::{
-    backends::{Backend, BackendId, DataObject, ExternalId, OwnData},
+    backends::{ANSWER_ID, Backend, BackendId, DataObject, ExternalId, OwnData},
+    bots::ANSWER_PREFIX,
     readable::Readable,
 };
 use telemetry::TraceContext;
 
-use crate::{context::Operations, error::Error};
+use crate::{context::Operations, error::Error, streamed::NewStream};
 
 /// How often an edit is made again because another one came first.
 const EDIT_TRIES: usize = 10;
@@ -62,6 +63,46 @@ impl Operations {
         message: NewMessage,
     ) -> Result<Seq, Error> {
         let room = backend.room(room);
+        let (user, target, fields) = self.compose(backend, room, id, message).await?;
+        let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
+        self.post_once(room, backend.writer_of_message(room, id), user, (kind, target), to_body(fields)?)
+            .await
+    }
+
+    /// The streamed message with this `id`, which the author of the entry `question` may stop.
+    ///
+    /// # Errors
+    /// `invalid`, `too_large`, `not_found`, and the refusals of an author who is no member or is disabled.
+    pub async fn stream_of_backend(
+        &self,
+        backend: &Backend,
+        (room, id): (&ExternalId, &ExternalId),
+        message: NewMessage,
+        lease: LeaseId,
+        question: Option<Seq>,
+    ) -> Result<NewStream, Error> {
+        let room = backend.room(room);
+        let asked_by = match question.or(message.reply_to) {
+            Some(question) => Some(self.backend_entry(room, question).await?.from),
+            None => None,
+        };
+        let (from, target, fields) = self.compose(backend, room, id, message).await?;
+        let access = WriteAccess {
+            writer: backend.writer_of_message(room, id),
+            account: backend.id.system_user(),
+            lease,
+        };
+        Ok(NewStream { room, access, from, target, asked_by, fields: encode(fields)? })
+    }
+
+    /// The author, the target and the fields of the body of a message.
+    async fn compose(
+        &self,
+        backend: &Backend,
+        room: RoomId,
+        id: &str,
+        message: NewMessage,
+    ) -> Result<(UserId, Option<Seq>, DataObject), Error> {
         let user = match &message.from {
             Some(from) => self.author(backend, room, from).await?,
             None => backend.id.system_user(),
@@ -80,10 +121,10 @@ impl Operations {
             let users = message.mentions.iter().map(|id| backend.user(id)).collect();
             fields.insert("mentions".to_owned(), json!(Mentions { users, room: false }));
         }
-        let body = to_body(changed(fields, MessageChange { text: Some(message.text), own: message.own }))?;
-        let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
-        let writer = backend.derive("message", &[&room.to_bytes(), id.as_bytes()]);
-        self.post_once(room, writer, user, (kind, target), body).await
+        if message.from.is_some() && id.starts_with(ANSWER_PREFIX) {
+            fields.insert(ANSWER_ID.to_owned(), id.into());
+        }
+        Ok((user, target, changed(fields, MessageChange { text: Some(message.text), own: message.own })))
     }
 
     /// Edits a message of the system or of one of the backend's users, in the name of its author.
@@ -103,8 +144,15 @@ impl Operations {
             let newest = versions.pop().ok_or_else(no_message)?;
             let Some(body) = edited(backend, &newest, change.clone())? else { return Ok(()) };
             let writer = backend.derive("edit", &[&room.to_bytes(), &newest.seq.max(previous).to_be_bytes()]);
-            previous =
-                self.post_once(room, writer, newest.from, (Kind::Edit, Some(seq)), body.clone()).await?;
+            previous = self
+                .post_once(
+                    room,
+                    WriterId::from_u128(writer),
+                    newest.from,
+                    (Kind::Edit, Some(seq)),
+                    body.clone(),
+                )
+                .await?;
             if self.backend_entry(room, previous).await?.body == Some(body) {
                 return Ok(());
             }
@@ -134,12 +182,12 @@ impl Operations {
     async fn post_once(
         &self,
         room: RoomId,
-        writer: u128,
+        writer: WriterId,
         user: UserId,
         (kind, target): (Kind, Option<Seq>),
         body: Body,
     ) -> Result<Seq, Error> {
-        let (writer, trace) = (WriterId::from_u128(writer), TraceContext::current());
+        let trace = TraceContext::current();
         Ok(self
             .rooms
             .post_for_backend(room, NewEntry { user, writer, n: 1, kind, target, body, trace })
@@ -201,6 +249,10 @@ fn to_body(fields: DataObject) -> Result<Body, Error> {
     {
         return Err(Error::field("text", "must not be empty"));
     }
+    encode(fields)
+}
+
+fn encode(fields: DataObject) -> Result<Body, Error> {
     Body::new(&fields.into()).map_err(|error| match error {
         BodyError::TooLarge => Error::new(ErrorCode::TooLarge, error.to_string()),
         _ => Error::new(ErrorCode::Invalid, error.to_string()),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{InviteId, Millis, RoomId, UserId};
+use protocol::{InviteId, Millis, RoomId, StreamedId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     documents::Record,
@@ -49,6 +49,8 @@ pub(crate) enum Job {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         author: Option<UserId>,
     },
+    /// Ends a streamed message whose writers have failed.
+    ExpireStream { room: RoomId, id: StreamedId },
     /// Deletes what is stored of invitations and reset links that have expired.
     CleanUpLinks,
     /// Adds the bots that earlier releases have created to the list of all bots.

@@ -130,7 +130,7 @@ async fn answer(
 }
 
 /// The first message of the thread that a message is in, or would begin.
-async fn root_of(rest: &Rest, room: RoomId, user: UserId, seq: Seq) -> Result<Seq, Problem> {
+pub(super) async fn root_of(rest: &Rest, room: RoomId, user: UserId, seq: Seq) -> Result<Seq, Problem> {
     let Entry { kind, target, body, .. } = rest.undeleted_message(user, room, seq).await?.entry;
     Ok(body.and_then(|body| ThreadReply::of(&kind, target, &body)).map_or(seq, |reply| reply.root))
 }
@@ -146,7 +146,12 @@ fn require_durable(room: Option<&RoomRecord>) -> Result<(), Problem> {
 }
 
 /// The user's position, which is created or moved to `after` if it is not there yet.
-async fn at_least(rest: &Rest, room: RoomId, user: UserId, after: Seq) -> Result<Position, Problem> {
+pub(super) async fn at_least(
+    rest: &Rest,
+    room: RoomId,
+    user: UserId,
+    after: Seq,
+) -> Result<Position, Problem> {
     let mut position = Position { user, room, after, seed: WriterId::from_u128(rest.random.bits()) };
     let advance = |stored: Option<Position>| {
         let Some(stored) = stored else { return Some(position.clone()) };

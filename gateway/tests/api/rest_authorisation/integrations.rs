@@ -60,6 +60,7 @@ pub(super) async fn add_to(server: &RestServer, room: RoomId, created_by: UserId
 
 pub(super) fn path(route: &str) -> String {
     let ids = ["{bot}", "{token_id}", "{hook}", "{run}", "{picture}", "{integration}"];
+    let route = route.replace("streams/{id}", &format!("streams/{ID}"));
     ids.iter().fold(route.replace("{command}", "deploy"), |path, name| path.replace(name, &ID.to_string()))
 }
 
@@ -70,12 +71,15 @@ pub(super) fn body(route: &str) -> Option<Value> {
         "/v1/bots/{bot}/tokens" => json!({ "scopes": ["read"] }),
         "/position" => json!({ "after": 1 }),
         "/entries/{seq}/answer" => json!({ "body": { "text": "hi" } }),
+        "/streams/{id}" => json!({ "lease": ID }),
+        "/v1/streams" => json!({ "additions": [] }),
         "/outgoing-hooks" | "/commands" => json!({ "name": "other", "url": "http://127.0.0.1:9/" }),
         "/previews" => json!({ "seqs": [1] }),
         "/previews/settings" => json!({ "enabled": false }),
         "/v1/bots/{bot}"
         | "/v1/bots/{bot}/rooms/{room}"
         | "/v1/feed"
+        | "/streams/{id}/stop"
         | "/v1/hooks/{token}"
         | "/v1/hooks/{token}/github"
         | "/v1/command-responses/{token}"

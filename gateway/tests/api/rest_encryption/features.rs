@@ -41,6 +41,7 @@ async fn plain_files_webhooks_commands_and_previews_stop_and_say_why() {
         ("POST", &resume, Value::Null),
         ("POST", "/commands", wish),
         ("POST", "/commands/deploy/runs", json!({ "text": "now" })),
+        ("PUT", "/streams/1", json!({ "lease": room })),
         ("POST", "/previews", json!({ "seqs": [seq] })),
         ("POST", "/files", json!({ "room": room, "seq": seq, "file": room })),
     ] {

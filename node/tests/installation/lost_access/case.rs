@@ -203,6 +203,12 @@ impl<'a> Case<'a> {
             Holding::BotToken => Attempt::request(bot(), "GET /v1/me", ""),
             Holding::BotHistory => Attempt::request(bot(), &history, NEWS),
             Holding::BotSocket => Attempt::Listen(self.listen(bot()).await),
+            Holding::BotStream => {
+                let (request, body) =
+                    (format!("PUT /v1/rooms/{}/streams/1", self.room), json!({ "lease": self.room }));
+                let shows = text(&send(bot(), &request, body.clone()).await["stream"]);
+                Attempt::Request { token: Some(bot().session().access_token.clone()), request, body, shows }
+            }
             Holding::ExemptBotToken => {
                 let bot = self.create_bot("exempt").await;
                 self.exempt(&id(&bot)).await;

@@ -49,6 +49,7 @@ const fn issued_as(issued: Issued) -> &'static [Holding] {
 const fn granted_by(kind: Kind) -> &'static [Holding] {
     match kind {
         Kind::Bot | Kind::OwnedBot | Kind::BotToken => &[Holding::BotToken],
+        Kind::UnfinishedMessage => &[Holding::BotStream],
         Kind::Exemption => &[Holding::ExemptBotToken, Holding::ExemptWebhook, Holding::ExemptCommand],
         Kind::IncomingHook => &[Holding::IncomingWebhook],
         Kind::OutgoingHook => &[Holding::OutgoingWebhook],

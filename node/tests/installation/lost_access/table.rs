@@ -78,6 +78,8 @@ listed! {
         BotHistory,
         BotSocket,
         BotFileUrl,
+        /// A streamed message that the bot has started.
+        BotStream,
         ExemptBotToken,
         Command,
         ExemptCommand,
@@ -213,7 +215,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::BotToken => bot,
         // The suspension has closed the connection, so the bot has to reconnect.
         Holding::BotSocket if loss == Loss::SuspendedAndBack => NO,
-        Holding::BotHistory | Holding::BotSocket | Holding::BotFileUrl => reads,
+        Holding::BotHistory | Holding::BotSocket | Holding::BotFileUrl | Holding::BotStream => reads,
         Holding::ExemptBotToken => bot_x,
         Holding::OutgoingWebhook => hook,
         Holding::ExemptWebhook => hook_x,
