@@ -6,6 +6,7 @@
 import { backoff, BACKOFF_MAX_MS } from "./connection/backoff.js";
 import { isMessage, textOf } from "./protocol/bodies.js";
 import { defined } from "./runtime/defined.js";
+import { pause, systemClock } from "./runtime/retries.js";
 import type { EntriesGap } from "./messages/entries.js";
 import { mentionsOf } from "./protocol/mentions.js";
 import { Refusal } from "./protocol/refusal.js";
@@ -13,6 +14,13 @@ import type { Rookery } from "./rookery.js";
 import { byteLength, refusalOf, wellFormed } from "./sending/sendable.js";
 import { inThread, threadOf } from "./protocol/threads.js";
 import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./protocol/wire.js";
+import { additionsOf, botDestination } from "./writing/bots.js";
+import { isTextStream, SourceFailure, type TextStream } from "./writing/source.js";
+import { repeating, Writer, type HandlerContext } from "./writing/writer.js";
+
+export { streamMessage, type StreamOptions } from "./writing/bots.js";
+export type { TextItem, TextStream } from "./writing/source.js";
+export type { HandlerContext } from "./writing/writer.js";
 
 /** The position is saved after so many messages: at most these are handled again after a crash. */
 const SAVE_MESSAGES = 20;
@@ -40,6 +48,13 @@ export type BotAnswer = string | { body: Body; kind?: "reply" | "message" | "rea
 /** Returns the answer, or nothing. If it throws, it is called again until it succeeds or the message is deleted; later ones wait. */
 export type BotHandler = (message: BotMessage) => BotAnswer | null | void | Promise<BotAnswer | null | void>;
 
+/** An answer that readers see while it grows. `body` has the fields other than `text`. In an encrypted room, it is skipped. */
+export type StreamedBotAnswer = TextStream | { text: TextStream; body?: Body; kind?: "reply" | "message" };
+
+type HandlerResult = BotAnswer | StreamedBotAnswer | null | void;
+/** A `BotHandler` that may stream its answer. It is also called again if its iterable throws. */
+export type StreamingBotHandler = (message: BotMessage, context: HandlerContext) => HandlerResult | Promise<HandlerResult>;
+
 /** A failure that does not end the bot. */
 export interface BotProblem {
   room: Id;
@@ -66,7 +81,7 @@ export interface BotOptions {
  * It waits for a server that is unreachable or busy. It throws a {@link Refusal} if the token is withdrawn or expires, if the bot may not
  * read or write in the room, or if the client ends.
  */
-export function answerMessages(rookery: Rookery, room: Id, handler: BotHandler, options: BotOptions = {}): Promise<void> {
+export function answerMessages(rookery: Rookery, room: Id, handler: StreamingBotHandler, options: BotOptions = {}): Promise<void> {
   return new RoomBot(rookery, room, handler, options).run();
 }
 
@@ -80,7 +95,7 @@ class RoomBot {
   #over = new AbortController();
 
   constructor(
-    private readonly rookery: Rookery, private readonly room: Id, private readonly handler: BotHandler, private readonly options: BotOptions,
+    private readonly rookery: Rookery, private readonly room: Id, private readonly handler: StreamingBotHandler, private readonly options: BotOptions,
   ) {}
 
   async run(): Promise<void> {
@@ -174,24 +189,45 @@ class RoomBot {
   }
 
   async #handle(entry: Entry): Promise<void> {
-    const answer = await this.#callHandler(entry);
-    if (answer) await this.#send(entry, answer);
+    const writer = new Writer(additionsOf(this.rookery), this.#over.signal);
+    await this.#answer(entry, writer).finally(() => writer.close());
+    await writer.interrupt();
     this.#unsaved += 1;
   }
 
-  async #callHandler(entry: Entry): Promise<BotAnswer | null | void> {
+  async #answer(entry: Entry, writer: Writer): Promise<void> {
     const { rookery, room, handler } = this;
     const key = `${rookery.me}-${room}-${entry.seq}`;
-    for (let attempt = 0; ; attempt++) {
+    for (let failures = 0; ; ) {
       this.#over.signal.throwIfAborted();
       try {
-        return await handler({ key, room, text: textOf(entry), entry });
+        const answer = await SourceFailure.wrap(() => handler({ key, room, text: textOf(entry), entry }, writer.newContext()));
+        if (!answer) return;
+        if (!isStreamed(answer)) return await this.#send(entry, answer);
+        if (await this.#stream(entry, answer, writer)) return;
       } catch (error) {
-        this.#report("retrying", error, entry.seq);
+        if (!(error instanceof SourceFailure) || this.#over.signal.aborted) throw error;
+        this.#report("retrying", error.cause, entry.seq);
+        await this.#pause(backoff(failures++, Math.random));
       }
-      await this.#pause(backoff(attempt, Math.random));
       const { entries: [now] } = await this.#repeat(() => rookery.rest.entries(room, { after: entry.seq - 1 }, 1), entry.seq);
-      if (now?.seq !== entry.seq || !now.body) return null;
+      if (now?.seq !== entry.seq || !now.body) return;
+    }
+  }
+
+  /** Returns false if the text is needed again. */
+  async #stream(entry: Entry, answer: StreamedBotAnswer, writer: Writer): Promise<boolean> {
+    const { text, body = {}, kind = "reply" } = isTextStream(answer) ? { text: answer } : answer;
+    const [seq, root] = [entry.seq, threadOf(entry)];
+    const place = kind === "reply" && { reply_to: root ?? seq, body: root ? inThread(body) : body };
+    const sendWhole = (text: string) => this.#send(entry, { kind, body: { ...body, text } }).then(() => null);
+    const to = botDestination(this.rookery, this.room, `answer-${seq}`, { question: seq, body, ...place }, sendWhole);
+    try {
+      return await writer.write(repeating(to, (request) => this.#repeat(request, seq)), text);
+    } catch (error) {
+      if (!(isAboutAnswer(error, body) || error instanceof TypeError || (error instanceof Refusal && error.code === "encrypted"))) throw error;
+      this.#report("skipped", error, seq);
+      return true;
     }
   }
 
@@ -263,25 +299,15 @@ class RoomBot {
 
   /** Rejects when the bot ends. */
   #pause(ms: number): Promise<void> {
-    const { signal } = this.#over;
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const abort = () => {
-        clearTimeout(timer);
-        reject(signal.reason);
-      };
-      const timer = setTimeout(() => {
-        signal.removeEventListener("abort", abort);
-        resolve();
-      }, ms);
-      signal.addEventListener("abort", abort);
-    });
+    return pause(systemClock, ms, this.#over.signal);
   }
 
   #report(outcome: BotProblem["outcome"], error: unknown, seq?: Seq): void {
     (this.options.onProblem ?? logProblem)({ room: this.room, outcome, error, ...defined({ seq }) });
   }
 }
+
+const isStreamed = (answer: unknown): answer is StreamedBotAnswer => isTextStream(answer) || isTextStream((answer as { text?: unknown }).text);
 
 function logProblem({ room, seq, outcome, error }: BotProblem): void {
   console.error(`room ${room}${seq ? `, message ${seq}` : ""}: ${outcome}:`, error instanceof Refusal ? error.message : error);

@@ -3,7 +3,7 @@ import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { inThread, Rookery, textOf, threadOf, type Body, type Entry, type Id, type Kind, type Platform, type Seq } from "@rookery/sdk";
-import { answerMessages, type BotHandler, type BotOptions, type BotProblem } from "@rookery/sdk/bot";
+import { answerMessages, streamMessage, type BotHandler, type BotOptions, type BotProblem, type StreamingBotHandler } from "@rookery/sdk/bot";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
 import { createBot, type TestBot } from "./botaccounts.js";
@@ -38,7 +38,7 @@ function clientOf(token: string, platform: Partial<Platform> = {}, url = server.
 }
 
 /** Runs a bot. `ended` is its error. */
-function run({ token }: Pick<TestBot, "token">, handler: BotHandler, options: BotOptions = {}, client = clientOf(token)) {
+function run({ token }: Pick<TestBot, "token">, handler: StreamingBotHandler, options: BotOptions = {}, client = clientOf(token)) {
   const problems: BotProblem[] = [];
   const ended = answerMessages(client, room, handler, { onProblem: (problem) => problems.push(problem), ...options }).catch((error: unknown) => error);
   return { client, problems, ended };
@@ -236,4 +236,28 @@ test("a bot catches up under a rate limit: it waits as told, and rarely saves it
   } finally {
     await limited.stop();
   }
+});
+
+test("a bot streams a message and its answers, also in a thread, in several parts and after a failure", async () => {
+  async function* pieces(...texts: string[]) {
+    yield* texts;
+  }
+  async function* failing() {
+    yield { status: "Thinking…" };
+    throw new Error("no model");
+  }
+  const bot = await createBot(ada, room);
+  const root = (await streamMessage(clientOf(bot.token), room, pieces("Ask ", "me")))!;
+  const long = "x".repeat(16_000) + "\n";
+  const results = [failing(), pieces(long, "The rest"), failing(), "Sorry", { text: pieces("Bye"), kind: "message" as const, body: { mood: "glad" } }];
+  await post("reply", inThread({ text: "One" }), root);
+  const second = await say("Two");
+  await say("Three");
+  const { problems } = run(bot, () => results.shift());
+  const answers = await answersUpTo("Bye", bot);
+  expect(answers.map((entry) => [textOf(entry), entry.target, threadOf(entry)])).toEqual([
+    ["Ask me", undefined, null], [long, root, root], ["The rest", root, root], ["Sorry", second, null], ["Bye", undefined, null],
+  ]);
+  expect(answers.at(-1)!.body).toMatchObject({ mood: "glad", streamed: { end: "finished" } });
+  expect(problems).toMatchObject(Array(2).fill({ outcome: "retrying", error: { message: "no model" } }));
 });

@@ -4,17 +4,23 @@ import type { TimelineQuery } from "../messages/pages.js";
 import type { List } from "../rest/resources.js";
 import { threadOf } from "../protocol/threads.js";
 import type { Seq } from "../protocol/wire.js";
+import { systemClock } from "../runtime/retries.js";
+import { Additions } from "../writing/additions.js";
+import { isTextStream, type TextStream } from "../writing/source.js";
+import { writeOnce, type Destination } from "../writing/writer.js";
 import { withText, withTexts } from "./events.js";
 import { idText, path } from "./ids.js";
-import { Listener, type EventHandler, type ListenOptions } from "./listener.js";
+import { Listener, type ListenOptions, type Outgoing, type StreamingEventHandler } from "./listener.js";
 import { backendOf, signToken } from "./signatures.js";
 import { Transport, type Abortable, type BackendPlatform } from "./transport.js";
 import type {
-  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions, TokenOptions,
-  UnreadRoom, UserChange, Webhook,
+  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions,
+  StreamedAnswer, TokenOptions, UnreadRoom, UserChange, Webhook,
 } from "./types.js";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
+/** Between two requests with additions to streamed messages. */
+const ADDITIONS_INTERVAL_MS = 50;
 
 export interface BackendOptions {
   /** For how long a call is retried, and for how long each attempt may take. Default: 30,000. */
@@ -33,6 +39,7 @@ export class Backend {
   #key: string;
   #platform: BackendPlatform;
   #transport: Transport;
+  #additions: Additions;
 
   constructor(server: string, key: string, options: BackendOptions = {}) {
     const url = serverUrl(server ?? "");
@@ -41,13 +48,19 @@ export class Backend {
     this.#key = String(key).trim();
     this.name = backendOf(this.#key);
     this.#platform = {
-      clock: { now: () => performance.now(), setTimeout: (run, ms) => setTimeout(run, ms), clearTimeout: (timer) => clearTimeout(timer as number) },
+      clock: systemClock,
       random: () => Math.random(),
       fetch: (url, init) => fetch(url, init),
       crypto: globalThis.crypto,
       ...options.platform,
     };
     this.#transport = new Transport(this.#platform, url, this.#key, options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    this.#additions = new Additions({
+      clock: this.#platform.clock,
+      intervalMs: ADDITIONS_INTERVAL_MS,
+      newLease: () => this.#platform.crypto.randomUUID().replaceAll("-", ""),
+      post: (body, signal) => this.#transport.attempt("POST", "streams", { body, signal }),
+    });
   }
 
   /** Signs a token with which this user's page signs in. Makes no request. */
@@ -109,18 +122,22 @@ export class Backend {
   }
 
   /** Sends a message as the system, or as the user `from`, and returns its position. */
-  async send(room: ExternalId, text: string, options: SendOptions & Abortable = {}): Promise<Seq> {
-    const { id = this.#platform.crypto.randomUUID(), from, mentions, signal, ...fields } = options;
-    const body = { ...fields, text, from: from === undefined ? undefined : idText(from), mentions: mentions?.map(idText) };
-    return (await this.#transport.call<{ seq: Seq }>("PUT", path`rooms/${room}/messages/${id}`, { body, signal })).seq;
+  send(room: ExternalId, text: string, options?: SendOptions & Abortable): Promise<Seq>;
+  /**
+   * Readers see a `TextStream` while it grows. Resolves when the text has ended or was stopped, with the position of its first message, or
+   * null for an empty text. If the iterable throws or `signal` is aborted, the message ends as `interrupted`, and the call rejects.
+   */
+  send(room: ExternalId, text: string | TextStream, options?: SendOptions & Abortable): Promise<Seq | null>;
+  async send(room: ExternalId, text: string | TextStream, options: SendOptions & Abortable = {}): Promise<Seq | null> {
+    return this.#deliver({ text, to: this.#destination(room, options) }, options.signal);
   }
 
   /** Answers an event: a message with a reply, in its thread if it has one. Only the first answer to an event is stored, from any process. */
-  async answer(event: BackendEvent, answer: Answer, { signal }: Abortable = {}): Promise<Seq> {
-    const { text, ...options } = typeof answer === "string" ? { text: answer } : answer;
-    const root = threadOf({ ...event, kind: event.type });
-    const place = root ? { reply_to: root, thread: true } : ["message", "reply"].includes(event.type) && { reply_to: event.seq };
-    return this.send(event.room, text, { ...options, ...place, id: `answer-${event.id}`, signal });
+  answer(event: BackendEvent, answer: Answer, options?: Abortable): Promise<Seq>;
+  /** Streams the answer as `send` does. The event's author may stop it. */
+  answer(event: BackendEvent, answer: Answer | StreamedAnswer, options?: Abortable): Promise<Seq | null>;
+  async answer(event: BackendEvent, answer: Answer | StreamedAnswer, { signal }: Abortable = {}): Promise<Seq | null> {
+    return this.#deliver(this.#address(event, answer, signal), signal);
   }
 
   /** A page of messages as they are now, with their edits and reactions. Default: the newest 50. */
@@ -142,12 +159,12 @@ export class Backend {
   }
 
   /**
-   * Calls `handler` for each event of all rooms, one at a time, and sends what it returns as the event's answer. It leaves out the system's
-   * own entries. No event is missed and each gets at most one answer, however many copies run and whenever they are killed. The handler
-   * may run twice. Waits for a server that is down; rejects if the key is revoked or lacks a scope.
+   * Calls `handler` for each event of all rooms, in order for each room, and sends what it returns as the event's answer. It leaves out the
+   * system's entries and the backend's answers. No event is missed and each gets at most one answer, however many copies run and whenever
+   * they are killed. The handler may run twice. Waits for a server that is down; rejects if the key is revoked or lacks a scope.
    */
-  listen(handler: EventHandler, options: ListenOptions = {}): Promise<void> {
-    return new Listener(this.#platform, this, handler, options).run();
+  listen(handler: StreamingEventHandler, options: ListenOptions = {}): Promise<void> {
+    return new Listener(this.#platform, this, { additions: this.#additions, address: this.#address.bind(this) }, handler, options).run();
   }
 
   /** The events after a cursor, or from the oldest one that is kept. Waits up to `wait` seconds, at most 25, for the first. */
@@ -180,6 +197,30 @@ export class Backend {
 
   async deleteWebhook(): Promise<void> {
     await this.#transport.call("DELETE", "webhook");
+  }
+
+  #address(event: BackendEvent, answer: Answer | StreamedAnswer, signal?: AbortSignal): Outgoing {
+    const { text, ...options } = typeof answer === "string" || isTextStream(answer) ? { text: answer } : answer;
+    const root = threadOf({ ...event, kind: event.type });
+    const place = root ? { reply_to: root, thread: true } : ["message", "reply"].includes(event.type) && { reply_to: event.seq };
+    return { text, to: this.#destination(event.room, { ...options, ...place, id: `answer-${event.id}`, signal }, event.seq) };
+  }
+
+  #destination(room: ExternalId, options: SendOptions & Abortable, question?: Seq): Destination {
+    const { id: given = this.#platform.crypto.randomUUID(), from, mentions, signal, ...rest } = options;
+    const [id, fields] = [idText(given), { ...rest, from: from === undefined ? undefined : idText(from) }];
+    // Further parts of a long text don't mention the users again.
+    const first = { ...fields, mentions: mentions?.map(idText) };
+    const put = <T>(route: string, body: object) => this.#transport.call<T>("PUT", route, { body, signal });
+    return {
+      id,
+      start: (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? first : fields), question, lease }),
+      sendWhole: async (text) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...first, text })).seq,
+    };
+  }
+
+  #deliver({ text, to }: Outgoing, signal?: AbortSignal): Promise<Seq | null> {
+    return isTextStream(text) ? writeOnce(this.#additions, to, text, this.#transport.timeoutMs, signal) : to.sendWhole(text);
   }
 
   async #allPages<T>(route: string): Promise<T[]> {

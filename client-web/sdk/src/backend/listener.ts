@@ -4,15 +4,26 @@
  */
 import { backoff } from "../connection/backoff.js";
 import { Refusal } from "../protocol/refusal.js";
-import { isTemporary, pause, type Abortable, type BackendPlatform } from "./transport.js";
-import type { Answer, BackendEvent, EventBatch } from "./types.js";
+import { isTemporary, pause } from "../runtime/retries.js";
+import type { Additions } from "../writing/additions.js";
+import { isTextStream, SourceFailure, type TextStream } from "../writing/source.js";
+import { repeating, Writer, type Destination, type HandlerContext } from "../writing/writer.js";
+import { Backlog } from "./backlog.js";
+import type { Abortable, BackendPlatform } from "./transport.js";
+import type { Answer, BackendEvent, EventBatch, StreamedAnswer } from "./types.js";
 
 /** The longest time for which the server holds a request for the feed. */
 const WAIT_S = 25;
+/** With `concurrency`, the feed is not read while so many events are waiting or running. */
+const MAX_BACKLOG = 10_000;
+/** With `concurrency`, the least times between reads of the feed and between saves of the cursor. They leave the rate limit to the answers. */
+const [READ_MS, SAVE_MS] = [50, 250];
 
 type HandlerResult = Answer | false | null | void;
 /** Returns the answer, or nothing. If it throws, it is called again until it succeeds; later events wait. */
 export type EventHandler = (event: BackendEvent) => HandlerResult | Promise<HandlerResult>;
+/** An `EventHandler` that may stream its answer. It is also called again if its iterable throws. */
+export type StreamingEventHandler = (event: BackendEvent, context: HandlerContext) => HandlerResult | StreamedAnswer | Promise<HandlerResult | StreamedAnswer>;
 
 /** A failure that does not stop `listen`. */
 export interface ListenProblem {
@@ -25,9 +36,11 @@ export interface ListenProblem {
 export interface ListenOptions {
   /** The name of the stored cursor. Each loop with another purpose needs its own, of at most 20. Default: `default`. */
   name?: string;
+  /** How many rooms are handled at once. An event waits until the previous answer in its room has ended. Default: 1. */
+  concurrency?: number;
   /** Default: `console.error`. */
   onProblem?(problem: ListenProblem): void;
-  /** Stops the loop without an error, when a running handler has returned. The next start may repeat the events of the last batch. */
+  /** Stops the loop without an error, when the running handlers have returned. Unfinished answers are left to another copy or the next start. */
   signal?: AbortSignal;
 }
 
@@ -39,12 +52,28 @@ interface Feed {
   answer(event: BackendEvent, answer: Answer, options: Abortable): Promise<unknown>;
 }
 
+export interface Outgoing {
+  text: string | TextStream;
+  to: Destination;
+}
+
+/** The private part of `Backend` that streams answers. */
+interface Streams {
+  additions: Additions;
+  address(event: BackendEvent, answer: StreamedAnswer, signal: AbortSignal): Outgoing;
+}
+
+/** A handler would answer its own answers. */
+const isForHandler = ({ system, answer, type }: BackendEvent): boolean => type === "unread" || !(system || answer);
+
+const isStreamed = (result: unknown): result is StreamedAnswer => isTextStream(result) || isTextStream((result as { text?: unknown } | null)?.text);
+
 /** Handlers in JavaScript may return anything by accident, such as the result of their last call. */
 const isAnswer = (result: HandlerResult): result is Answer => !!result && (typeof result === "string" || typeof result.text === "string");
 
 /** What the server would refuse for every event stops the loop instead, which loses no answer. The code `other` comes from a proxy. */
 function isAboutAnswer(error: unknown): boolean {
-  // The answer has an invalid id, or is not JSON.
+  // The answer has an invalid id or item, or is not JSON.
   if (!(error instanceof Refusal)) return error instanceof TypeError;
   if (error.code === "forbidden") return !error.message.includes("lacks the scope");
   return error.status === 413 || (error.status !== 401 && error.code !== "other");
@@ -52,51 +81,146 @@ function isAboutAnswer(error: unknown): boolean {
 
 /** See the top of this file. */
 export class Listener {
+  /** Each task has its own signal, because Node warns of a signal with many listeners. */
+  #tasks = new Map<AbortController, Promise<void>>();
+  #isOver = false;
+  #failure: { error: unknown } | undefined;
+  /** The tasks that wait for a change of the backlog. */
+  #sleepers: (() => void)[] = [];
+
   constructor(
-    private readonly platform: BackendPlatform, private readonly feed: Feed, private readonly handler: EventHandler, private readonly options: ListenOptions,
+    private readonly platform: BackendPlatform, private readonly feed: Feed, private readonly streams: Streams,
+    private readonly handler: StreamingEventHandler, private readonly options: ListenOptions,
   ) {}
 
   async run(): Promise<void> {
-    const { feed, options: { name = "default", signal } } = this;
-    try {
-      let after = await this.#repeat(() => feed.getCursor(name, { signal }));
-      for (;;) {
-        const { events, cursor, gap } = await this.#repeat(() => feed.readFeed(after, { wait: WAIT_S, signal }));
-        if (gap) this.#report("skipped", new Refusal("missing", "events have expired, or the server was restored from a backup", 0));
-        for (const event of events) await this.#handle(event);
-        if (cursor !== after) await this.#repeat(() => feed.putCursor(name, cursor, { signal }));
-        after = cursor;
-      }
-    } catch (error) {
-      if (!signal?.aborted) throw error;
+    const { concurrency = 1, name = "default", signal } = this.options;
+    if (!Number.isInteger(concurrency) || concurrency < 1) throw new RangeError("`concurrency` must be an integer of at least 1");
+    if (signal?.aborted) return;
+    signal?.addEventListener("abort", this.#stop);
+    this.#spawn((signal) => (concurrency > 1 ? this.#runConcurrently(name, concurrency, signal) : this.#runInTurn(name, signal)));
+    while (this.#tasks.size) await Promise.all(this.#tasks.values());
+    signal?.removeEventListener("abort", this.#stop);
+    if (this.#failure) throw this.#failure.error;
+  }
+
+  async #runInTurn(name: string, signal: AbortSignal): Promise<never> {
+    let after = await this.#repeat(() => this.feed.getCursor(name, { signal }), signal);
+    for (;;) {
+      const { events, cursor } = await this.#read(after, signal);
+      for (const event of events) await this.#handle(event, signal);
+      if (cursor !== after) await this.#repeat(() => this.feed.putCursor(name, cursor, { signal }), signal);
+      after = cursor;
     }
   }
 
-  async #handle(event: BackendEvent): Promise<void> {
-    // A handler would answer its own answers.
-    if (event.system && event.type !== "unread") return;
-    const result = await this.#repeat(async () => this.handler(event), event, () => true);
-    if (!isAnswer(result)) return;
+  async #runConcurrently(name: string, concurrency: number, signal: AbortSignal): Promise<never> {
+    const backlog = new Backlog(await this.#repeat(() => this.feed.getCursor(name, { signal }), signal), concurrency);
+    this.#spawn((signal) => this.#saveRegularly(name, backlog, signal));
+    for (;;) {
+      const { events, cursor } = await this.#read(backlog.end, signal);
+      backlog.add(events, cursor);
+      this.#dispatch(backlog);
+      if (backlog.size >= MAX_BACKLOG) this.#report("retrying", new Refusal("too_many", `${MAX_BACKLOG} events are waiting, so the feed is paused`, 0));
+      await this.#until(() => backlog.size < MAX_BACKLOG, signal);
+      await pause(this.platform.clock, READ_MS, signal);
+    }
+  }
+
+  async #saveRegularly(name: string, backlog: Backlog, signal: AbortSignal): Promise<never> {
+    for (let saved = backlog.handled; ; ) {
+      await this.#until(() => backlog.handled !== saved, signal);
+      const cursor = (saved = backlog.handled!);
+      await this.#repeat(() => this.feed.putCursor(name, cursor, { signal }), signal);
+      await pause(this.platform.clock, SAVE_MS, signal);
+    }
+  }
+
+  #dispatch(backlog: Backlog): void {
+    for (;;) {
+      const event = backlog.take();
+      if (!event) return this.#wake();
+      this.#spawn(async (signal) => {
+        // The backlog needs the event unchanged.
+        await this.#handle({ ...event }, signal);
+        backlog.finish(event);
+        this.#dispatch(backlog);
+      });
+    }
+  }
+
+  async #read(after: string | null, signal: AbortSignal): Promise<EventBatch> {
+    const { events, cursor, gap } = await this.#repeat(() => this.feed.readFeed(after, { wait: WAIT_S, signal }), signal);
+    if (gap) this.#report("skipped", new Refusal("missing", "events have expired, or the server was restored from a backup", 0));
+    return { events: events.filter(isForHandler), cursor };
+  }
+
+  async #handle(event: BackendEvent, signal: AbortSignal): Promise<void> {
+    const writer = new Writer(this.streams.additions, signal);
     try {
-      await this.#repeat(() => this.feed.answer(event, result, { signal: this.options.signal }), event);
+      let hasEnded = false;
+      while (!hasEnded) hasEnded = await this.#repeat(() => this.#answer(event, writer, signal), signal, event, (error) => error instanceof SourceFailure);
     } catch (error) {
-      if (this.options.signal?.aborted || !isAboutAnswer(error)) throw error;
+      if (signal.aborted || !isAboutAnswer(error)) throw error;
       this.#report("skipped", error, event);
+    } finally {
+      writer.close();
     }
+    await writer.interrupt();
   }
 
-  async #repeat<T>(work: () => Promise<T>, event?: BackendEvent, mayRetry: (error: unknown) => boolean = isTemporary): Promise<T> {
-    const { platform: { clock, random }, options: { signal } } = this;
+  /** Calls the handler once. Returns false if its text is needed again. */
+  async #answer(event: BackendEvent, writer: Writer, signal: AbortSignal): Promise<boolean> {
+    const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
+    const result = await SourceFailure.wrap(() => this.handler(event, writer.newContext()));
+    if (isStreamed(result)) {
+      const { text, to } = this.streams.address(event, result, signal);
+      return writer.write(repeating(to, repeat), text as TextStream);
+    }
+    if (isAnswer(result)) await repeat(() => this.feed.answer(event, result, { signal }));
+    return true;
+  }
+
+  async #repeat<T>(work: () => Promise<T>, signal: AbortSignal, event?: BackendEvent, mayRetry: (error: unknown) => boolean = isTemporary): Promise<T> {
+    const { clock, random } = this.platform;
     for (let attempt = 0; ; attempt++) {
-      signal?.throwIfAborted();
+      signal.throwIfAborted();
       try {
         return await work();
-      } catch (error) {
-        if (signal?.aborted || !mayRetry(error)) throw error;
+      } catch (thrown) {
+        if (signal.aborted || !mayRetry(thrown)) throw thrown;
+        const error = thrown instanceof SourceFailure ? thrown.cause : thrown;
         this.#report("retrying", error, event);
         await pause(clock, ((error instanceof Refusal && error.retryAfterMs) || 0) + backoff(attempt, random), signal);
       }
     }
+  }
+
+  /** The first task that fails stops all others. */
+  #spawn(task: (signal: AbortSignal) => Promise<void>): void {
+    if (this.#isOver) return;
+    const control = new AbortController();
+    const fail = (error: unknown) => {
+      if (!this.#isOver) this.#failure = { error };
+      this.#stop();
+    };
+    // The task begins after it is registered, because a handler may stop the loop at once.
+    this.#tasks.set(control, Promise.resolve(control.signal).then(task).catch(fail).finally(() => this.#tasks.delete(control)));
+  }
+
+  #stop = (): void => {
+    this.#isOver = true;
+    for (const control of this.#tasks.keys()) control.abort();
+    this.#wake();
+  };
+
+  async #until(holds: () => boolean, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && !holds()) await new Promise<void>((resolve) => this.#sleepers.push(resolve));
+    signal.throwIfAborted();
+  }
+
+  #wake(): void {
+    for (const resolve of this.#sleepers.splice(0)) resolve();
   }
 
   #report(outcome: ListenProblem["outcome"], error: unknown, event?: BackendEvent): void {

@@ -1,11 +1,8 @@
 /** Sends the backend's requests, and repeats them after temporary failures. The server makes all of them idempotent. */
-import { backoff } from "../connection/backoff.js";
 import { within } from "../runtime/deadline.js";
-import type { Clock, Platform } from "../runtime/platform.js";
+import type { Platform } from "../runtime/platform.js";
 import { readAnswer, Refusal } from "../protocol/refusal.js";
-
-/** Keeps waits below 3.2 seconds, because a user of the product may be waiting for the call. */
-const MAX_DOUBLINGS = 3;
+import { retry } from "../runtime/retries.js";
 
 /** What the backend needs from its environment. */
 export interface BackendPlatform extends Pick<Platform, "clock" | "random" | "fetch"> {
@@ -23,42 +20,20 @@ interface CallOptions extends Abortable {
   waitMs?: number;
 }
 
-/** Whether the same request may succeed later. */
-export const isTemporary = (error: unknown): error is Refusal =>
-  error instanceof Refusal && (error.code === "unreachable" || [408, 429].includes(error.status) || (error.status >= 500 && error.status !== 501));
-
-/** Waits for `ms`, or throws as soon as `signal` is aborted. */
-export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  signal?.throwIfAborted();
-  await within(clock, ms, () => new Promise<never>(() => {}), signal).catch(() => {});
-  signal?.throwIfAborted();
-}
-
 /** See the top of this file. */
 export class Transport {
   #key: string;
 
-  constructor(private readonly platform: BackendPlatform, private readonly server: string, key: string, private readonly timeoutMs: number) {
+  constructor(private readonly platform: BackendPlatform, private readonly server: string, key: string, readonly timeoutMs: number) {
     this.#key = key;
   }
 
   /** Throws the last {@link Refusal} if the next attempt would begin after the timeout. */
-  async call<T>(method: string, path: string, options: CallOptions = {}): Promise<T> {
-    const { clock, random } = this.platform;
-    const deadline = clock.now() + this.timeoutMs;
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await this.#attempt(method, path, options);
-      } catch (error) {
-        if (!isTemporary(error)) throw error;
-        const wait = (error.retryAfterMs ?? 0) + backoff(Math.min(attempt, MAX_DOUBLINGS), random);
-        if (clock.now() + wait >= deadline) throw error;
-        await pause(clock, wait, options.signal);
-      }
-    }
+  call<T>(method: string, path: string, options: CallOptions = {}): Promise<T> {
+    return retry(this.platform, this.timeoutMs, () => this.attempt(method, path, options), options.signal);
   }
 
-  async #attempt<T>(method: string, path: string, { body, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
+  async attempt<T>(method: string, path: string, { body, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
     signal?.throwIfAborted();
     const { clock, fetch } = this.platform;
     const search = String(new URLSearchParams(Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]))));

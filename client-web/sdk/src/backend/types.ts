@@ -3,6 +3,7 @@ import type { TimelinePage } from "../messages/pages.js";
 import type { Profile } from "../rest/resources.js";
 import type { WithOwnData } from "../protocol/owndata.js";
 import type { Body, Id, Kind, Millis, Role, Seq } from "../protocol/wire.js";
+import type { TextStream } from "../writing/source.js";
 
 /** The product's own id of a user, room or message: 1 to 255 bytes. 42 and "42" are the same; responses have the text. */
 export type ExternalId = string | number | bigint;
@@ -75,6 +76,8 @@ export interface MessageChange extends WithOwnData<"message"> {
 }
 /** A text is sent by the system. */
 export type Answer = string | ({ text: string } & Omit<SendOptions, "id" | "reply_to" | "thread">);
+/** An answer that readers see while it grows. */
+export type StreamedAnswer = TextStream | ({ text: TextStream } & Omit<SendOptions, "id" | "reply_to" | "thread">);
 
 /** Its items name users by the ids that clients see. The profiles of this backend's users have its own ids, too. */
 export interface BackendMessages extends TimelinePage {
@@ -94,6 +97,8 @@ export interface BackendEvent {
   from: string | null;
   from_id: Id;
   system: boolean;
+  /** The backend has sent this message as an answer, in the name of a user. */
+  answer?: boolean;
   target?: Seq;
   /** The text of the body; empty if there is none. */
   text: string;

@@ -1,0 +1,115 @@
+/** Reads the application's iterable, and only as far as the current message has space. */
+import { Refusal } from "../protocol/refusal.js";
+import { DEFAULT_LIMITS } from "../protocol/wire.js";
+import type { Draft, End } from "./draft.js";
+import { Splitter } from "./splitter.js";
+
+const STATUS_CHARACTERS = 200;
+
+/** More text, or what the writer is doing until the next text. Empty items are skipped. */
+export type TextItem = string | { status: string } | null | undefined;
+/** A text that readers see while it grows. */
+export type TextStream = AsyncIterable<TextItem> | Generator<TextItem, unknown, undefined>;
+
+/** Not every iterable counts, because a handler may return an array by accident. */
+export const isTextStream = (value: unknown): value is TextStream =>
+  Symbol.asyncIterator in Object(value) || Object.prototype.toString.call(value) === "[object Generator]";
+
+/** The application's code has thrown `cause`, which may itself be a `Refusal` of another call. */
+export class SourceFailure extends Error {
+  static async wrap<T>(call: () => T | Promise<T>): Promise<T> {
+    try {
+      return await call();
+    } catch (cause) {
+      throw new SourceFailure("the application has failed to produce the text", { cause });
+    }
+  }
+}
+
+const wellFormed = (text: string): string => text.replace(/\p{Surrogate}/gu, "\ufffd");
+
+function shortened(status: string): string {
+  const characters = [...wellFormed(status).replace(/\p{Control}+/gu, " ").trim()];
+  return characters.length > STATUS_CHARACTERS ? `${characters.slice(0, STATUS_CHARACTERS - 1).join("")}…` : characters.join("");
+}
+
+export class Source {
+  isStarted = false;
+  isClosed = false;
+  #isDone = false;
+  #iterator: AsyncIterator<unknown> | Iterator<unknown>;
+  /** Text that is read, but in no message yet. */
+  #buffer = "";
+  /** The first half of a surrogate pair with which the last item has ended. */
+  #half = "";
+  #splitter = new Splitter();
+
+  /** `onCancel` is called if the source is closed before its end. */
+  constructor(items: TextStream, private readonly onCancel: () => void) {
+    this.#iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items;
+  }
+
+  /** Writes into a draft and finishes it. The first call leaves out `stored`, if the text begins with that. */
+  async fill(draft: Draft, capacity: number, stored: string, whenFull: End): Promise<void> {
+    if (!this.isStarted) {
+      this.isStarted = true;
+      await this.#skip(stored, draft);
+    }
+    this.#splitter.begin(capacity);
+    while (!this.isClosed) {
+      const text = this.#splitter.take(this.#buffer);
+      this.#buffer = this.#buffer.slice(text.length);
+      if (text) draft.append(text);
+      if (this.#buffer || this.#isDone) return draft.finish(this.#buffer ? whenFull : "finished");
+      await this.#read(draft);
+    }
+  }
+
+  /** The whole text, for an ordinary message. */
+  async collect(): Promise<string> {
+    while (!this.#isDone && !this.isClosed) {
+      await this.#read();
+      if (this.#buffer.length > DEFAULT_LIMITS.body_bytes) throw new Refusal("too_large", "the text can't be streamed here, and exceeds one message", 0);
+    }
+    return this.#buffer;
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    if (this.#isDone) return;
+    this.onCancel();
+    // Not awaited: a generator returns only after its pending `next()`, which may hang. It usually throws because of the abort.
+    (async () => this.#iterator.return?.())().catch(() => {});
+  }
+
+  async #skip(stored: string, draft: Draft): Promise<void> {
+    let equal = 0;
+    while (equal < stored.length) {
+      if (!this.isClosed) await this.#read(draft);
+      const compared = this.#buffer.slice(0, stored.length - equal);
+      if (this.#isDone || this.isClosed || !stored.startsWith(compared, equal)) {
+        this.#buffer = stored.slice(0, equal) + this.#buffer;
+        return;
+      }
+      equal += compared.length;
+      this.#buffer = this.#buffer.slice(compared.length);
+    }
+  }
+
+  async #read(draft?: Draft): Promise<void> {
+    const { done, value } = await SourceFailure.wrap(() => this.#iterator.next());
+    if (done) {
+      this.#isDone = true;
+      this.#buffer += wellFormed(this.#half);
+    } else if (typeof value === "string") {
+      const text = this.#half + value;
+      this.#half = /[\ud800-\udbff]$/.exec(text)?.[0] ?? "";
+      this.#buffer += wellFormed(text.slice(0, text.length - this.#half.length));
+    } else if (value != null) {
+      const { status } = value as { status?: unknown };
+      if (typeof status !== "string") throw new TypeError(`an item of a streamed text must be a string or { status }, but this is of type ${typeof value}`);
+      draft?.setStatus(shortened(status));
+    }
+  }
+}
