@@ -79,7 +79,7 @@ class Exchange(BaseHTTPRequestHandler):
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.handle(self)
 
-    do_PUT = do_POST = do_GET
+    do_CONNECT = do_PUT = do_POST = do_GET
 
     def respond(self, status: int, body="", headers=()):
         content = (body if isinstance(body, str) else json.dumps(body)).encode()

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 from itertools import count
+from unittest.mock import ANY
 
 import pytest
 
@@ -63,18 +64,36 @@ def test_a_bot_answers_what_users_have_written_since_it_joined_also_in_threads_a
     assert [entry["body"]["text"] for entry in ada.answers(later, id)] == ["THREE"]
 
 
-def test_a_generator_is_refused_and_an_async_handler_answers(ada):
+def test_an_async_handler_answers(ada):
     async def shout(message):
         return message.text.upper()
 
     id, token = ada.create_bot()
     room = ada.create_room(id)
     seq = ada.say(room, "one")
-    with pytest.raises(TypeError, match="yield"):
-        Bot(ada.url, token).listen(lambda message: (word for word in message.text))
     with running(Bot(ada.url, token).listen, shout, interval=0.2):
         ada.wait_until_handled(room, token, seq)
     assert [entry["body"]["text"] for entry in ada.answers(room, id)] == ["ONE"]
+
+
+def test_a_bot_streams_in_a_thread_while_its_answer_in_another_room_hangs(ada):
+    id, token = ada.create_bot()
+    bot, slow, room, signals = Bot(ada.url, token), ada.create_room(id), ada.create_room(id), []
+
+    def spell(message, stopped):
+        signals.append(stopped)
+        yield from message.text
+        if message.room == slow:
+            stopped.wait(PATIENCE)
+
+    root = bot.send(room, iter(["Ask ", "me"]))
+    ada.say(slow, "essay")
+    with running(bot.listen, spell, interval=0.2, concurrency=2):
+        until(lambda: signals)
+        ada.wait_until_handled(room, token, ada.say(room, "two", thread=root))
+    (answer,) = ada.answers(room, id)
+    assert (answer["target"], answer["body"]) == (root, {"text": "two", "thread": True, "streamed": {"id": ANY, "end": "finished"}})
+    assert [signal.is_set() for signal in signals] == [True, False]
 
 
 def test_a_failing_handler_holds_up_only_its_room_until_the_message_is_deleted(ada):

@@ -1,11 +1,15 @@
 """When `listen` answers, repeats, skips and stores its cursor."""
 
 import asyncio
+import io
+from functools import partial, wraps
 from threading import Event as Flag
 
 import pytest
 
 from rookery import Batch, Event, Refusal, listener, transport
+from rookery.handlers import with_signal
+from servers import PATIENCE, running, until
 
 
 @pytest.fixture(autouse=True)
@@ -44,7 +48,8 @@ class Source:
         self.stop.set()
 
     def listen(self, handler=None):
-        listener.listen(self, handler or (lambda event: self.step("handle", event.id) or "Thanks"), "default", 0, self.stop)
+        handler = handler or (lambda event: self.step("handle", event.id) or "Thanks")
+        listener.Listener(self, None, None, handler).run("default", 0, self.stop, 1)
         return self.steps
 
 
@@ -77,8 +82,9 @@ def test_stopping_within_a_batch_keeps_the_cursor():
     assert source.listen(lambda _: source.stop.set() or "Thanks") == ["read stored", "answer a"]
 
 
-def test_a_result_that_is_no_answer_is_ignored():
-    assert Source(message("a")).listen(lambda _: 200) == ["read stored", "save end"]
+@pytest.mark.parametrize("result", [200, ["row"], io.BytesIO(b"a response")])
+def test_a_result_that_is_no_answer_is_ignored(result):
+    assert Source(message("a")).listen(lambda _: result) == ["read stored", "save end"]
 
 
 def test_a_gap_is_logged(caplog):
@@ -102,21 +108,63 @@ def test_an_async_handler_is_awaited_and_repeated_on_one_loop(is_in_loop):
     assert [loop.is_closed() for loop in loops] == [True]
 
 
-def generator(_):
-    yield "Thanks"
+@pytest.mark.parametrize("concurrency", [1, 2])
+def test_a_handler_that_exits_keeps_the_cursor(concurrency):
+    async def exiting(_):
+        raise SystemExit
+
+    source = Feed("a1")
+    with pytest.raises(SystemExit):
+        source.listen(exiting, Flag(), concurrency)
+    assert source.saved == "0"
 
 
-async def async_generator(_):
-    yield "Thanks"
+def test_the_own_answers_are_left_out_but_not_that_they_are_unread():
+    source = Source(message("a", answer=True), message("b", answer=True, type="unread"))
+    assert source.listen() == ["read stored", "handle b", "answer b", "save end"]
 
 
-async def exiting(_):
-    raise SystemExit
+def test_only_a_handler_that_requires_the_stop_signal_receives_it():
+    def decorated(handler, *added):
+        return wraps(handler)(lambda *arguments: handler(*arguments, *added))
+
+    for handler in (lambda event, flag: flag, decorated(lambda event, stopped: stopped)):
+        assert with_signal(handler)("event", "signal") == "signal"
+    for handler in (lambda event, db="db": db, partial(lambda db, event: db, "db"), decorated(lambda event, db: db, "db")):
+        assert with_signal(handler)("event", "signal") == "db"
+    assert with_signal(str)("event", "signal") == "event"
 
 
-@pytest.mark.parametrize(("handler", "error"), [(generator, TypeError), (async_generator, TypeError), (exiting, SystemExit)])
-def test_a_handler_that_cannot_finish_keeps_the_cursor(handler, error):
-    source = Source(message("a"))
-    with pytest.raises(error):
-        source.listen(handler)
-    assert source.steps == ["read stored"]
+class Feed:
+    """A batch for each event, whose room is the first letter of its id. A cursor is a number of events."""
+
+    def __init__(self, *ids):
+        self._events, self.saved, self.read = [message(id, room=id[0]) for id in ids], "0", 0
+
+    def get_cursor(self, name):
+        return self.saved
+
+    def put_cursor(self, name, cursor):
+        self.saved = cursor
+
+    def read_feed(self, after, *, wait):
+        events = self._events[int(after) :][:1]
+        self.read = int(after) + len(events)
+        if not events:
+            Flag().wait(0.01)
+        return Batch(events=events, cursor=str(self.read))
+
+    def listen(self, handler, stop, concurrency=2):
+        listener.Listener(self, None, None, handler).run("default", 0, stop, concurrency)
+
+
+def test_a_slow_event_holds_up_its_room_and_the_cursor_but_other_rooms_only_when_the_backlog_is_full(monkeypatch, caplog):
+    monkeypatch.setattr(listener, "MAX_BACKLOG", 3)
+    feed, seen, release = Feed("b1", "a1", "a2", "b2", "a3", "b3"), [], Flag()
+    with running(feed.listen, lambda event: seen.append(event.id) or (event.id == "a1" and release.wait(PATIENCE))):
+        until(lambda: feed.read >= 5 and len(seen) >= 3 and feed.saved != "0")
+        assert (sorted(seen), feed.saved, feed.read) == (["a1", "b1", "b2"], "1", 5)
+        release.set()
+        until(lambda: feed.saved == "6")
+    assert [id for id in seen if id[0] == "a"] == ["a1", "a2", "a3"]
+    assert "the feed is paused" in caplog.text

@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import socket
 import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -10,7 +11,7 @@ from threading import Event
 import pytest
 
 from rookery import Backend, Bot, Refusal, transport
-from servers import PATIENCE, serving
+from servers import PATIENCE, Exchange, serving
 
 KEY = "rkk_shop_" + "a" * 48
 
@@ -48,6 +49,40 @@ def test_a_message_is_repeated_unchanged_after_each_transient_failure():
         assert [(request.path, request.body) for request in requests] == [(requests[0].path, b'{"text":"Hello"}')] * 6
         chat.send("order-17", "Hello")
         assert requests[-1].path != requests[0].path
+
+
+def test_a_connection_is_reused_until_the_server_closes_it_but_not_by_a_copy_or_a_forked_process(monkeypatch):
+    monkeypatch.setattr(Exchange, "protocol_version", "HTTP/1.1")
+    # A repetition with backoff would miss the deadline.
+    monkeypatch.setattr(transport, "backoff", lambda: iter([PATIENCE]))
+
+    def respond_and_close(exchange):
+        exchange.respond(200, {})
+        exchange.close_connection = True
+
+    with scripted((204,), (200, {}), respond_and_close, (204,)) as (chat, requests):
+        for _ in range(4):
+            chat.ban("order-17", 42)
+        pickle.loads(pickle.dumps(chat)).ban("order-17", 42)
+        monkeypatch.setattr("os.getpid", lambda: 0)
+        chat.ban("order-17", 42)
+    # The server has one `Exchange` for each connection.
+    assert [requests.index(request) for request in requests] == [0, 0, 0, 3, 4, 5]
+
+
+@pytest.mark.parametrize("no_proxy", ["other.example", "127.0.0.1"])
+def test_https_proxy_is_asked_for_a_tunnel_without_the_key_unless_no_proxy_names_the_server(monkeypatch, no_proxy):
+    monkeypatch.setattr(transport, "backoff", lambda: iter([PATIENCE]))
+    requests = []
+    with serving(lambda exchange: requests.append(exchange) or exchange.respond(403)) as proxy, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        server = f"127.0.0.1:{closed.getsockname()[1]}"
+        monkeypatch.setenv("https_proxy", proxy.replace("//", "//ada:p%40ss@"))
+        monkeypatch.setenv("no_proxy", no_proxy)
+        with pytest.raises(Refusal, match="unreachable"):
+            Backend(f"https://{server}", KEY).get_user(42)
+    seen = [(one.command, one.path, one.headers["Proxy-Authorization"], one.headers["Authorization"]) for one in requests]
+    assert seen == ([] if no_proxy == "127.0.0.1" else [("CONNECT", server, "Basic YWRhOnBAc3M=", None)])
 
 
 def test_a_rate_limit_is_waited_for():

@@ -10,7 +10,7 @@ Calls block. In an asynchronous program, run them with `asyncio.to_thread`.
 from .backend import Backend
 from .bot import Bot, Message
 from .errors import InvalidSignature, Refusal
-from .models import Answer, Batch, CurrentMessage, Event, Id, Member, MessagePage, Room, Unread, User, Webhook
+from .models import Answer, Batch, CurrentMessage, Event, Id, Member, MessagePage, Room, TextItem, TextStream, Unread, User, Webhook
 from .webhooks import verify_webhook
 
 __all__ = [
@@ -27,6 +27,8 @@ __all__ = [
     "MessagePage",
     "Refusal",
     "Room",
+    "TextItem",
+    "TextStream",
     "Unread",
     "User",
     "Webhook",

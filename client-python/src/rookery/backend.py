@@ -2,14 +2,22 @@
 
 import ssl
 from collections.abc import Iterable, Iterator
+from functools import partial
 from threading import Event as Flag
-from typing import Any
+from typing import Any, cast
 from uuid import uuid4
 
 from . import listener, tokens
 from .listener import MAX_WAIT, Handler
-from .models import Answer, Batch, Event, Id, Json, Member, MessagePage, Role, Room, Unread, User, Webhook, parse
+from .models import Answer, Batch, Event, Id, Json, Member, MessagePage, Role, Room, TextStream, Unread, User, Webhook, parse
+from .process import PerProcess
 from .transport import Transport, given, path, text_of_id
+from .writing.additions import Additions
+from .writing.source import is_text_stream
+from .writing.writer import Destination, write_once
+
+# Seconds between two requests with additions to streamed messages.
+ADDITIONS_INTERVAL = 0.05
 
 
 class Backend:
@@ -23,6 +31,7 @@ class Backend:
         self.name = tokens.backend_of(key)
         self._key = key
         self._transport = Transport(server, key, timeout, ssl_context)
+        self._additions = PerProcess(partial(Additions, self._transport, path("backend", "streams"), ADDITIONS_INTERVAL))
 
     def token(self, user: Id, *, name: str | None = None, picture: str | None = None, lifetime: int = 600) -> str:
         """Signs a token with which this user's page signs in, for `lifetime` seconds. Makes no request."""
@@ -99,7 +108,7 @@ class Backend:
     def send(
         self,
         room: Id,
-        text: str,
+        text: str | TextStream,
         *,
         id: Id | None = None,
         from_: Id | None = None,
@@ -112,29 +121,21 @@ class Backend:
         """Sends a message as the system, or as the user `from_`, and returns its `seq`.
 
         A room stores only the first message with an `id`. Without one, each call sends a new message.
-        """
-        sender = None if from_ is None else text_of_id(from_)
-        message = given(text=text, reply_to=reply_to, thread=thread, mentions=_ids(mentions), data=data, trusted=trusted)
-        message |= given(**{"from": sender})
-        return int(self._call("PUT", "rooms", room, "messages", uuid4() if id is None else id, body=message)["seq"])
 
-    def answer(self, event: Event, answer: str | Answer) -> int:
-        """Answers an event: a message with a reply, in its thread if it has one. Only the first answer is stored, from any process."""
-        if isinstance(answer, str):
+        Readers see the text of a generator while it grows. The call returns when that text has ended or was stopped, with the `seq` of
+        its first message, or 0 for an empty text. If the generator raises, the message ends as `interrupted`, and the call raises.
+        """
+        fields = _fields(from_, mentions, reply_to=reply_to, thread=thread, data=data, trusted=trusted)
+        return self._deliver(self._destination(room, text_of_id(uuid4() if id is None else id), fields), text)
+
+    def answer(self, event: Event, answer: str | TextStream | Answer) -> int:
+        """Answers an event: a message with a reply, in its thread if it has one. Only the first answer is stored, from any process.
+
+        A generator is streamed as in `send`, and the event's author may stop it.
+        """
+        if not isinstance(answer, Answer):
             answer = Answer(answer)
-        seq = event.seq if event.type in ("message", "reply") else None
-        in_thread = event.type == "reply" and event.body.get("thread") is True
-        return self.send(
-            event.room,
-            answer.text,
-            id=f"answer-{event.id}",
-            from_=answer.from_,
-            reply_to=event.target if in_thread else seq,
-            thread=in_thread or None,
-            mentions=answer.mentions,
-            data=answer.data,
-            trusted=answer.trusted,
-        )
+        return self._deliver(self._address(event, answer), answer.text)
 
     def messages(
         self,
@@ -175,18 +176,25 @@ class Backend:
         """Yields batches of events until `stop` is set, and waits for a server that is unreachable. Store each `cursor` yourself."""
         return listener.batches(self, after, wait, stop or Flag())
 
-    def listen(self, handler: Handler, *, name: str = "default", wait: int = MAX_WAIT, stop: Flag | None = None) -> None:
-        """Calls `handler` for each event, one at a time, and sends what it returns as the event's answer, until `stop` is set.
+    def listen(
+        self, handler: Handler, *, name: str = "default", wait: int = MAX_WAIT, stop: Flag | None = None, concurrency: int = 1
+    ) -> None:
+        """Calls `handler` for each event, in order for each room, and sends what it returns as the event's answer, until `stop` is set.
 
         The server stores the cursor under `name`. No event is left out and each gets at most one answer, however many copies run and
-        whenever they are killed. The handler may run twice. If it raises, it is called again, and later events wait. The system's
-        own entries are not passed to it. Failures go to the logger `rookery`. Stopping takes up to `wait` seconds.
+        whenever they are killed. The handler may run twice. If it or its generator raises, it is called again, and later events wait.
+        The system's entries and the backend's answers are not passed to it. Failures go to the logger `rookery`. Stopping takes up to
+        `wait` seconds.
+
+        Args:
+            handler: If it requires a second argument, `stopped`, it receives a `threading.Event`. That is set when the text of its
+                generator is no longer needed.
+            concurrency: How many rooms are handled at once. Above 1, handlers run in other threads.
 
         Raises:
             Refusal: The key is wrong, was revoked, or lacks a scope.
-            TypeError: The handler is a generator.
         """
-        listener.listen(self, handler, name, wait, stop or Flag())
+        listener.Listener(self, self._additions.get(), self._address, handler).run(name, wait, stop or Flag(), concurrency)
 
     def get_cursor(self, name: str) -> str | None:
         cursor: str | None = self._call("GET", "cursors", name)["cursor"]
@@ -210,6 +218,30 @@ class Backend:
     def delete_webhook(self) -> None:
         self._call("DELETE", "webhook")
 
+    def _address(self, event: Event, answer: Answer) -> Destination:
+        in_thread = event.type == "reply" and event.body.get("thread") is True
+        reply_to = event.target if in_thread else event.seq if event.type in ("message", "reply") else None
+        fields = _fields(
+            answer.from_, answer.mentions, reply_to=reply_to, thread=in_thread or None, data=answer.data, trusted=answer.trusted
+        )
+        return self._destination(event.room, f"answer-{event.id}", fields, event.seq)
+
+    def _destination(self, room: Id, id: str, fields: Json, question: int | None = None) -> Destination:
+        def start(part: str, lease: str) -> Any:
+            # Further parts of a long text don't mention the users again.
+            kept = {name: value for name, value in fields.items() if part == id or name != "mentions"}
+            return self._call("PUT", "rooms", room, "streams", part, body=kept | given(lease=lease, question=question))
+
+        def send_whole(text: str) -> int:
+            return int(self._call("PUT", "rooms", room, "messages", id, body=given(text=text) | fields)["seq"])
+
+        return Destination(id, start, send_whole)
+
+    def _deliver(self, to: Destination, text: str | TextStream) -> int:
+        if is_text_stream(text):
+            return write_once(self._additions.get(), to, text, self._transport.timeout) or 0
+        return to.send_whole(cast(str, text)) or 0
+
     def _call(self, method: str, *segments: Id, body: Json | None = None, query: Json | None = None) -> Any:
         return self._transport.request(method, path("backend", *segments), body, query=query)
 
@@ -220,6 +252,10 @@ class Backend:
             yield from page["items"]
             if not (cursor := page.get("next")):
                 return
+
+
+def _fields(from_: Id | None, mentions: Iterable[Id] | None, **others: object) -> Json:
+    return given(**others, mentions=_ids(mentions), **{"from": None if from_ is None else text_of_id(from_)})
 
 
 def _ids(ids: Iterable[Id] | None) -> list[str] | None:

@@ -8,16 +8,23 @@ import logging
 import ssl
 import time
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
+from contextvars import copy_context
 from dataclasses import dataclass, field
+from functools import partial
 from threading import Event as Flag
-from typing import TypeAlias
+from threading import Semaphore, Thread
+from typing import Any, TypeAlias, cast
 from uuid import uuid4
 
-from .errors import Refusal
-from .handlers import Runner, UnusableHandler
-from .models import Json, text_of
+from .errors import Refusal, Stopped
+from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
+from .models import Json, TextStream, text_of
+from .process import PerProcess
 from .transport import Transport, backoff, path
+from .writing.additions import Additions
+from .writing.source import InvalidItem, is_text_stream
+from .writing.writer import Destination, Writer, write_once
 
 log = logging.getLogger("rookery")
 
@@ -27,6 +34,8 @@ CATCH_UP_INTERVAL = 0.5
 SAVE_ENTRIES = 20
 # Authors of whom it is remembered whether they are bots. Beyond that, all are looked up again.
 AUTHORS = 10_000
+# Seconds between two requests with additions to streamed messages. A bot may make 20 requests a second.
+ADDITIONS_INTERVAL = 0.1
 # Refusals that repeating the answer can't change.
 FINAL_CODES = ("invalid", "not_found", "too_large", "encrypted")
 
@@ -46,8 +55,9 @@ class Message:
     body: Json
 
 
-BotHandler: TypeAlias = Callable[[Message], str | Json | Awaitable[str | Json | None] | None]
-"""Returns the text or the body of a reply, or `None`."""
+Reply: TypeAlias = str | TextStream | Json | None
+BotHandler: TypeAlias = Callable[[Message], Reply | Awaitable[Reply]] | Callable[[Message, Flag], Reply | Awaitable[Reply]]
+"""Returns the text or the body of a reply, or `None`. The text may be a generator, also within a body."""
 
 
 class Bot:
@@ -55,10 +65,21 @@ class Bot:
 
     def __init__(self, server: str, token: str, *, timeout: float = 30, ssl_context: ssl.SSLContext | None = None) -> None:
         self._transport = Transport(server, token, timeout, ssl_context)
+        self._additions = PerProcess(partial(Additions, self._transport, path("streams"), ADDITIONS_INTERVAL))
 
-    def send(self, room: str, content: str | Json) -> int | None:
-        """Sends a text or a body. Returns its `seq`, unless the server only knows that an earlier attempt was stored."""
-        entry = {"kind": "message", "body": _body(content), "writer": uuid4().hex, "n": 1}
+    def send(self, room: str, content: str | TextStream | Json) -> int | None:
+        """Sends a text or a body. Returns its `seq`, unless the server only knows that an earlier attempt was stored.
+
+        A generator is streamed as in `Backend.send`. If it yields no text, the result is `None`.
+        """
+        body = _body(content)
+        if not is_text_stream(text := body.get("text")):
+            return self._post(room, body)
+        to = _destination(self._transport, room, uuid4().hex, body, partial(self._post, room))
+        return write_once(self._additions.get(), to, text, self._transport.timeout)
+
+    def _post(self, room: str, body: Json) -> int | None:
+        entry = {"kind": "message", "body": body, "writer": uuid4().hex, "n": 1}
         try:
             return int(self._transport.request("POST", path("rooms", room, "entries"), entry)["seq"])
         except Refusal as refusal:
@@ -66,7 +87,9 @@ class Bot:
                 raise
             return None
 
-    def listen(self, handler: BotHandler, *, include_bots: bool = False, interval: float = 1, stop: Flag | None = None) -> None:
+    def listen(
+        self, handler: BotHandler, *, include_bots: bool = False, interval: float = 1, stop: Flag | None = None, concurrency: int = 1
+    ) -> None:
         """Calls `handler` for each message in the bot's durable rooms, in order for each room, until `stop` is set.
 
         Each message gets at most one answer and none is left out, however many copies run and whenever they are killed. The handler
@@ -74,15 +97,18 @@ class Bot:
         Encrypted messages are skipped. Failures go to the logger `rookery`.
 
         Args:
+            handler: It may require a second argument, as in `Backend.listen`.
             include_bots: Also handles messages of other bots and of webhooks. Two such bots can answer each other for ever.
             interval: Seconds between two requests for new messages.
+            concurrency: How many rooms are handled at once. Above 1, handlers run in other threads.
 
         Raises:
             Refusal: The token is wrong, was revoked, has expired, or lacks the scope `read`.
-            TypeError: The handler is a generator.
         """
-        with closing(Runner()) as runner:
-            _Listener(self._transport, lambda message: runner.call(handler, message), include_bots, stop or Flag()).run(interval)
+        check_concurrency(concurrency)
+        stop = stop or Flag()
+        with closing(Runner()) as runner, closing(_Workers(concurrency, stop)) as workers:
+            _Listener(self._transport, self._additions.get(), runner, workers, handler, include_bots).run(interval, stop)
 
 
 @dataclass
@@ -92,18 +118,63 @@ class _Room:
     saved: int
     retry_at: float = 0
     pauses: Iterator[float] = field(default_factory=backoff)
+    writer: Writer | None = None
+    """Of the entry after `handled`."""
+
+
+class _Workers:
+    """Runs at most one task for each room. With a concurrency of 1, it uses the caller's thread."""
+
+    def __init__(self, concurrency: int, stop: Flag) -> None:
+        self._is_inline = concurrency == 1
+        # Threads must also stop after a failure, which leaves the caller's flag as it is.
+        self.stop = stop if self._is_inline else Flag()
+        self._slots = Semaphore(concurrency)
+        self._threads: dict[str, Thread] = {}
+        self._failures: list[BaseException] = []
+
+    def start(self, room: str, task: Callable[[], None]) -> None:
+        """Does nothing if the room is busy: the feed returns its entries again."""
+        if self._is_inline:
+            task()
+        elif room not in self._threads:
+            thread = Thread(target=copy_context().run, args=(self._run, task), name="rookery-listener", daemon=True)
+            thread.start()
+            self._threads[room] = thread
+
+    def collect(self) -> None:
+        """Frees the rooms whose tasks have returned, and raises what a task has raised."""
+        self._threads = {room: thread for room, thread in self._threads.items() if thread.is_alive()}
+        if self._failures:
+            raise self._failures[0]
+
+    def close(self) -> None:
+        for thread in self._threads.values():
+            self.stop.set()
+            thread.join()
+
+    def _run(self, task: Callable[[], None]) -> None:
+        try:
+            with self._slots:
+                task()
+        except BaseException as error:
+            self._failures.append(error)
 
 
 class _Listener:
-    def __init__(self, transport: Transport, handler: Callable[[Message], str | Json | None], include_bots: bool, stop: Flag) -> None:
-        self._transport, self._handler, self._include_bots, self._stop = transport, handler, include_bots, stop
+    def __init__(
+        self, transport: Transport, additions: Additions, runner: Runner, workers: _Workers, handler: BotHandler, include_bots: bool
+    ) -> None:
+        self._transport, self._additions, self._runner, self._workers = transport, additions, runner, workers
+        self._handler, self._include_bots = with_signal(handler), include_bots
         self._me = ""
         self._rooms: dict[str, _Room] = {}
         self._is_bot: dict[str, bool] = {}
 
-    def run(self, interval: float) -> None:
+    def run(self, interval: float, stop: Flag) -> None:
         pauses = backoff()
-        while not self._stop.is_set():
+        while not stop.is_set():
+            self._workers.collect()
             try:
                 pause = min(interval, CATCH_UP_INTERVAL) if self._poll() else interval
                 pauses = backoff()
@@ -115,7 +186,7 @@ class _Listener:
                     # The server may come back from a backup, with lower positions.
                     self._rooms.clear()
                 pause = refusal.retry_after or next(pauses)
-            self._stop.wait(pause)
+            stop.wait(pause)
 
     def _poll(self) -> bool:
         """Returns whether more entries are waiting."""
@@ -125,7 +196,7 @@ class _Listener:
         self._rooms = {id: room for id in feed["after"] if (room := self._rooms.get(id) or self._load(id))}
         for item in feed["items"]:
             if (room := self._rooms.get(item["room"])) and time.monotonic() >= room.retry_at:
-                self._try_page(room, item)
+                self._workers.start(room.id, partial(self._try_page, room, item))
         return bool(feed["more"])
 
     def _load(self, id: str) -> _Room | None:
@@ -140,23 +211,27 @@ class _Listener:
     def _try_page(self, room: _Room, page: Json) -> None:
         """After a failure, the feed returns the rest again, without the bodies of messages that were deleted in the meantime."""
         try:
-            self._handle_page(room, page)
-        except UnusableHandler:
-            raise
-        except Exception as error:
-            log.exception("room %s: can't continue after entry %d, trying again", room.id, room.handled)
+            with suppress(Stopped):
+                self._handle_page(room, page)
+        except Exception as raised:
+            error = raised.error if isinstance(raised, HandlerFailure) else raised
+            log.error("room %s: can't continue after entry %d, trying again", room.id, room.handled, exc_info=error)
             asked = error.retry_after if isinstance(error, Refusal) else None
             room.retry_at = time.monotonic() + (asked or next(room.pauses))
 
     def _handle_page(self, room: _Room, page: Json) -> None:
         if (gap := page.get("gap")) and gap["upto"] > room.handled:
             log.warning("room %s: the entries %d to %d can't be read", room.id, room.handled + 1, gap["upto"])
+            room.writer = None
         for entry in page["entries"]:
-            if entry["seq"] <= room.handled or self._stop.is_set():
+            if entry["seq"] <= room.handled or self._workers.stop.is_set():
                 continue
-            if self._is_for_handler(entry):
-                self._handle(room.id, entry)
-            room.handled, room.pauses = entry["seq"], backoff()
+            room.writer = room.writer or Writer(self._additions, self._runner, self._workers.stop)
+            has_ended = not self._is_for_handler(entry)
+            while not has_ended:
+                has_ended = self._handle(room.id, entry, room.writer)
+            room.writer.interrupt()
+            room.handled, room.pauses, room.writer = entry["seq"], backoff(), None
             if room.handled - room.saved >= SAVE_ENTRIES:
                 self._save(room)
         self._save(room)
@@ -170,27 +245,47 @@ class _Listener:
         author, body = entry["from"], entry.get("body")
         if entry["kind"] not in ("message", "reply") or not body or "sealed" in body or author == self._me:
             return False
-        if not self._include_bots and author not in self._is_bot:
+        is_bot = self._is_bot.get(author)
+        if not self._include_bots and is_bot is None:
             profiles = self._transport.request("POST", "/users/query", {"ids": [author]})["items"]
             if len(self._is_bot) >= AUTHORS:
                 self._is_bot.clear()
-            self._is_bot[author] = any(profile.get("bot") for profile in profiles)
-        return self._include_bots or not self._is_bot[author]
+            is_bot = self._is_bot[author] = any(profile.get("bot") for profile in profiles)
+        return self._include_bots or not is_bot
 
-    def _handle(self, room: str, entry: Json) -> None:
-        seq, body = entry["seq"], entry["body"]
+    def _handle(self, room: str, entry: Json, writer: Writer) -> bool:
+        """Calls the handler once. Returns false if its text is needed again."""
+        seq, body, stopped = entry["seq"], entry["body"], Flag()
         key = f"{self._me}-{room}-{seq}"
-        answer = self._handler(Message(key=key, room=room, seq=seq, at=entry["at"], from_=entry["from"], text=text_of(body), body=body))
-        if not answer:
-            return
+        message = Message(key=key, room=room, seq=seq, at=entry["at"], from_=entry["from"], text=text_of(body), body=body)
+        if not (answer := self._runner.call(self._handler, message, stopped)):
+            return True
+
+        def put(body: Json) -> None:
+            self._transport.request("PUT", path("rooms", room, "entries", seq, "answer"), {"body": body})
+
         in_thread = {"thread": True} if entry["kind"] == "reply" and body.get("thread") is True else {}
+        reply, target = _body(answer) | in_thread, entry["target"] if in_thread else seq
         try:
-            self._transport.request("PUT", path("rooms", room, "entries", seq, "answer"), {"body": _body(answer) | in_thread})
-        except Refusal as refusal:
-            if refusal.code not in FINAL_CODES:
+            if is_text_stream(text := reply.get("text")):
+                to = _destination(self._transport, room, f"answer-{seq}", reply, put, reply_to=target, question=seq)
+                return writer.write(to, text, stopped)
+            put(reply)
+        except (Refusal, InvalidItem) as error:
+            if isinstance(error, Refusal) and error.code not in FINAL_CODES:
                 raise
-            log.error("room %s: the answer to entry %d is skipped: %s", room, seq, refusal)
+            log.error("room %s: the answer to entry %d is skipped: %s", room, seq, error)
+        return True
 
 
-def _body(content: str | Json) -> Json:
-    return {"text": content} if isinstance(content, str) else content
+def _destination(transport: Transport, room: str, id: str, body: Json, send: Callable[[Json], int | None], **fields: int) -> Destination:
+    def start(part: str, lease: str) -> Any:
+        # Further parts of a long text don't mention the users again.
+        kept = {name: value for name, value in body.items() if name != "text" and (part == id or name != "mentions")}
+        return transport.request("PUT", path("rooms", room, "streams", part), {**fields, "body": kept, "lease": lease})
+
+    return Destination(id, start, lambda text: send(body | {"text": text}))
+
+
+def _body(content: str | TextStream | Json) -> Json:
+    return {"text": content} if isinstance(content, str) or is_text_stream(content) else cast(Json, content)

@@ -35,3 +35,7 @@ class Refusal(Exception):
 
 class InvalidSignature(Exception):
     """A request to a webhook's receiver is not from the server, was changed, or is too old."""
+
+
+class Stopped(Exception):
+    """The caller of `listen` has set `stop`. Never leaves this package."""

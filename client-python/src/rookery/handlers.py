@@ -2,17 +2,40 @@
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import Future
-from threading import Thread
-from typing import TypeVar, cast
+from threading import Event as Flag
+from threading import Lock, Thread
+from typing import Any, TypeVar
 
-Argument = TypeVar("Argument")
 Result = TypeVar("Result")
 
 
-class UnusableHandler(TypeError):
-    """Calling the handler again would not help."""
+class HandlerFailure(Exception):
+    """The application's code has raised `error`, which may itself be a `Refusal` of another call."""
+
+    def __init__(self, error: BaseException) -> None:
+        super().__init__(error)
+        self.error = self.__cause__ = error
+
+
+def with_signal(handler: Callable[..., object]) -> Callable[[object, Flag], object]:
+    """Passes the stop signal only to a handler that requires a second argument. An optional one has another purpose."""
+    try:
+        parameters = inspect.signature(handler, follow_wrapped=False).parameters.values()
+        # A decorator that passes on all its arguments.
+        if any(one.kind is one.VAR_POSITIONAL for one in parameters) and "stopped" in inspect.signature(handler).parameters:
+            parameters = inspect.signature(handler).parameters.values()
+    except ValueError:
+        # Some built-in functions have no signature.
+        return lambda argument, _: handler(argument)
+    required = [one for one in parameters if one.default is one.empty and one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD)]
+    return handler if len(required) == 2 else lambda argument, _: handler(argument)
+
+
+def check_concurrency(concurrency: int) -> None:
+    if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
+        raise ValueError("concurrency must be an integer of at least 1")
 
 
 class Runner:
@@ -22,32 +45,34 @@ class Runner:
     """
 
     def __init__(self) -> None:
+        self._lock = Lock()
         self._thread: Thread | None = None
         self._loop: Future[asyncio.AbstractEventLoop] = Future()
         self._closed: Future[None] = Future()
 
-    def call(self, handler: Callable[[Argument], Result | Awaitable[Result]], argument: Argument) -> Result:
-        result: object = handler(argument)
-        while inspect.isawaitable(result):
-            result = self._wait(result)
-        if inspect.isgenerator(result) or inspect.isasyncgen(result):
-            raise UnusableHandler("a handler must return its answer, not yield it")
-        return cast(Result, result)
+    def call(self, handler: Callable[..., object], *arguments: object) -> Any:
+        try:
+            result = handler(*arguments)
+            while inspect.isawaitable(result):
+                result, request_to_exit = self.submit(_outcome(result)).result()
+                if request_to_exit is not None:
+                    raise request_to_exit
+        except Exception as error:
+            raise HandlerFailure(error) from error
+        return result
+
+    def submit(self, coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
+        with self._lock:
+            if not self._thread:
+                self._thread = Thread(target=asyncio.run, args=(self._serve(),), name="rookery-handler", daemon=True)
+                self._thread.start()
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop.result())
 
     def close(self) -> None:
         """Cancels the tasks that are left, and waits for them."""
         if self._thread and self._thread.is_alive():
             self._closed.set_result(None)
             self._thread.join()
-
-    def _wait(self, awaitable: Awaitable[object]) -> object:
-        if not self._thread:
-            self._thread = Thread(target=asyncio.run, args=(self._serve(),), name="rookery-handler", daemon=True)
-            self._thread.start()
-        result, error = asyncio.run_coroutine_threadsafe(_outcome(awaitable), self._loop.result()).result()
-        if error is not None:
-            raise error
-        return result
 
     async def _serve(self) -> None:
         self._loop.set_result(asyncio.get_running_loop())

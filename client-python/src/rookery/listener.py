@@ -1,23 +1,34 @@
 """Follows a backend's feed, through outages of the server and failures of the handler."""
 
 import logging
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from contextlib import closing, suppress
+from contextvars import copy_context
 from functools import partial
+from threading import Condition, Thread
 from threading import Event as Flag
 from typing import Protocol, TypeAlias, TypeVar
 
-from .errors import Refusal
-from .handlers import Runner, UnusableHandler
-from .models import Answer, Batch, Event
+from .backlog import Backlog
+from .errors import Refusal, Stopped
+from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
+from .models import Answer, Batch, Event, TextStream
 from .transport import backoff
+from .writing.additions import Additions
+from .writing.source import is_text_stream
+from .writing.writer import Destination, Writer
 
 log = logging.getLogger("rookery")
 
 # The most seconds for which the server holds a request for the feed.
 MAX_WAIT = 25
+# With `concurrency`, the feed is not read while so many events are waiting or running.
+MAX_BACKLOG = 10_000
+# With `concurrency`, the seconds between reads of the feed and between saves of the cursor. They leave the rate limit to the answers.
+READ_INTERVAL, SAVE_INTERVAL = 0.05, 0.25
 
-Handler: TypeAlias = Callable[[Event], str | Answer | Awaitable[str | Answer | None] | None]
+Returned: TypeAlias = str | TextStream | Answer | None
+Handler: TypeAlias = Callable[[Event], Returned | Awaitable[Returned]] | Callable[[Event, Flag], Returned | Awaitable[Returned]]
 Result = TypeVar("Result")
 
 
@@ -30,12 +41,8 @@ class Source(Protocol):
     def answer(self, event: Event, answer: str | Answer) -> int: ...
 
 
-class _Stopped(Exception):
-    """The caller has set `stop`."""
-
-
 def batches(source: Source, after: str | None, wait: int, stop: Flag) -> Iterator[Batch]:
-    with suppress(_Stopped):
+    with suppress(Stopped):
         while not stop.is_set():
             batch = _repeat(partial(source.read_feed, after, wait=wait), stop)
             if batch.events or batch.gap or batch.cursor != after:
@@ -43,42 +50,137 @@ def batches(source: Source, after: str | None, wait: int, stop: Flag) -> Iterato
             after = batch.cursor
 
 
-def listen(source: Source, handler: Handler, name: str, wait: int, stop: Flag) -> None:
-    with suppress(_Stopped), closing(Runner()) as runner:
-        for batch in batches(source, _repeat(partial(source.get_cursor, name), stop), wait, stop):
-            if batch.gap:
-                log.warning("events are missing: they have expired, or the server was restored from a backup")
-            for event in batch.events:
-                # A handler would answer its own answers.
-                if event.system and event.type != "unread":
-                    continue
-                answer = _call(runner, handler, event, stop)
-                # A lambda returns the result of its call, whatever that is.
-                if answer and isinstance(answer, str | Answer):
-                    _answer(source, event, answer, stop)
-            _repeat(partial(source.put_cursor, name, batch.cursor), stop)
+class Listener:
+    def __init__(self, source: Source, additions: Additions, address: Callable[[Event, Answer], Destination], handler: Handler) -> None:
+        self._source, self._additions, self._address, self._handler = source, additions, address, with_signal(handler)
+        self._runner = Runner()
+
+    def run(self, name: str, wait: int, stop: Flag, concurrency: int) -> None:
+        def save(cursor: str) -> None:
+            _repeat(partial(self._source.put_cursor, name, cursor), stop)
+
+        check_concurrency(concurrency)
+        with suppress(Stopped), closing(self._runner):
+            after = _repeat(partial(self._source.get_cursor, name), stop)
+            if concurrency > 1:
+                _Workers(Backlog(after, concurrency), self._handle).run(partial(batches, self._source, after, wait), save, stop)
+                return
+            for batch in batches(self._source, after, wait, stop):
+                for event in _events_for_handler(batch):
+                    self._handle(event, stop)
+                save(batch.cursor)
+
+    def _handle(self, event: Event, stop: Flag) -> None:
+        writer, pauses, has_ended = Writer(self._additions, self._runner, stop), backoff(), False
+        while not has_ended:
+            if stop.is_set():
+                raise Stopped
+            try:
+                has_ended = self._answer(event, writer, stop)
+            except HandlerFailure as failure:
+                log.error("the handler has failed for the event %s, trying again", event.id, exc_info=failure.error)
+                stop.wait(next(pauses))
+            except (Refusal, TypeError, ValueError) as error:
+                if isinstance(error, Refusal) and not _is_about_answer(error):
+                    raise
+                log.error("the answer to the event %s is skipped: %s", event.id, error)
+                break
+        writer.interrupt()
+
+    def _answer(self, event: Event, writer: Writer, stop: Flag) -> bool:
+        """Calls the handler once. Returns false if its text is needed again."""
+        stopped = Flag()
+        answer = self._runner.call(self._handler, event, stopped)
+        # A lambda returns the result of its call, whatever that is. Database cursors and HTTP responses are iterators, too.
+        if isinstance(answer, Generator | AsyncGenerator):
+            answer = Answer(answer)
+        elif is_text_stream(answer):
+            log.warning("the %s for the event %s is ignored: to stream it, return it in an Answer", type(answer).__name__, event.id)
+        if isinstance(answer, Answer) and is_text_stream(answer.text):
+            return writer.write(_repeating(self._address(event, answer), stop), answer.text, stopped)
+        if answer and isinstance(answer, str | Answer):
+            _repeat(partial(self._source.answer, event, answer), stop)
+        return True
 
 
-def _call(runner: Runner, handler: Handler, event: Event, stop: Flag) -> str | Answer | None:
-    pauses = backoff()
-    while not stop.is_set():
+class _Workers:
+    """One thread reads the feed, each running event has a thread, and the caller's thread saves the cursor."""
+
+    def __init__(self, backlog: Backlog, handle: Callable[[Event, Flag], None]) -> None:
+        self._backlog, self._handle = backlog, handle
+        self._context = copy_context()
+        self._over = Flag()
+        self._failures: list[BaseException] = []
+        # Guards the backlog and the number of running events.
+        self._changed = Condition()
+        self._running = 0
+
+    def run(self, feed: Callable[[Flag], Iterator[Batch]], save: Callable[[str], None], stop: Flag) -> None:
+        saved, is_last = self._backlog.handled, False
+        self._spawn(partial(self._read, feed(self._over)))
         try:
-            return runner.call(handler, event)
-        except UnusableHandler:
-            raise
-        except Exception:
-            log.exception("the handler has failed for the event %s, trying again", event.id)
-        stop.wait(next(pauses))
-    raise _Stopped
+            while not is_last:
+                is_last = stop.wait(SAVE_INTERVAL)
+                if self._failures:
+                    raise self._failures[0]
+                with self._changed:
+                    handled = self._backlog.handled
+                if handled and handled != saved:
+                    save(saved := handled)
+        finally:
+            with self._changed:
+                self._over.set()
+                self._changed.notify_all()
+                self._changed.wait_for(lambda: not self._running)
+
+    def _read(self, feed: Iterator[Batch]) -> None:
+        for batch in feed:
+            with self._changed:
+                self._backlog.add(_events_for_handler(batch), batch.cursor)
+                self._dispatch()
+                if len(self._backlog) >= MAX_BACKLOG:
+                    log.warning("%d events are waiting, so the feed is paused", MAX_BACKLOG)
+                self._changed.wait_for(lambda: len(self._backlog) < MAX_BACKLOG or self._over.is_set())
+            self._over.wait(READ_INTERVAL)
+
+    def _dispatch(self) -> None:
+        while not self._over.is_set() and (event := self._backlog.take()):
+            self._spawn(partial(self._work, event))
+            self._running += 1
+
+    def _work(self, event: Event) -> None:
+        try:
+            self._handle(event, self._over)
+            with self._changed:
+                self._backlog.finish(event)
+                self._dispatch()
+        finally:
+            with self._changed:
+                self._running -= 1
+                self._changed.notify_all()
+
+    def _spawn(self, task: Callable[[], None]) -> None:
+        def run() -> None:
+            try:
+                self._context.copy().run(task)
+            except BaseException as error:
+                self._failures.append(error)
+                self._over.set()
+
+        Thread(target=run, name="rookery-listener", daemon=True).start()
 
 
-def _answer(source: Source, event: Event, answer: str | Answer, stop: Flag) -> None:
-    try:
-        _repeat(partial(source.answer, event, answer), stop)
-    except (Refusal, TypeError, ValueError) as error:
-        if isinstance(error, Refusal) and not _is_about_answer(error):
-            raise
-        log.error("the answer to the event %s is skipped: %s", event.id, error)
+def _events_for_handler(batch: Batch) -> list[Event]:
+    if batch.gap:
+        log.warning("events are missing: they have expired, or the server was restored from a backup")
+    # A handler would answer its own answers.
+    return [event for event in batch.events if event.type == "unread" or not (event.system or event.answer)]
+
+
+def _repeating(to: Destination, stop: Flag) -> Destination:
+    return Destination(
+        to.id, lambda id, lease: _repeat(partial(to.start, id, lease), stop), lambda text: _repeat(partial(to.send_whole, text), stop)
+    )
 
 
 def _is_about_answer(refusal: Refusal) -> bool:
@@ -98,4 +200,4 @@ def _repeat(request: Callable[[], Result], stop: Flag) -> Result:
                 raise
             log.warning("trying again: %s", refusal)
             if stop.wait(refusal.retry_after or next(pauses)):
-                raise _Stopped from None
+                raise Stopped from None

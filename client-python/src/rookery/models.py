@@ -1,6 +1,6 @@
 """What the server returns. `id`, `user`, `room` and `from_` are your own ids; names that end in `_id` are the server's."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from typing import Any, Literal, TypeAlias, TypeVar
 from uuid import UUID
@@ -10,6 +10,11 @@ Id: TypeAlias = str | int | UUID
 
 Json: TypeAlias = dict[str, Any]
 Role: TypeAlias = Literal["member", "admin"]
+
+TextItem: TypeAlias = str | dict[str, str] | None
+"""More text, or `{"status": "…"}` for what the writer is doing until the next text. Empty items are skipped."""
+TextStream: TypeAlias = Iterator[TextItem] | AsyncIterable[TextItem]
+"""A text that readers see while it grows, usually a generator or an asynchronous generator."""
 
 Model = TypeVar("Model")
 
@@ -89,6 +94,8 @@ class Event:
     """`None` for the system, and for an account that is not this backend's."""
     from_id: str
     system: bool = False
+    answer: bool = False
+    """The backend has sent this message as an answer, in the name of a user."""
     target: int | None = None
     """The `seq` of the entry that a reply, edit, deletion or reaction refers to."""
     body: Json = field(default_factory=dict)
@@ -184,7 +191,7 @@ class MessagePage:
 class Answer:
     """An answer with more than a text. The fields are those of `Backend.send`."""
 
-    text: str
+    text: str | TextStream
     _: KW_ONLY
     from_: Id | None = None
     mentions: Sequence[Id] | None = None

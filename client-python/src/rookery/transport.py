@@ -5,13 +5,16 @@ import random
 import ssl
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import closing
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection, IncompleteRead
+from contextlib import suppress
+from functools import partial
+from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 from uuid import UUID
 
+from .connections import Connections
 from .errors import Refusal
+from .process import PerProcess
 
 # Web application firewalls refuse requests without one. A test compares the version with that in pyproject.toml.
 USER_AGENT = "rookery-python/0.3.0"
@@ -52,7 +55,7 @@ def given(**fields: object) -> dict[str, Any]:
 
 
 class Transport:
-    """Opens a connection for each request, so threads and forked processes can share it. Never follows a redirect."""
+    """Threads and forked processes can share it. Never follows a redirect."""
 
     def __init__(self, server: str, credential: str, timeout: float, ssl_context: ssl.SSLContext | None) -> None:
         url = urlsplit(server)
@@ -61,19 +64,28 @@ class Transport:
         # `http.client` would put the credential into its error message.
         if not (credential and credential.isascii() and credential.isprintable()) or " " in credential:
             raise ValueError("the key or token is empty, or contains whitespace or other characters that none has")
-        self._tls = (ssl_context or ssl.create_default_context()) if url.scheme == "https" else None
-        self._host, self._port = url.hostname, url.port or (443 if self._tls else 80)
+        tls = (ssl_context or ssl.create_default_context()) if url.scheme == "https" else None
+        self._host, self._port = url.hostname, url.port or (443 if tls else 80)
         self._prefix = f"{url.path.rstrip('/')}/v1"
         self._authorization = f"Bearer {credential}"
-        self._timeout = timeout
+        self._connections = PerProcess(partial(Connections, self._host, self._port, tls))
+        self.timeout = timeout
 
     def request(
-        self, method: str, path: str, body: object = None, *, query: Mapping[str, object] | None = None, wait: float = 0, retry: bool = True
+        self,
+        method: str,
+        path: str,
+        body: object = None,
+        *,
+        query: Mapping[str, object] | None = None,
+        wait: float = 0,
+        retry: bool = True,
+        timeout: float | None = None,
     ) -> Any:
         """Returns the JSON of the response. `wait`: the seconds for which the server may hold the request, beyond the deadline."""
         target = self._prefix + path + (f"?{urlencode(query)}" if query else "")
-        content = None if body is None else _encode(body)
-        deadline = time.monotonic() + self._timeout + wait
+        content = None if body is None else encode(body)
+        deadline = time.monotonic() + (timeout or self.timeout) + wait
         pauses = backoff()
         while True:
             try:
@@ -88,23 +100,37 @@ class Transport:
         headers = {"Authorization": self._authorization, "User-Agent": USER_AGENT}
         if content:
             headers["Content-Type"] = "application/json"
+        request, connections = (method, target, content, headers), self._connections.get()
+
+        def timeout() -> float:
+            return max(0.001, min(silence, deadline - time.monotonic()))
+
         try:
-            with closing(self._connection(max(0.001, min(silence, deadline - time.monotonic())))) as connection:
-                connection.request(method, target, content, headers)
-                with connection.getresponse() as response:
-                    return _decode(response, _read(response, deadline))
+            if connection := connections.reuse(timeout()):
+                # The server may have closed it in the meantime.
+                with suppress(ConnectionError, ssl.SSLError):
+                    return self._exchange(connection, request, deadline)
+            return self._exchange(connections.open(timeout()), request, deadline)
         except ssl.SSLCertVerificationError as error:
             raise Refusal("untrusted", f"the certificate of {self._host} is not trusted: {error.verify_message}") from error
         except (OSError, HTTPException) as error:
             raise Refusal("unreachable", f"{self._host}:{self._port} has not responded: {error!r}") from error
 
-    def _connection(self, timeout: float) -> HTTPConnection:
-        if self._tls:
-            return HTTPSConnection(self._host, self._port, timeout=timeout, context=self._tls)
-        return HTTPConnection(self._host, self._port, timeout=timeout)
+    def _exchange(self, connection: HTTPConnection, request: tuple[str, str, bytes | None, dict[str, str]], deadline: float) -> Any:
+        try:
+            connection.request(*request)
+            with connection.getresponse() as response:
+                content = _read(response, deadline)
+        except BaseException:
+            connection.close()
+            # The others probably lead to the same failed server, and each would cost a timeout.
+            self._connections.get().clear()
+            raise
+        self._connections.get().keep(connection)
+        return _decode(response, content)
 
 
-def _encode(body: object) -> bytes:
+def encode(body: object) -> bytes:
     content = json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode(errors="replace")
     if len(content) > MAX_REQUEST_BYTES:
         raise Refusal("too_large", f"the request has {len(content)} bytes")

@@ -16,10 +16,23 @@ const WIDENED: Record<string, string> = {
   "RookeryOptions.token?: string | undefined": "RookeryOptions.token?: string | TokenSource | undefined",
   "new Encryption(Rookery, () => _, (report: (error: unknown) => void) => void) => Encryption":
     "new Encryption(_, () => _, (report: (error: unknown) => void) => void) => Encryption",
+  "Backend.answer: (BackendEvent, Answer, ?_) => Promise<number>": "Backend.answer: (BackendEvent, Answer, ?_ | undefined) => Promise<number>",
+  "Backend.send: (ExternalId, string, ?SendOptions & _) => Promise<number>":
+    "Backend.send: (ExternalId, string, ?(SendOptions & _) | undefined) => Promise<number>",
+  "Backend.listen: (EventHandler, ?ListenOptions) => Promise<void>":
+    "Backend.listen: (StreamingEventHandler, ?ListenOptions) => Promise<void>",
+  "answerMessages: (Rookery, string, BotHandler, ?BotOptions) => Promise<void>":
+    "answerMessages: (Rookery, string, StreamingBotHandler, ?BotOptions) => Promise<void>",
+  "Answer.text: str": "Answer.text: str | TextStream",
+  "Backend.answer(answer): str | Answer": "Backend.answer(answer): str | TextStream | Answer",
   "Backend.listen(handler): Callable[[Event], str | Answer | None]":
-    "Backend.listen(handler): Callable[[Event], str | Answer | Awaitable[str | Answer | None] | None]",
+    "Backend.listen(handler): Callable[[Event], str | TextStream | Answer | None | Awaitable[str | TextStream | Answer | None]]" +
+    " | Callable[[Event, Flag], str | TextStream | Answer | None | Awaitable[str | TextStream | Answer | None]]",
+  "Backend.send(text): str": "Backend.send(text): str | TextStream",
   "Bot.listen(handler): Callable[[Message], str | dict[str, Any] | None]":
-    "Bot.listen(handler): Callable[[Message], str | dict[str, Any] | Awaitable[str | dict[str, Any] | None] | None]",
+    "Bot.listen(handler): Callable[[Message], str | TextStream | dict[str, Any] | None | Awaitable[str | TextStream | dict[str, Any] | None]]" +
+    " | Callable[[Message, Flag], str | TextStream | dict[str, Any] | None | Awaitable[str | TextStream | dict[str, Any] | None]]",
+  "Bot.send(content): str | dict[str, Any]": "Bot.send(content): str | TextStream | dict[str, Any]",
 };
 
 /** Lists the SDK's exports with their members and types, one per line. */
