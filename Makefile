@@ -133,7 +133,7 @@ test-integrations: rust web chromium cassandra python-tools
 	cargo test --workspace --locked --test black_box -- --ignored --nocapture --test-threads 1 \
 		rust_sdk webhooks:: bots:: --skip expired_token --skip alertmanager
 	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 BOT_KILLS=1000 SHOP_KILLS=100 \
-		&& npm run test:integration -- bot-kills embedding && npm run test:browser -- embedding
+		&& npm run test:integration -- assistant bot-kills embedding && npm run test:browser -- embedding
 
 test-encryption: rust web chromium
 	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation

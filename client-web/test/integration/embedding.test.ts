@@ -4,18 +4,16 @@
  */
 import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { build } from "esbuild";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Backend, type BackendEvent } from "@rookery/sdk/backend";
 import { python } from "../python.js";
 import { root } from "../readmes.js";
 import { seeded } from "../seeded.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
-import { createKey, manual, printed, Shop, writeBackend, type Language } from "../shop/manual.js";
+import { createKey, createProject, manual, printed, Shop, type Language } from "../shop/manual.js";
 
 const KILLS = Number(process.env["SHOP_KILLS"] ?? 20);
 const SEED = Number(process.env["SHOP_SEED"] ?? randomInt(1, 2 ** 31 - 1));
@@ -32,19 +30,6 @@ beforeAll(async () => {
 });
 afterAll(() => server?.stop());
 
-/** A folder with this code as the shop's backend. One file of JavaScript starts faster than a package. */
-async function createProject(language: Language, code?: string): Promise<string> {
-  const project = mkdtempSync(join(server.folder, "shop-"));
-  writeBackend(project, language, server, code);
-  if (language === "Python") return project;
-  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
-  await build({
-    entryPoints: [join(project, "backend.ts")], outdir: project, bundle: true, platform: "node", format: "esm",
-    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/node.ts") }, nodePaths: [join(root, "client-web/node_modules")],
-  });
-  return project;
-}
-
 const environment = (ROOKERY_KEY = key) => ({ ROOKERY_KEY, PYTHONPATH: join(root, "client-python/src") });
 
 async function request<T>(method: string, path: string, access: string, body?: object): Promise<T> {
@@ -58,14 +43,14 @@ const signIn = (token: string) => request<{ user: { id: string }; access_token: 
 
 test("the manual has at most 15 lines of backend and 10 of page, and no block that no test runs", () => {
   const lines = (code: string) => code.trimEnd().split("\n").length;
-  for (const language of LANGUAGES) expect(lines(manual.backend[language])).toBeLessThanOrEqual(15);
+  for (const code of [manual.backend, manual.assistant].flatMap(Object.values)) expect(lines(code)).toBeLessThanOrEqual(15);
   expect(lines(manual.page)).toBeLessThanOrEqual(10);
   const run = Object.values(manual).flatMap((code) => (typeof code === "string" ? [code] : Object.values(code)));
   expect(printed.filter(({ code }) => !run.includes(code))).toEqual([]);
 });
 
 test.each([["jose", "TypeScript"], ["PyJWT", "Python"]] as const)("a token from %s signs its user in", async (_, language) => {
-  const cwd = await createProject(language, manual.token[language]);
+  const cwd = await createProject(server, language, manual.token[language]);
   const [command, file] = language === "Python" ? [python(), "backend.py"] : [process.execPath, "backend.js"];
   const { stdout } = await promisify(execFile)(command, [file], { cwd, env: { ROOKERY_KEY: key } });
   const { user } = await signIn(stdout.trim());
@@ -77,7 +62,7 @@ test("the receiver of the webhook answers the server's events, and refuses those
   const chat = new Backend(server.url, own);
   const [secret, wrong] = [1, 2].map(() => `whsec_${randomBytes(24).toString("base64")}`) as [string, string];
   const code = manual.backend.TypeScript.replace(/^await chat\.listen[^]*/m, manual.receiver);
-  const shop = new Shop(await createProject("TypeScript", code), "TypeScript", { ROOKERY_KEY: own, WEBHOOK_SECRET: secret });
+  const shop = new Shop(await createProject(server, "TypeScript", code), "TypeScript", { ROOKERY_KEY: own, WEBHOOK_SECRET: secret });
   onTestFinished(async () => void (await shop.kill()));
   const url = `${await shop.url()}/chat-events`;
   await chat.putRoom("order-17", { name: "Order 17", members: [117] });
@@ -122,7 +107,7 @@ class Customer {
 
 test(`after ${KILLS} kills, each order has one room and each question one answer (SHOP_SEED=${SEED})`, async () => {
   const chat = new Backend(server.url, key);
-  const projects = await Promise.all(LANGUAGES.map((language) => createProject(language)));
+  const projects = await Promise.all(LANGUAGES.map((language) => createProject(server, language)));
   const [random, customers, shops] = [seeded(SEED), [] as Customer[], [] as Shop[]];
   onTestFinished(async () => void (await Promise.all(shops.map((shop) => shop.kill()))));
   const start = () => LANGUAGES.map((language, at) => (shops[at] = new Shop(projects[at]!, language, environment())));

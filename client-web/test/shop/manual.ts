@@ -1,8 +1,9 @@
 /** The code blocks of `docs/embedding.md`, and the processes that a reader makes of them. */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { build } from "esbuild";
 import { python } from "../python.js";
 import { ADDRESS, blocksOf, root } from "../readmes.js";
 import { binary, until, type Server } from "../server.js";
@@ -15,6 +16,7 @@ const find = (language: string, text: string): string => printed.find((block) =>
 export const manual = {
   createKey: find("sh", "create-key"),
   backend: { TypeScript: find("ts", "new Backend"), Python: find("python", "Backend(") },
+  assistant: { TypeScript: find("ts", "openai"), Python: find("python", "openai") },
   page: find("html", "<rookery-chat"),
   token: { TypeScript: find("ts", "SignJWT"), Python: find("python", "jwt.encode") },
   receiver: find("ts", "verifyWebhook"),
@@ -34,16 +36,29 @@ export function writeBackend(project: string, language: Language, server: Server
   copyFileSync(join(root, `client-web/test/shop/shop.${ending}`), join(project, `shop.${ending}`));
 }
 
+/** A folder with this code as the shop's backend. One file of JavaScript starts faster than a package. */
+export async function createProject(server: Server, language: Language, code?: string): Promise<string> {
+  const project = mkdtempSync(join(server.folder, "shop-"));
+  writeBackend(project, language, server, code);
+  if (language === "Python") return project;
+  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
+  await build({
+    entryPoints: [join(project, "backend.ts")], outdir: project, bundle: true, platform: "node", format: "esm",
+    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/node.ts") }, nodePaths: [join(root, "client-web/node_modules")],
+  });
+  return project;
+}
+
 /** A process of the shop. One in TypeScript has to be compiled to `backend.js` first. */
 export class Shop {
   output = "";
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown[]>;
 
-  constructor(project: string, language: Language, env: Record<string, string>) {
+  constructor(project: string, language: Language, env: Record<string, string>, isWebApp = true) {
     // Optimising the HTTP parser would take most of the CPU of a short life.
     const [command, ...args] = language === "Python"
-      ? [python(), "-u", "-m", "flask", "--app", "backend", "run", "--port", "0"]
+      ? [python(), "-u", ...(isWebApp ? ["-m", "flask", "--app", "backend", "run", "--port", "0"] : ["backend.py"])]
       : [process.execPath, "--liftoff-only", "backend.js"];
     this.#child = spawn(command!, args, { cwd: project, env, stdio: ["ignore", "pipe", "pipe"] });
     this.#closed = once(this.#child, "close");
