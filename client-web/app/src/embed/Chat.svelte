@@ -61,10 +61,10 @@
 </div>
 
 <style>
-  /* It has the page's styles, and its transitions tell when they change. */
+  /* It has the page's styles, and its transitions tell when they change, also with reduced motion. */
   .probe {
     position: absolute; width: 1px; height: 1px; opacity: 0; background-color: var(--rookery-background, transparent); border: 0 solid var(--rookery-accent, transparent);
-    transition: 1ms; transition-property: color, background-color, border-top-color, font-size, visibility;
+    transition-duration: 1ms !important; transition-property: color, background-color, border-top-color, font-size, visibility;
   }
   .instead { display: grid; flex: 1; place-content: center; justify-items: center; gap: var(--s4); padding: var(--s5); overflow-y: auto; text-align: center; overflow-wrap: anywhere; }
   .instead .tiny { max-width: 26rem; margin: var(--s2) auto 0; }
