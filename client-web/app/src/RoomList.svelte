@@ -51,7 +51,7 @@
   {/if}
   <footer>
     <button class="me" type="button" aria-haspopup="menu" aria-expanded={!!statusMenu} onclick={(event) => (statusMenu = statusMenu ? null : event.currentTarget)}>
-      <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
+      <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.looksConnected ? chat.status : "offline"} />
       <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
     </button>
     {#if !chat.isRestricted}<button class="icon-button" type="button" aria-label={directoryTexts.directory} title={directoryTexts.directory} onclick={() => onopen("people")}><Icon name="people" /></button>{/if}

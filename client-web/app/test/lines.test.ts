@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, OPERATOR, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
+import { streamedKey, type Unfinished } from "@rookery/sdk/streamed";
 import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/timeline/lines.js";
 import { threadInRoom } from "../src/lib/threads/thread.js";
 import { fromExcerpt, show, type Past } from "../src/lib/timeline/past.js";
@@ -253,5 +254,32 @@ describe("the lines of a backend's room", () => {
     const entries = [entry(1, ada, "hi"), entry(2, bob, "", { kind: "reply", target: 1, body: { text: "hello", thread: true } })];
     expect(messages(build(entries, { isFlat: true })).map(({ replyTo }) => replyTo)).toEqual([null, 1]);
     expect(messages(build(entries))).toHaveLength(1);
+  });
+});
+
+describe("unfinished messages", () => {
+  const id = "1".repeat(32);
+  const question = entry(1, bob, "Hello");
+  const growing: Unfinished = { id, key: streamedKey(bob, id), from: bob, at: NOON, kind: "message", body: { text: "On" }, status: "", canStop: false };
+  const stored = (seq: number, from = bob) => entry(seq, from, "", { body: { text: "On its way", streamed: { id, end: "finished" } } });
+
+  test("have a heading like their entry, which is the author's first one with their id", () => {
+    expect(build([question, stored(2, ada)]).unfinished([growing])).toMatchObject([{ key: growing.key, text: "On", heading: true }]);
+    const lines = build([question, stored(2), stored(3)]);
+    expect(messages(lines).slice(1)).toMatchObject([{ formerKey: growing.key, heading: true, isEdited: false }, { formerKey: undefined }]);
+    expect([lines.unfinished([growing]), lines.successorOf(growing.key)]).toEqual([[], "e2"]);
+  });
+
+  test("are shown where their entry will be", () => {
+    const reply: Unfinished = { ...growing, key: "reply", kind: "reply", target: 1, body: { text: "", thread: true } };
+    const keys = (options: Partial<LineOptions>) => build([question], options).unfinished([growing, reply]).map(({ key }) => key);
+    expect([{}, { thread: 1 }, { thread: 2 }, { isFlat: true }].map(keys)).toEqual([[growing.key], ["reply"], [], [growing.key, "reply"]]);
+  });
+
+  test("begin a new day, and don't follow old pages", () => {
+    const lines = build([question]);
+    expect(lines.unfinished([{ ...growing, at: NOON + DAY }]).map(({ type }) => type)).toEqual(["day", "message"]);
+    lines.update(show(past([question]), timeline([entry(9, bob, "Newer")])));
+    expect(lines.unfinished([growing])).toEqual([]);
   });
 });

@@ -47,6 +47,20 @@ describe("where to connect", () => {
     expect(dialled).toEqual([OTHER, OWN]);
   });
 
+  test("a client that a busy server sends away asks again, and moves at once", async () => {
+    advise(OWN);
+    const alice = await client();
+    await until(() => alice.connection.state === "ready", "the connection");
+    advise(OTHER);
+    world.server.tellAll({ type: "goodbye", code: 4000, reason: "", reconnect: true, after_ms: 0 });
+    await world.clock.advance(1);
+    world.server.closeAll(4000);
+    const sentAway = world.clock.now();
+    await until(() => dialled.length === 2, "the next connection");
+    expect(dialled).toEqual([OWN, OTHER]);
+    expect(world.clock.now() - sentAway).toBeLessThan(1_000);
+  });
+
   test("a client that does not ask connects to its own server", async () => {
     advise(OTHER);
     const alice = await client({ spread: false });

@@ -73,7 +73,7 @@
   <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
     onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} />
   <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>
-  {#if session.problem && session.problem.code !== "unreachable" && chat.link.state !== "ready"}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
+  {#if session.problem && session.problem.code !== "unreachable" && !chat.looksConnected}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
   <ConnectionNote />
   {#if room.archived}<p class="note closed" role="status">{words.closed}</p>
   {:else}<Composer bind:this={composer} {room} oneditlast={() => messages?.editLast() ?? false} />{/if}

@@ -4,6 +4,7 @@ import {
   type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
   type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
+import { streamsOf, type Unfinished } from "@rookery/sdk/streamed";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
 import { account, DRAFTS, INTERRUPTED_AT } from "./storage/account.js";
@@ -14,6 +15,7 @@ import { deleteDraftFiles } from "./files/draftfiles.js";
 import { clock } from "./time/clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./storage/cache.js";
 import { chosenName, isConversation, isNotices, isOwnNotes } from "./rooms/conversations.js";
+import { Handover } from "./page/handover.js";
 import { host, isEmbedded } from "./page/host.js";
 import { t } from "./settings/language.svelte.js";
 import type { MessageLine } from "./timeline/lines.js";
@@ -88,11 +90,16 @@ class Chat {
   /** Rooms that are not loaded may add to `badge`. */
   isBadgePartial = $state(false);
   link = $state.raw<Link>({ state: "offline" });
+  #isHandedOver = $state(false);
+  /** Also while the connection moves to another server. */
+  readonly looksConnected: boolean = $derived(this.link.state === "ready" || this.#isHandedOver);
   notice = $state("");
   /** The room whose end the user sees. */
   reading = $state<Id | null>(null);
   readonly timelines = new SvelteMap<Id, Timeline>();
   readonly pending = new SvelteMap<Id, PendingMessage[]>();
+  readonly streams = streamsOf(this.rookery);
+  readonly unfinished = new SvelteMap<Id, readonly Unfinished[]>();
   readonly profiles = new SvelteMap<Id, Profile>();
   readonly presence = new SvelteMap<Id, PresenceStatus>();
   readonly typing = new SvelteMap<Id, Id[]>();
@@ -145,6 +152,8 @@ class Chat {
       const isNew = pending.some(({ local }) => !shown.some((one) => one.local === local));
       this.#batch[isNew ? "now" : "add"](`pending ${room}`, () => this.pending.set(room, pending));
     });
+    // In the same batch as the entry that replaces a message.
+    this.streams.on("unfinished", ({ room, unfinished }) => this.#batch.add(`unfinished ${room}`, () => this.unfinished.set(room, unfinished)));
     rookery.on("sent", () => this.#batch.hurry());
     rookery.on("status", ({ status }) => (this.status = status));
     rookery.on("skipped", ({ room }) => {
@@ -161,8 +170,7 @@ class Chat {
       }
     });
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
-    rookery.people.on("presence", (users) => users.forEach((user) => this.presence.set(user.user, user.status)));
-    rookery.people.on("typing", ({ room, users }) => this.typing.set(room, users));
+    new Handover(rookery, { presence: this.presence, typing: this.typing, hold: (isHeld) => this.#batch.hold((this.#isHandedOver = isHeld)) });
   }
 
   #followSession(): void {

@@ -1,12 +1,17 @@
 <script lang="ts">
+  import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { highlight, type Piece } from "../lib/markup/highlight.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { messageTexts as words } from "../texts/messages.js";
   import Icon from "./Icon.svelte";
 
-  let { text, language, stop }: { text: string; language: string; stop: 0 | -1 } = $props();
-  let pieces = $state.raw<Piece[] | null>(null);
+  /** `isGrowing`: its message is still being written, so folding would hide the new lines. */
+  let { text, language, stop, isGrowing = false }: { text: string; language: string; stop: 0 | -1; isGrowing?: boolean } = $props();
+  let coloured = $state.raw<{ code: string; name: string; pieces: Piece[] | null }>();
+  /** Code that has grown keeps the colours of its beginning until the new ones are known. */
+  const pieces = $derived(coloured?.pieces && coloured.name === language && text.startsWith(coloured.code)
+    ? [...coloured.pieces, { kind: "", text: text.slice(coloured.code.length) }] : null);
   let pre: HTMLElement;
   let width = $state(0);
   /** Only code that scrolls needs the focus, for the arrow keys. */
@@ -14,7 +19,7 @@
   /** Longer code is folded to 20 lines. Folding fewer would save no space. */
   const MOST_UNFOLDED = 24;
   const lines = $derived(text.split("\n").length);
-  let isOpen = $state(false);
+  let isOpen = $state(untrack(() => isGrowing));
 
   $effect(() => {
     void [width, text];
@@ -23,9 +28,9 @@
 
   $effect(() => {
     const [code, name] = [text, language];
-    pieces = null;
+    if (untrack(() => coloured?.code === code && coloured.name === name)) return;
     // Without a connection the code has no colours.
-    if (name) highlight(code, name).then((found) => { if (code === text) pieces = found; }, () => {});
+    if (name) highlight(code, name).then((pieces) => { if (code === text) coloured = { code, name, pieces }; }, () => {});
   });
 </script>
 

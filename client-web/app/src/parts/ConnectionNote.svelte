@@ -7,11 +7,10 @@
   const GRACE_MS = 1_200;
   let lost = $state(false);
   let now = $state(steadyNow());
-  const up = $derived(chat.link.state === "ready");
   const wait = $derived(Math.max(0, Math.ceil(((chat.link.retryAt ?? 0) - now) / 1000)));
 
   $effect(() => {
-    if (up) {
+    if (chat.looksConnected) {
       lost = false;
       return;
     }

@@ -8,6 +8,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup/markup.js";
   import { NAMES_OF_EVERYBODY, personIn } from "../lib/markup/mentions.js";
+  import { parseUnfinished } from "../lib/markup/unfinished.js";
   import { hasUserName } from "../lib/people/profiles.js";
   import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
   import { splitAtTags } from "../lib/markup/roomtags.js";
@@ -16,13 +17,16 @@
 
   /**
    * `mentions`: whose names are highlighted. `rooms`: the public rooms that the author has named. `stop`: the `tabindex` of links and
-   * buttons. `remark` follows the last word.
+   * buttons. `remark` follows the last word. `progress`: why the text may end in the middle of its markup.
    */
-  let { text, mentions, rooms, stop = 0, remark = "" }: {
-    text: string; mentions?: Mentions; rooms?: ReadonlyMap<string, Id>; stop?: 0 | -1; remark?: string;
+  let { text, mentions, rooms, stop = 0, remark = "", progress }: {
+    text: string; mentions?: Mentions; rooms?: ReadonlyMap<string, Id>; stop?: 0 | -1; remark?: string; progress?: "growing" | "cut_off" | undefined;
   } = $props();
-  const blocks = $derived(parseMarkup(text));
-  const large = $derived(isEmojiOnly(shortcodes.replace(text)));
+  // Unlike the properties, these change only with their values, so that the same text is not parsed again.
+  const source = $derived(text);
+  const parse = $derived(progress ? parseUnfinished : parseMarkup);
+  const blocks = $derived(parse(source));
+  const large = $derived(!progress && isEmojiOnly(shortcodes.replace(text)));
   /** What to say about each name, and whether it is the user's. */
   const people = $derived.by(() => {
     const all = new Map<string, { title: string; me: boolean; shown?: string }>();
@@ -70,7 +74,7 @@
 {#snippet all(blocks: Block[])}
   {#each blocks as block}
     {#if block.type === "text"}<p dir={directionOf([block])} class:large>{@render run(block.children)}{@render end(block)}</p>
-    {:else if block.type === "code"}<Code text={block.text} language={block.language} {stop} />
+    {:else if block.type === "code"}<Code text={block.text} language={block.language} isGrowing={progress === "growing"} {stop} />
     {:else if block.type === "quote"}<blockquote dir={directionOf([block])}>{@render all(block.blocks)}</blockquote>
     {:else if block.type === "heading"}<p class="heading level{block.level}" role="heading" aria-level={Math.min(6, block.level + 2)} dir={directionOf([block])}>{@render run(block.children)}{@render end(block)}</p>
     {:else if block.type === "rule"}<hr />
@@ -85,7 +89,7 @@
   {/each}
 {/snippet}
 
-{#if text && isBlank(text)}<p class="soft"><em>{t.blankMessage}</em></p>{:else}{@render all(blocks)}{/if}
+{#if text && isBlank(text) && !progress}<p class="soft"><em>{t.blankMessage}</em></p>{:else}{@render all(blocks)}{/if}
 {#if remark && (!lastParagraph || isBlank(text))}<p class="soft tiny">{remark}</p>{/if}
 
 <style>

@@ -18,12 +18,14 @@
 
 <script lang="ts">
   import { noticeOf, NOTICES_BOT } from "@rookery/sdk";
+  import { untrack } from "svelte";
   import Files from "../files/Files.svelte";
   import { badgeOf } from "../lib/messages/author.js";
   import { foreignPictures, leadOf } from "../lib/messages/cards.js";
   import { chat } from "../lib/chat.svelte.js";
   import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
   import { claimsOf } from "../lib/messages/claims.js";
+  import { cutOffNote } from "../lib/messages/cutoff.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated, isRightToLeft } from "../lib/markup/direction.js";
   import { likes } from "../lib/composer/emoji.svelte.js";
@@ -46,6 +48,7 @@
   import Cards from "./Cards.svelte";
   import LinkPreviews from "./LinkPreviews.svelte";
   import SenderAvatar from "./SenderAvatar.svelte";
+  import StreamFooter from "./StreamFooter.svelte";
 
   /** `active`: the pointer or the keyboard is at this message, so that its buttons are there. */
   let { line, room, active, found = false, quotation = null, threads = false, isPreview = false, actions }: {
@@ -63,11 +66,14 @@
   const { cards, sender, account, command } = $derived(claimsOf(author, line.sent, line.body));
   const name = $derived(sender?.name || chat.name(line.from));
   const via = $derived(account && t.via(isolated(account)));
-  const mayHavePreviews = $derived(!cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
+  const wasUnfinished = untrack(() => !!line.unfinished);
+  const note = $derived(cutOffNote(line.body));
+  const progress = $derived(line.unfinished ? "growing" : note ? "cut_off" : undefined);
+  const mayHavePreviews = $derived(!progress && !cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
   /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
   const subject = $derived.by(() => {
     const all = [mayHavePreviews ? line.text : "", ...(sender ? foreignPictures(sender, cards) : [])].join("\n").trim();
-    return all && !line.masked && !chat.room(room)?.encrypted && chat.room(room)?.durability === "durable" ? all : "";
+    return all && !line.masked && !line.unfinished && !chat.room(room)?.encrypted && chat.room(room)?.durability === "durable" ? all : "";
   });
   const unfurler = $derived(unfurlerOf(room));
   const unfurled = $derived(subject ? unfurler.of(line.seq, subject) : NOTHING);
@@ -82,9 +88,10 @@
   /** The menu of a long press has all actions, so the buttons would only cover text. */
   let wasPressed = $state(false);
   const showsActions = longPress((anchor) => {
+    if (line.unfinished) return;
     wasPressed = true;
     if (!line.masked) actions.open("menu", line, anchor);
-  }, "a, video, audio, .reactions, .tools");
+  }, "a, video, audio, .reactions, .tools, .stream");
   $effect(() => void (active || (wasPressed = false)));
 
   function watch(seq: number, subject: string) {
@@ -103,10 +110,11 @@
   {:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />
   {:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} picture={author?.picture} />{/if}
 {/snippet}
+{#snippet footer()}<StreamFooter {room} unfinished={line.unfinished} {note} />{/snippet}
 {#snippet named()}<strong class="name" dir="auto">{name}</strong>{/snippet}
 {#snippet time()}<time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time>{/snippet}
 
-<article class:heading={line.heading} class:own={line.from === me} class:system={isSystem} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, badgeOf(author), via, clockTime(line.at)].filter(Boolean).join(", ")}
+<article class:heading={line.heading} class:own={line.from === me} class:system={isSystem} class:active class:found class:for-me={isForMe} data-seq={line.seq || undefined} aria-busy={line.unfinished && true} tabindex="-1" aria-label={[name, badgeOf(author), via, clockTime(line.at)].filter(Boolean).join(", ")}
   bind:this={article} {@attach watched} {@attach showsActions}>
   <div class="gutter">
     {#if isSystem}<Icon name="info" size={16} />
@@ -133,10 +141,11 @@
       <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
-      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}
+      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} {progress} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
       {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? onhide : undefined} />{/if}
     {/if}
+    {#if progress}{@render footer()}{/if}
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
@@ -148,6 +157,7 @@
     {#if threads && line.thread}
       <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{t.replies(line.thread.replies)}</strong>{#if line.thread.at}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
     {/if}
+    {#if wasUnfinished && !progress}{@render footer()}{/if}
   </div>
   {#if active && !line.masked && !wasPressed}
     <div class="tools" class:left={isRightToLeft(line.text)}>

@@ -3,6 +3,7 @@
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { unfurlerOf } from "../lib/messages/unfurlers.js";
+  import { cutOffNote } from "../lib/messages/cutoff.js";
   import { gist } from "../lib/messages/gist.js";
   import { estimateHeight } from "../lib/timeline/estimates.js";
   import { focusedElement, isEmbedded } from "../lib/page/host.js";
@@ -59,6 +60,7 @@
   /** Replies are in their thread. The room has those that have failed, too: the thread may be closed. */
   const pending = $derived(unsent.filter((item) => (thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown")));
   const log = untrack(() => chat.log(room.id));
+  const unfinished = $derived(chat.unfinished.get(log.room));
   const unfurler = unfurlerOf(log.room);
   const me = $derived(chat.me?.id ?? "");
   let box: HTMLElement;
@@ -84,7 +86,10 @@
     isFlat: isEmbedded, remarkOn: chat.encryption?.remarkOn,
   });
   const lines = new Lines(untrack(options));
-  const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events", moved });
+  const scroller = new Scroller<Line>({
+    home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events",
+    successorOf: (key) => lines.successorOf(key), moved,
+  });
   const shown = $derived(source.shown);
   let placed = false;
   let waiting = false;
@@ -121,7 +126,7 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unread, me, focused, live, chat.encryption];
+    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });
@@ -145,7 +150,9 @@
     if (known > 0 && from >= known) announce(known);
     // Such as a message that was deleted.
     else if (from < known) spoken = "";
-    scroller.update(lines.list, from, lines.pending(pending), source.continues, place && existing(place, seq));
+    // In the order in which they will be stored.
+    const tail = [...lines.pending(pending), ...lines.unfinished(unfinished ?? [])];
+    scroller.update(lines.list, from, tail, source.continues, place && existing(place, seq));
   }
 
   /** What has no line of its own, such as a reaction, is found at the next message. */
@@ -159,7 +166,10 @@
   /** Tells screen readers what others have just said. The list itself is silent: it renders old messages, too. */
   function announce(from: number) {
     const news = lines.list.slice(from).filter((line): line is MessageLine => line.type === "message" && line.from !== me);
-    const newest = news.slice(-3).map((line) => `${chat.author(line.from)}: ${gist(line.text, line.files)}`);
+    const newest = news.slice(-3).map((line) => {
+      const note = cutOffNote(line.body);
+      return `${chat.author(line.from)}: ${gist(line.text, line.files)}${note && ` (${note})`}`;
+    });
     if (news.length) spoken = newest.concat(news.length > newest.length ? t.andMore(news.length - newest.length) : []).join("\n");
   }
 
@@ -489,7 +499,8 @@
     {onkeydown} onclick={focusTapped} onpointermove={pointer.move} onpointerover={pointer.over} onpointerleave={pointer.leave} {onfocusin} {onfocusout}>
     <div bind:this={before}></div>
     <div class="rows" bind:this={rows}>
-      {#each scroller.rendered as line (line.key)}
+      <!-- A streamed message keeps its elements when it ends, and with them what the user has selected or unfolded. -->
+      {#each scroller.rendered as line ((line.type === "message" && line.formerKey) || line.key)}
         {#if line.type === "message"}
           <Message {line} room={room.id} {threads} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
         {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
@@ -534,7 +545,8 @@
   .skipped button { border-radius: 18px; box-shadow: var(--shadow); }
   .floats { opacity: 0; pointer-events: none; }
   .replies { padding-top: var(--s2); font-weight: 400; }
-  .replies::before { content: none; }
+  /* As high without a count as with one, so that the first reply does not move when it is stored. */
+  .replies::before { content: "\200b"; flex: none; height: auto; margin-inline-end: calc(-1 * var(--s3)); }
   .start { height: var(--s2); }
   .new { color: var(--accent); }
   .new::before, .new::after { background: var(--accent); }

@@ -31,7 +31,7 @@
   const isFailed = $derived(stage === "failed" || stage === "unknown");
   const delay = $derived.by(() => {
     if (stage === "delivered") return "";
-    if (chat.link.state !== "ready") return t.waiting;
+    if (!chat.looksConnected) return t.waiting;
     if (stage === "waiting") return isHeld ? t.waitsForFiles : "";
     return line.pending.code === "rate_limited" ? t.tooFast : isSlow ? t.stillSending : "";
   });

@@ -1,4 +1,4 @@
-/** The texts for long code, skipped messages, earlier versions and dropped folders. */
+/** The texts for long code, skipped messages, earlier versions, streamed messages and dropped folders. */
 import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
@@ -7,6 +7,11 @@ const en = {
   toFirstUnread: "First unread",
   ignoreSkipped: "Leave as read",
   olderEdits: "Show older edits",
+  writing: "Writing…",
+  stop: "Stop",
+  stopAnswerOf: (name: string) => `Stop the answer from ${name}`,
+  stopped: "Stopped",
+  interrupted: "Interrupted",
   folderProblems: {
     empty: (name: string) => `The folder ${name} has no files.`,
     too_many: (name: string, most: number) => `The folder ${name} has more than ${most} files and folders. Send it as a ZIP archive.`,
@@ -20,6 +25,11 @@ const de: typeof en = {
   toFirstUnread: "Erste ungelesene",
   ignoreSkipped: "Als gelesen belassen",
   olderEdits: "Ältere Änderungen anzeigen",
+  writing: "Schreibt …",
+  stop: "Stoppen",
+  stopAnswerOf: (name) => `Antwort von ${name} stoppen`,
+  stopped: "Gestoppt",
+  interrupted: "Unterbrochen",
   folderProblems: {
     empty: (name) => `Der Ordner ${name} enthält keine Dateien.`,
     too_many: (name, most) => `Der Ordner ${name} enthält mehr als ${most} Dateien und Ordner. Sende ihn als ZIP-Archiv.`,

@@ -31,6 +31,13 @@ export const flat = (nodes: Inline[]): string => nodes.map((node) => ("children"
 /** Formatting ends with its line. */
 export const inline = (lines: string[]): Inline[] => merged(lines.flatMap((line, at) => [text(at ? "\n" : ""), ...new Line([...line], false).read()]));
 
+/** The signs that would close what is open at the end of a line: the backticks of code, or else those of its formatting. */
+export function openSigns(line: string): string {
+  const reader = new Line([...line], false);
+  reader.read();
+  return reader.closers;
+}
+
 /** Joins neighbouring texts. */
 function merged(nodes: Inline[]): Inline[] {
   const all: Inline[] = [];
@@ -70,6 +77,12 @@ class Line {
   read(): Inline[] {
     for (let at = 0; at < this.chars.length; ) at = this.#markup(at) ?? this.#text(at, at + 1);
     return merged(this.#nodes);
+  }
+
+  /** See `openSigns`. */
+  get closers(): string {
+    const [backticks] = this.#unclosed;
+    return backticks ? "`".repeat(backticks) : [...this.#waiting].reverse().join("");
   }
 
   #markup(at: number): number | null {

@@ -204,7 +204,8 @@ function dedented(line: string, most: number): string {
   return line.slice(at);
 }
 
-const cells = (line: string): string[] => trimmed(line).replace(/^\||(?<!\\)\|$/g, "").split(/(?<!\\)\|/).map((cell) => trimmed(cell).replaceAll("\\|", "|"));
+/** The texts in a row of a table. */
+export const cells = (line: string): string[] => trimmed(line).replace(/^\||(?<!\\)\|$/g, "").split(/(?<!\\)\|/).map((cell) => trimmed(cell).replaceAll("\\|", "|"));
 
 function alignOf(mark: string): Align {
   const [left, right] = [mark.startsWith(":"), mark.endsWith(":")];

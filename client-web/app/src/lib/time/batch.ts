@@ -7,6 +7,7 @@ const EVERY_MS = 100;
 export class Batch {
   #changes = new Map<string, () => void>();
   #applied = -EVERY_MS;
+  #isHeld = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
@@ -30,8 +31,15 @@ export class Batch {
     this.#timer = setTimeout(() => this.#apply());
   }
 
+  /** While it is held, only `now` changes anything. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    this.hurry();
+  }
+
   #apply(): void {
     this.#timer = undefined;
+    if (this.#isHeld) return;
     this.#applied = performance.now();
     const changes = [...this.#changes.values()];
     this.#changes.clear();

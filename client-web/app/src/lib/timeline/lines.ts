@@ -4,6 +4,7 @@ import {
   type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
   type TimelineItem,
 } from "@rookery/sdk";
+import { streamedKey, streamedMarkOf, type Unfinished } from "@rookery/sdk/streamed";
 import { midnight } from "../time/calendar.js";
 import { appearanceOf } from "../messages/cards.js";
 import { NOTHING_SHOWN, type Shown } from "./past.js";
@@ -46,6 +47,10 @@ export interface MessageLine {
   root: Seq | null;
   /** The thread that it begins, with the time of its last reply if that is known. */
   thread: { replies: number; at: number | undefined } | null;
+  /** The key that a streamed message had while it was unfinished. */
+  formerKey?: string | undefined;
+  /** Set while it is being written. Its `seq` is 0 then. */
+  unfinished?: Unfinished;
 }
 
 export interface PendingLine {
@@ -120,6 +125,9 @@ export interface LineOptions {
   remarkOn?: ((entry: Entry) => RoomEvent | undefined) | undefined;
 }
 
+/** What edits, reactions and deletions change. */
+type Content = Pick<MessageLine, "body" | "text" | "files" | "masked" | "isEdited" | "versions" | "reactions">;
+
 /** Messages by one author under one heading. */
 interface Group {
   from: Id;
@@ -144,6 +152,8 @@ export class Lines {
   /** Deleted messages have no line, unless a thread hangs on them. */
   #hidden = new Set<Seq | null>();
   #roots = new Set<Seq | null>();
+  /** The keys of streamed messages, by their former keys. */
+  #streamed = new Map<string, string>();
   #group: Group | null = null;
   #day = { from: 0, upto: 0 };
   #marked = false;
@@ -213,6 +223,25 @@ export class Lines {
     });
   }
 
+  /** The lines of messages that are still being written, as their entries will look. They are not part of `list`. */
+  unfinished(all: readonly Unfinished[]): (MessageLine | DayLine)[] {
+    const { thread } = this.#options;
+    const lines = (this.#shown.hasNewer ? [] : all).flatMap((unfinished) => {
+      const { key } = unfinished;
+      const entry = { ...unfinished, seq: 0 };
+      const isHere = thread ? threadOf(entry) === thread : !this.#isElsewhere(entry);
+      // Files can be read only through a stored message.
+      return isHere && !this.#streamed.has(key) ? [{ ...this.#lineOf(entry, this.#content(entry), true), key, files: [], unfinished }] : [];
+    });
+    const [first] = lines;
+    return first && first.at >= this.#day.upto ? [{ type: "day", key: "day", at: first.at }, ...lines] : lines;
+  }
+
+  /** The key of the line that has replaced an unfinished message. */
+  successorOf(key: string): string | undefined {
+    return this.#streamed.get(key);
+  }
+
   /** Whether the lines can stay, because entries were only added at the end. */
   #growsTo(shown: Shown): boolean {
     const before = this.#shown;
@@ -233,6 +262,7 @@ export class Lines {
     this.#threads.clear();
     this.#hidden.clear();
     this.#roots.clear();
+    this.#streamed.clear();
     this.#fold = new MessageFold();
     for (const change of changes) this.#fold.add(change);
     this.#group = null;
@@ -261,7 +291,7 @@ export class Lines {
     for (const entry of later) this.#countReply(entry);
   }
 
-  #content(entry: Entry): Pick<MessageLine, "body" | "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
+  #content(entry: Entry): Content {
     const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
     return {
       body, text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
@@ -322,15 +352,31 @@ export class Lines {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }
-    const group = join(this.#group, { ...entry, body: sent ?? {} });
+    const formerKey = this.#claimKey(entry, sent);
+    // A streamed message always has a heading. Otherwise that would depend on when it ends, and the list would jump.
+    const group = join(formerKey ? null : this.#group, { ...entry, body: sent ?? {} });
     const heading = group !== this.#group;
     this.#group = group;
-    this.#push({
+    this.#push({ ...this.#lineOf(entry, content, heading), formerKey });
+    if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });
+  }
+
+  /** The former key of a streamed message, unless its author has used the same id before. */
+  #claimKey({ from, seq }: Entry, sent: Body | undefined): string | undefined {
+    const mark = streamedMarkOf(sent);
+    const key = mark && streamedKey(from, mark.id);
+    if (!key || this.#streamed.has(key)) return undefined;
+    this.#streamed.set(key, `e${seq}`);
+    return key;
+  }
+
+  #lineOf(entry: TimelineItem, content: Content, heading: boolean): MessageLine {
+    const { thread, original: sent = entry.body } = entry;
+    return {
       type: "message", key: `e${entry.seq}`, entry, sent, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
       heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry),
       thread: thread && !this.#options.thread && !this.#options.isFlat ? { replies: thread.replies, at: thread.last_at } : null,
-    });
-    if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });
+    };
   }
 
   #happen(event: RoomEvent): void {

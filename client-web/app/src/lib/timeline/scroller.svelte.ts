@@ -37,6 +37,8 @@ export interface ScrollerOptions<T> {
   estimate(line: T, width: number): number;
   /** Whether a line keeps its neighbours when others are added: only such a line can be a place. */
   steady(line: T): boolean;
+  /** The key of the line that has replaced a line of the tail. It inherits the place and the height. */
+  successorOf?(key: string): string | undefined;
   /** After every movement and change: the first and the last line that are on the screen with their end. */
   moved(first: number, last: number): void;
 }
@@ -98,6 +100,7 @@ export class Scroller<T extends Keyed> {
 
   /** The lines have changed, from line `from` on. `tail` follows `lines`, and is short. `place` shows another place, as `goTo`. */
   update(lines: readonly T[], from: number, tail: readonly T[], open: boolean, place?: Place): void {
+    for (const { key } of this.#tail) this.#passOn(key);
     const kept = Math.min(from, this.#lines === lines ? this.#heights.count : 0, Math.max(0, this.#heights.count - this.#tail.length));
     const fresh: number[] = [];
     for (let at = kept; at < lines.length; at++) fresh.push(this.#guess(lines[at]!));
@@ -107,6 +110,13 @@ export class Scroller<T extends Keyed> {
     if (place) this.#choose(place);
     else this.#replaceLostPlace();
     this.#arrange(true);
+  }
+
+  #passOn(key: string): void {
+    const [successor, height] = [this.options.successorOf?.(key), this.#measured.get(key)];
+    if (!successor) return;
+    if (height !== undefined) this.#measured.set(successor, height);
+    if (typeof this.#place !== "string" && this.#place.key === key) this.#place = { ...this.#place, key: successor };
   }
 
   /** If the line of the place is gone, such as a deleted message, the next one that is left stays where it is. */

@@ -1,0 +1,10 @@
+/** Streamed messages that have ended before their text was complete. */
+import type { Body } from "@rookery/sdk";
+import { streamedMarkOf } from "@rookery/sdk/streamed";
+import { messageTexts as words } from "../../texts/messages.js";
+
+/** Such as "Stopped"; empty for a complete message. */
+export function cutOffNote(body: Body): string {
+  const end = streamedMarkOf(body)?.end;
+  return end === "stopped" ? words.stopped : end === "interrupted" ? words.interrupted : "";
+}
