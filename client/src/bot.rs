@@ -15,7 +15,10 @@ use protocol::{RoomId, Seq};
 
 pub use self::message::{BotAnswer, BotMessage};
 use self::room::RoomBot;
-use crate::{client::Client, credentials::explain_refused_token, encryption::Encryption, rest::Rest};
+use crate::{
+    client::Client, credentials::explain_refused_token, encryption::Encryption, rest::Rest,
+    streamed::StreamWriter,
+};
 
 /// An account that answers messages, with one connection for all its rooms.
 ///
@@ -30,6 +33,7 @@ use crate::{client::Client, credentials::explain_refused_token, encryption::Encr
 pub struct Bot {
     rest: Rest,
     client: Client,
+    writer: StreamWriter,
     encryption: Option<Encryption>,
     includes_bots: bool,
     report: Box<dyn Fn(BotProblem) + Send + Sync>,
@@ -61,7 +65,14 @@ impl Bot {
     fn with_client(rest: Rest, client: Client, encryption: Option<Encryption>) -> Self {
         // Not a log event: a program without a subscriber would fail in silence.
         let report = Box::new(|problem| _ = writeln!(io::stderr(), "{problem}"));
-        Self { rest, client, encryption, includes_bots: false, report }
+        Self {
+            writer: StreamWriter::new(rest.clone()),
+            rest,
+            client,
+            encryption,
+            includes_bots: false,
+            report,
+        }
     }
 
     /// Also handles the messages of other bots and of webhooks. Two bots that do so can answer each other for ever.

@@ -55,6 +55,7 @@ pub struct ClientBuilder {
     pub(crate) observer: Option<Observer>,
     pub(crate) encryption: Option<Encryption>,
     pub(crate) has_paged_room_list: bool,
+    pub(crate) wants_streamed: bool,
 }
 
 impl ClientBuilder {
@@ -71,6 +72,7 @@ impl ClientBuilder {
             observer: None,
             encryption: None,
             has_paged_room_list: false,
+            wants_streamed: false,
         }
     }
 
@@ -90,6 +92,11 @@ impl ClientBuilder {
     /// does not begin with the heads of all.
     pub fn paged_room_list(self) -> Self {
         Self { has_paged_room_list: true, ..self }
+    }
+
+    /// Also receives the messages of open rooms while they are being written, as [`Event::Streamed`](crate::Event::Streamed).
+    pub fn streamed(self) -> Self {
+        Self { wants_streamed: true, ..self }
     }
 
     /// Refreshes the sign-in together with other processes that use this file.

@@ -104,14 +104,22 @@ impl Client {
 
     /// Starts what a builder has set up.
     pub(crate) fn run_built(builder: ClientBuilder) -> Result<Self> {
-        let ClientBuilder { settings, session_file, queue_file, observer, encryption, has_paged_room_list } =
-            builder;
+        let ClientBuilder {
+            settings,
+            session_file,
+            queue_file,
+            observer,
+            encryption,
+            has_paged_room_list,
+            wants_streamed,
+        } = builder;
         let user = settings.rest.session().user.id;
         if let Some(file) = session_file {
             settings.rest.credentials().keep_in(file);
         }
         let mut state = ClientState::new(user, settings.writer);
         state.has_paged_room_list = has_paged_room_list;
+        state.wants_streamed = wants_streamed;
         state.list_unsettled();
         if let Some(observer) = observer {
             state.set_observer(observer);

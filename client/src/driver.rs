@@ -119,6 +119,7 @@ async fn run_connection(
         socket.watch_keys();
     }
     socket.wants_totals = shared.state().has_paged_room_list;
+    socket.wants_streamed = shared.state().wants_streamed;
     let identify = shared.state().identify(token.clone(), NAME);
     let mut connection = Connection {
         socket,
@@ -226,7 +227,11 @@ impl Connection<'_> {
                 self.shared.state().need_full_sync();
                 self.shared.notify_changed();
             }
-            Received::Alive => {}
+            Received::Alive => {
+                if let Some(frame) = self.socket.streamed.take() {
+                    self.shared.state().received_streamed(*frame);
+                }
+            }
             Received::Unreadable(error) => self.log_error("unreadable", error.to_string()),
             Received::End(close) => {
                 if let Some((code, reason)) = close {

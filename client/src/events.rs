@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::{CloseCode, RoomId, ServerFrame};
+use protocol::{CloseCode, RoomId, ServerFrame, streamed::StreamedFrame};
 use tokio::sync::broadcast::{self, error::RecvError};
 
 use crate::{
@@ -49,6 +49,9 @@ pub enum Event {
     AccountStatus(AccountStatus),
     /// Who has the keys of an encrypted room, after it was opened and after each change.
     RoomStatus(RoomStatus),
+    /// A frame about an unfinished message, for [`UnfinishedMessages`](crate::streamed::UnfinishedMessages). Only with
+    /// [`ClientBuilder::streamed`](crate::ClientBuilder::streamed).
+    Streamed(Arc<StreamedFrame>),
 }
 
 /// Why a client does not connect again.

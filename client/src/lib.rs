@@ -16,6 +16,7 @@
 //! * [`send_queue`]: unanswered messages of one room: window, resend, renumbering; `inbox`: entries that are not read yet;
 //! * [`pending`]: messages that are not stored yet; `queue_file`: keeps them over a restart;
 //! * [`timeline`]: the loaded part of a room's log; [`messages`]: the same as people see it;
+//! * [`streamed`]: reads and writes messages that grow;
 //! * [`files`]: uploads and downloads the files of messages;
 //! * [`record`]: what a client sent, was answered and received; [`observe`]: the same as it happens;
 //! * [`check`]: compares records with the log.
@@ -54,6 +55,7 @@ pub mod session_file;
 mod shared;
 pub mod sign_in;
 mod state;
+pub mod streamed;
 pub mod timeline;
 
 /// The [`send_queue`] under its first name: `Lane` is [`SendQueue`](send_queue::SendQueue).

@@ -105,7 +105,7 @@ pub fn messages(timeline: &Timeline, pending: &[PendingMessage], me: UserId) -> 
     all
 }
 
-fn shown(from: UserId, kind: &Kind, target: Option<Seq>, body: Option<&Body>) -> ShownMessage {
+pub(crate) fn shown(from: UserId, kind: &Kind, target: Option<Seq>, body: Option<&Body>) -> ShownMessage {
     ShownMessage {
         seq: None,
         pending: None,

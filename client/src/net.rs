@@ -32,7 +32,9 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use futures_util::{SinkExt, StreamExt};
-use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame, client::Features, limits::Rates};
+use protocol::{
+    ClientFrame, DecodeError, Encoding, ServerFrame, client::Features, limits::Rates, streamed::StreamedFrame,
+};
 use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
@@ -269,6 +271,10 @@ pub struct Socket {
     have_keys_changed: Option<bool>,
     /// Whether `identify` asks for `totals` frames instead of the first heads.
     pub(crate) wants_totals: bool,
+    /// Whether `identify` asks for frames about unfinished messages.
+    pub(crate) wants_streamed: bool,
+    /// Such a frame, if the last [`Received::Alive`] stood for one.
+    pub(crate) streamed: Option<Box<StreamedFrame>>,
 }
 
 impl Socket {
@@ -291,6 +297,8 @@ impl Socket {
                 rates: None,
                 have_keys_changed: None,
                 wants_totals: false,
+                wants_streamed: false,
+                streamed: None,
             }),
             Err(tungstenite::Error::Http(response)) => {
                 let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
@@ -327,9 +335,12 @@ impl Socket {
 
     fn encode(&self, frame: &ClientFrame) -> Result<Message> {
         let bytes = match frame {
-            ClientFrame::Identify(identify) if self.have_keys_changed.is_some() || self.wants_totals => {
+            ClientFrame::Identify(identify)
+                if self.have_keys_changed.is_some() || self.wants_totals || self.wants_streamed =>
+            {
                 let mut features = Features::default();
                 (features.changes, features.totals) = (self.have_keys_changed.is_some(), self.wants_totals);
+                features.streamed = self.wants_streamed;
                 self.encoding.encode_identify(identify, features)
             }
             _ => self.encoding.encode_client(frame),
@@ -418,6 +429,13 @@ impl Socket {
                     self.rates = self.encoding.decode_rates(bytes);
                 }
                 Received::Frame(Box::new(frame))
+            }
+            Err(_)
+                if self.wants_streamed
+                    && let Some(frame) = self.encoding.decode_streamed(bytes) =>
+            {
+                self.streamed = Some(Box::new(frame));
+                Received::Alive
             }
             Err(_) if self.wants_totals && self.encoding.decode_totals(bytes).is_some() => Received::Alive,
             Err(error) => match (&mut self.have_keys_changed, self.encoding.decode_changed(bytes)) {

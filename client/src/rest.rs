@@ -28,7 +28,7 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use protocol::{
-    DeviceId, Entry, ErrorCode, RoomId, Seq, UserId,
+    DeviceId, Entry, ErrorCode, RoomId, Seq, StreamedId, UserId,
     current::CurrentMessage,
     limits,
     server::Page,
@@ -367,6 +367,15 @@ impl Rest {
     /// As [`Self::register`]. A server of version 0.2.0 responds with `not_found`.
     pub async fn timeline(&self, room: RoomId, query: TimelineQuery) -> Result<TimelinePage> {
         self.fetch(Method::GET, &query.path(room), None).await
+    }
+
+    /// Stops an unfinished message, which is stored with its text so far. The user who asked for it and the room's administrators may
+    /// do this.
+    ///
+    /// # Errors
+    /// As [`Self::register`].
+    pub async fn stop_stream(&self, room: RoomId, id: StreamedId) -> Result<()> {
+        self.fetch(Method::POST, &format!("/v1/rooms/{room}/streams/{id}/stop"), Some(json!({}))).await
     }
 
     /// The whole log of a room, page by page.

@@ -54,6 +54,7 @@ pub(crate) struct ClientState {
     observer: Option<Observer>,
     pub(crate) events: EventSender,
     pub(crate) has_paged_room_list: bool,
+    pub(crate) wants_streamed: bool,
     /// Set for clients that list their unanswered messages. Those don't record what they receive.
     unsettled: Option<Unsettled>,
     encryption: Option<encrypted::EncryptionState>,

@@ -1,9 +1,18 @@
 //! What a handler gets, and what it returns.
 
+use std::{
+    fmt,
+    sync::{Arc, Mutex},
+};
+
+use futures_util::Stream;
 use protocol::{Body, Entry, Kind, RoomId, UserId, entry::BodyError, threads::ThreadReply};
 use serde_json::{Value, json};
 
-use crate::encryption::Draft;
+use crate::{
+    encryption::Draft,
+    streamed::{Source, StreamItem, source_of},
+};
 
 /// A message or reply of somebody else, as it was sent: without later edits.
 #[derive(Debug, Clone)]
@@ -33,6 +42,23 @@ impl BotMessage {
 pub struct BotAnswer {
     kind: Kind,
     body: Value,
+    pub(super) stream: Option<AnswerStream>,
+}
+
+/// The text of a streamed answer. The clones of an answer share it.
+#[derive(Clone)]
+pub(super) struct AnswerStream(Arc<Mutex<Option<Source<'static>>>>);
+
+impl AnswerStream {
+    pub(super) fn take(&self) -> Option<Source<'static>> {
+        self.0.lock().expect("no holder panics").take()
+    }
+}
+
+impl fmt::Debug for AnswerStream {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("AnswerStream")
+    }
 }
 
 impl BotAnswer {
@@ -41,19 +67,27 @@ impl BotAnswer {
         Self::reply(json!({ "text": text }))
     }
 
+    /// A reply that readers see grow, as with [`StreamWriter::send`](crate::streamed::StreamWriter::send). Begin expensive work
+    /// inside the stream, because only one copy of the bot polls it. After a failed item, the handler is called again. In an
+    /// encrypted room, the answer is reported and skipped.
+    pub fn stream<T: Into<StreamItem> + 'static>(items: impl Stream<Item = T> + Send + 'static) -> Self {
+        let stream = AnswerStream(Arc::new(Mutex::new(Some(source_of(items)))));
+        Self { stream: Some(stream), ..Self::reply(json!({})) }
+    }
+
     /// A reply with this body. If the message is in a thread, so is the reply.
     pub fn reply(body: Value) -> Self {
-        Self { kind: Kind::Reply, body }
+        Self { kind: Kind::Reply, body, stream: None }
     }
 
     /// A message to the room that does not name the one it answers.
     pub fn message(body: Value) -> Self {
-        Self { kind: Kind::Message, body }
+        Self { kind: Kind::Message, body, stream: None }
     }
 
     /// An emoji at the message.
     pub fn reaction(emoji: &str) -> Self {
-        Self { kind: Kind::Reaction, body: json!({ "emoji": emoji }) }
+        Self { kind: Kind::Reaction, body: json!({ "emoji": emoji }), stream: None }
     }
 
     /// The entry that the server makes of it as the answer to `entry`.

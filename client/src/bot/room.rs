@@ -15,13 +15,14 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::{Bot, BotAnswer, BotMessage, BotProblem};
+use super::{Bot, BotAnswer, BotMessage, BotProblem, message::AnswerStream};
 use crate::{
     backoff::ReconnectBackoff,
     builder::random_writer,
     encryption::{Draft, EncryptionError, EntryState, OpenedEntry, lasting_refusal},
     error::WaitError,
     rest::{HttpMethod, Refusal},
+    streamed::{NewStream, OnFailure, TooLong, is_transient},
 };
 
 /// The position is saved after so many messages: at most these are handled again after a crash.
@@ -95,8 +96,8 @@ impl<'a> RoomBot<'a> {
                 Ok(OpenedEntry { entry, state }) => {
                     self.check_readable(&entry, state).await?;
                     let is_handled = self.is_for_handler(&entry, &mut is_bot).await?;
-                    if is_handled && let Some(answer) = self.call_handler(&entry, handler).await? {
-                        self.send(&entry, &answer).await?;
+                    if is_handled {
+                        self.handle(&entry, handler).await?;
                     }
                     self.advance(entry.seq, is_handled).await?;
                 }
@@ -145,20 +146,25 @@ impl<'a> RoomBot<'a> {
         Ok(!is_bot[&entry.from])
     }
 
-    async fn call_handler(
+    /// Calls the handler until it succeeds, and sends its answer.
+    async fn handle(
         &self,
         entry: &Entry,
         handler: &mut impl AsyncFnMut(BotMessage) -> Result<Option<BotAnswer>>,
-    ) -> Result<Option<BotAnswer>> {
+    ) -> Result<()> {
         let mut waits = waits();
         loop {
-            match handler(BotMessage::new(self.me, self.room, entry.clone())).await {
-                Ok(answer) => return Ok(answer),
-                Err(error) => self.report_retrying(Some(entry.seq), error),
-            }
+            let failure = match handler(BotMessage::new(self.me, self.room, entry.clone())).await {
+                Ok(Some(answer)) if answer.stream.is_some() => self.stream(entry, &answer).await?,
+                Ok(Some(answer)) => return self.send(entry, &answer).await,
+                Ok(None) => None,
+                Err(error) => Some(error),
+            };
+            let Some(error) = failure else { return Ok(()) };
+            self.report_retrying(Some(entry.seq), error);
             sleep(waits.wait()).await;
             if self.is_gone(entry.seq).await? {
-                return Ok(None);
+                return Ok(());
             }
         }
     }
@@ -181,6 +187,35 @@ impl<'a> RoomBot<'a> {
         };
         self.report_skipped(Some(entry.seq), refused);
         Ok(())
+    }
+
+    /// Writes a streamed answer until it has ended. Returns why the handler has to be called again, if it has to.
+    async fn stream(&self, entry: &Entry, answer: &BotAnswer) -> Result<Option<Error>> {
+        let skip = |error| {
+            self.report_skipped(Some(entry.seq), error);
+            Ok(None)
+        };
+        // The server would refuse it, but must not be trusted to do so.
+        if self.bot.encryption.as_ref().is_some_and(|encryption| encryption.is_known_encrypted(self.room)) {
+            return skip(anyhow!("an answer can't be streamed in an encrypted room"));
+        }
+        let Some(source) = answer.stream.as_ref().and_then(AnswerStream::take) else {
+            return skip(anyhow!("a clone of this answer has used its stream"));
+        };
+        let Draft { kind, target, body, .. } = answer.draft_for(entry)?;
+        let message = NewStream::new(self.room, format!("answer-{}", entry.seq))
+            .field("reply_to", target)
+            .field("question", entry.seq)
+            .field("body", json!(body));
+        let error = match self.bot.writer.write(&message, source, OnFailure::Repeat).await {
+            Ok(written) => return Ok(written.err()),
+            Err(error) => error,
+        };
+        let is_refused = has_code(&error, ErrorCode::Encrypted) || has_code(&error, ErrorCode::TooLarge);
+        if is_refused || error.is::<TooLong>() || is_about_answer(&error, &kind, &body) {
+            return skip(error);
+        }
+        if is_transient(&error) || has_code(&error, ErrorCode::Muted) { Ok(Some(error)) } else { Err(error) }
     }
 
     /// Sends an answer, sealed if the room is encrypted. The server keeps the first one, whatever later ones contain.

@@ -1,6 +1,6 @@
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Entry, ErrorCode, RoomId, ServerFrame, server};
+use protocol::{Entry, ErrorCode, RoomId, ServerFrame, server, streamed::StreamedFrame};
 
 use super::{ClientState, StreamState};
 use crate::{
@@ -56,6 +56,18 @@ impl ClientState {
             | ServerFrame::Refreshed(_)
             | ServerFrame::Pong(_)
             | ServerFrame::Goodbye(_) => {}
+        }
+    }
+
+    /// Passes on a frame about an unfinished message. In an encrypted room, only the server could have written it.
+    pub(crate) fn received_streamed(&self, frame: StreamedFrame) {
+        let room = match &frame {
+            StreamedFrame::Whole(whole) => whole.room,
+            StreamedFrame::Text(added) => added.room,
+            StreamedFrame::End(end) => end.room,
+        };
+        if !self.is_encrypted(room) {
+            self.events.send(|| Event::Streamed(Arc::new(frame)));
         }
     }
 

@@ -23,6 +23,7 @@
 //! * [`rust_sdk`]: bots, and the examples in its README; [`encrypted_clients`]: the same SDK in encrypted rooms;
 //! * [`webhooks`]: Alertmanager, a flood, and deliveries through kills;
 //! * [`bots`]: a bot that is killed at random moments answers each message exactly once;
+//! * [`streamed`]: messages that grow, on the Rust SDK;
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands; [`diagnostics`]: those about sockets, memory and deleted rooms;
@@ -64,6 +65,7 @@ mod server_files;
 mod signals;
 mod start;
 mod stopped;
+mod streamed;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests of clusters use the rest")]
 mod support;
