@@ -4,6 +4,7 @@
 //!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections; `history`: older messages;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
 //! * `transfers`: files on their way;
+//! * `streamed`: messages that are still being written; `unfinished_markup`: their Markdown;
 //! * `encrypted`: what the screen says about keys; `dialog_box`: questions about them;
 //! * `layout`: messages as lines of the screen; `paragraphs`: their text, styled and wrapped; `view`: the whole screen;
 //! * `effects`: carries out what the state decides; `screen`: the terminal itself.
@@ -32,7 +33,9 @@ mod paragraphs;
 mod roomlist;
 mod screen;
 mod state;
+mod streamed;
 mod transfers;
+mod unfinished_markup;
 mod view;
 
 use std::{ops::ControlFlow, time::Duration};

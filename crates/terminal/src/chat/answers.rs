@@ -125,6 +125,7 @@ impl ChatState {
 
     pub(crate) fn ended(&mut self, ending: Ending, now: Millis) {
         (self.is_online, self.has_ended) = (false, true);
+        self.refresh();
         match ending {
             Ending::SignedOut => self.notice("You are signed out. Run `rookery login`.", now + 3_600_000),
             Ending::Refused(code) => {

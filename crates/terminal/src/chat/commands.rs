@@ -30,6 +30,7 @@ pub(crate) const COMMANDS: &[(&str, &str)] = &[
     ("trust", "[PERSON]  who can read this encrypted room"),
     ("upload", "PATH  send a file"),
     ("cancel", "end uploads"),
+    ("stop", "[all]  stop the answers to you, or to everybody"),
     ("online", "show yourself as online"),
     ("away", "show yourself as away"),
     ("dnd", "get no notifications here"),
@@ -161,6 +162,7 @@ impl ChatState {
             }
             ("upload", false, Some(_)) => self.upload(rest, now),
             ("cancel", ..) => self.cancel_uploads(),
+            ("stop", is_empty, Some(_)) if is_empty || rest == "all" => self.stop_answers(!is_empty, now),
             ("online", ..) => self.set_status(PresenceStatus::Online),
             ("away", ..) => self.set_status(PresenceStatus::Away),
             ("dnd", ..) => self.set_status(PresenceStatus::Dnd),

@@ -218,7 +218,7 @@ fn start_client(session: &Session) -> Result<(Client, PathBuf)> {
     files.sort_by_key(|(queue, _)| !queue.exists());
     let mut refused = None;
     for (queue, drafts) in files {
-        match session.client().paged_room_list().queue_file(queue).start() {
+        match session.client().paged_room_list().streamed().queue_file(queue).start() {
             Ok(client) => return Ok((client, drafts)),
             Err(error) => refused = Some(error),
         }
@@ -260,6 +260,10 @@ async fn answer(session: &Session, request: Request) -> Result<Answer> {
         Request::Direct(name) => {
             let id = rooms::find(session, &format!("@{name}")).await?;
             room(session, id).await?
+        }
+        Request::Stop(room, id) => {
+            session.rest().stop_stream(room, id).await.context("The answer was not stopped")?;
+            Answer::Told("The answer has ended.".to_owned())
         }
         Request::Leave(room) => {
             let path = format!("/v1/rooms/{room}/leave");

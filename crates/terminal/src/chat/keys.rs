@@ -47,6 +47,7 @@ impl ChatState {
                 self.switcher = if self.switcher.is_some() { None } else { Some(Switcher::default()) };
                 return;
             }
+            KeyCode::Char('x') if has_control => return self.stop_answers(false, now),
             KeyCode::F(1) => return self.shows_help = true,
             _ => {}
         }

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use client::{messages::ShownMessage, record::Outcome, timeline::Timeline};
-use protocol::{Millis, RoomId, Seq, entry::Mask, markup};
+use client::{messages::ShownMessage, record::Outcome, streamed::UnfinishedMessage, timeline::Timeline};
+use protocol::{Millis, RoomId, Seq, StreamedId, UserId, entry::Mask, markup, streamed::StreamedMark};
 use ratatui::{
     layout::Rect,
     style::{Color, Modifier, Style, Stylize},
@@ -15,6 +15,8 @@ use unicode_width::UnicodeWidthStr;
 use super::{
     paragraphs::{Paragraph, paragraphs, wrap},
     state::{ChatState, reason},
+    streamed::end_note,
+    unfinished_markup::{closed, settled},
 };
 use crate::{
     log::{local_time, text_with_files, warning},
@@ -29,6 +31,8 @@ const NAME: usize = 20;
 const QUOTE: usize = 40;
 /// Lines before the first loaded one at which older messages are loaded.
 const NEAR: usize = 10;
+/// Text in a message that is not its content.
+const NOTE: Style = Style::new().fg(Color::DarkGray).add_modifier(Modifier::ITALIC);
 /// Colours of names: those of the terminal's theme, without the ones for errors and for what is dim.
 const COLOURS: [Color; 10] = [
     Color::Green,
@@ -60,7 +64,26 @@ impl MessageKey {
 #[derive(Debug)]
 struct Row {
     line: Line<'static>,
+    /// `None` for an unfinished message, which can't be selected.
     key: Option<MessageKey>,
+    /// Identifies a streamed message before and after its end.
+    streamed: Option<(UserId, StreamedId)>,
+}
+
+impl Row {
+    /// A line between messages.
+    fn rule(text: &str, width: usize, colour: Color) -> Self {
+        let text = format!("── {text} ");
+        let rest = "─".repeat(width.saturating_sub(text.width()));
+        Self { line: Line::styled(text + &rest, colour), key: None, streamed: None }
+    }
+
+    /// The first line of this row's message among `rows`.
+    fn first_in(&self, rows: &[Self]) -> Option<usize> {
+        rows.iter().position(|row| {
+            if self.key.is_some() { row.key == self.key } else { row.streamed == self.streamed }
+        })
+    }
 }
 
 /// The lines of all loaded messages, and what the screen shows of them.
@@ -115,16 +138,15 @@ impl Layout {
     /// Takes new lines. A screen that was scrolled back stays where it is.
     fn replace(&mut self, rows: Vec<Row>) {
         let bottom = self.rows.len().checked_sub(self.scroll + 1).filter(|_| self.scroll > 0);
-        let anchor = bottom.and_then(|bottom| {
-            let key = self.rows[..=bottom].iter().rev().find_map(|row| row.key)?;
-            let (last, _) = self.place_of(key)?;
-            Some((key, last as isize - bottom as isize))
+        let moved = bottom.and_then(|bottom| {
+            let anchor =
+                self.rows[..=bottom].iter().rfind(|row| row.key.is_some() || row.streamed.is_some())?;
+            // Counted from the first line of the message, because it may grow at its end.
+            Some(anchor.first_in(&rows)? + bottom - anchor.first_in(&self.rows)?)
         });
         self.rows = rows;
-        if let Some((key, below)) = anchor
-            && let Some((last, _)) = self.place_of(key)
-        {
-            self.scroll = (self.rows.len() - 1 - last).saturating_add_signed(below);
+        if let Some(bottom) = moved {
+            self.scroll = self.rows.len().saturating_sub(bottom + 1);
         }
     }
 
@@ -175,29 +197,34 @@ impl ChatState {
         let mut day = String::new();
         let mut has_mark = false;
         let mut key_lines = self.key_lines().into_iter().peekable();
-        let key_row =
-            |(_, text): (Seq, String)| Row { line: rule(&inline(&text), width, Color::DarkGray), key: None };
-        for message in loaded.iter().filter(|message| self.is_shown(message)) {
+        let key_row = |(_, text): (Seq, String)| Row::rule(&inline(&text), width, Color::DarkGray);
+        let shown = loaded.iter().filter(|message| self.is_shown(message)).map(|message| (message, None));
+        let unfinished = self.shown_unfinished().map(|one| (&one.message, Some(one)));
+        for (message, unfinished) in shown.chain(unfinished) {
             while let Some(line) = key_lines.next_if(|(at, _)| message.seq.is_none_or(|seq| *at < seq)) {
                 rows.push(key_row(line));
             }
-            let today = message.at.map(|at| local_time(at, "%A, %-d %B %Y")).unwrap_or_else(|| day.clone());
+            // An unfinished message may have begun on the day before the newest entry.
+            let at = message.at.filter(|_| unfinished.is_none() || day.is_empty());
+            let today = at.map(|at| local_time(at, "%A, %-d %B %Y")).unwrap_or_else(|| day.clone());
             if today != day {
-                rows.push(Row { line: rule(&today, width, Color::DarkGray), key: None });
+                rows.push(Row::rule(&today, width, Color::DarkGray));
                 day = today;
             }
             let is_new = self.unread_after.is_some_and(|after| message.seq.is_some_and(|seq| seq > after));
             if is_new && message.from != self.me && !std::mem::replace(&mut has_mark, true) {
-                rows.push(Row { line: rule("new", width, Color::Red), key: None });
+                rows.push(Row::rule("new", width, Color::Red));
             }
             let quote = message.reply_to.filter(|_| message.thread.is_none());
             let quote = quote.map(|seq| by_seq.get(&seq).copied());
             let replies =
                 message.seq.and_then(|seq| replies.get(&seq)).copied().filter(|_| self.thread.is_none());
-            let key = Some(MessageKey::of(message));
-            rows.extend(
-                self.message_lines(message, quote, replies, width).into_iter().map(|line| Row { line, key }),
-            );
+            let key = unfinished.is_none().then(|| MessageKey::of(message));
+            let id =
+                unfinished.map(|one| one.id).or_else(|| Some(StreamedMark::of(message.body.as_ref()?)?.id));
+            let streamed = id.map(|id| (message.from, id));
+            let lines = self.message_lines(message, unfinished, quote, replies, width);
+            rows.extend(lines.into_iter().map(|line| Row { line, key, streamed }));
         }
         rows.extend(key_lines.map(key_row));
         rows
@@ -206,6 +233,7 @@ impl ChatState {
     fn message_lines(
         &self,
         message: &ShownMessage,
+        unfinished: Option<&UnfinishedMessage>,
         quote: Option<Option<&ShownMessage>>,
         replies: Option<u64>,
         width: usize,
@@ -225,13 +253,13 @@ impl ChatState {
         if is_for_me && message.from != self.me {
             name_style = name_style.add_modifier(Modifier::REVERSED);
         }
-        let time = message.at.map_or_else(|| "  …  ".to_owned(), |at: Millis| local_time(at, "%H:%M"));
+        let stored_at = message.at.filter(|_| unfinished.is_none());
+        let time = stored_at.map_or_else(|| "  …  ".to_owned(), |at: Millis| local_time(at, "%H:%M"));
         let first = name.width() + 1;
-        let mut content = content(message);
-        if message.is_edited
-            && let Some(last) = content.last_mut()
-        {
-            last.spans.push(Span::styled(" (edited)", dim));
+        let mut content = unfinished.map_or_else(|| content(message), unfinished_content);
+        if let Some(last) = content.last_mut().filter(|_| unfinished.is_none()) {
+            let notes = end_note(message).into_iter().chain(message.is_edited.then_some(" (edited)"));
+            last.spans.extend(notes.map(|note| Span::styled(note, dim)));
         }
         let columns = width.saturating_sub(INDENT).max(1);
         let wrapped = content.iter().enumerate();
@@ -280,7 +308,9 @@ impl ChatState {
 
 /// The text of a message and its files, or why there is nothing to show. At least one paragraph.
 fn content(message: &ShownMessage) -> Vec<Paragraph> {
-    let mut all = if markup::is_blank(&message.text) { Vec::new() } else { paragraphs(&message.text) };
+    let completed = end_note(message).map(|_| closed(&message.text));
+    let text = completed.as_ref().unwrap_or(&message.text);
+    let mut all = if markup::is_blank(text) { Vec::new() } else { paragraphs(text) };
     if let Some(files) =
         message.body.as_ref().map(|body| text_with_files("", body)).filter(|files| !files.is_empty())
     {
@@ -292,11 +322,17 @@ fn content(message: &ShownMessage) -> Vec<Paragraph> {
             Some(Mask::Erased) => "erased",
             None => "no visible text",
         };
-        all.push(Paragraph::styled(
-            note.to_owned(),
-            Style::new().fg(Color::DarkGray).add_modifier(Modifier::ITALIC),
-        ));
+        all.push(Paragraph::styled(note.to_owned(), NOTE));
     }
+    all
+}
+
+/// The text so far, and the status. At least one paragraph.
+fn unfinished_content(one: &UnfinishedMessage) -> Vec<Paragraph> {
+    let text = closed(&settled(&one.message.text));
+    let mut all = if markup::is_blank(&text) { Vec::new() } else { paragraphs(&text) };
+    let status = one.status.as_deref().or(all.is_empty().then_some("…"));
+    all.extend(status.map(|status| Paragraph::styled(inline(status), NOTE)));
     all
 }
 
@@ -311,12 +347,6 @@ fn gist(message: &ShownMessage) -> String {
 /// The same person always has the same colour.
 pub(crate) fn colour_of(id: u128) -> Color {
     COLOURS[(id % COLOURS.len() as u128) as usize]
-}
-
-fn rule(text: &str, width: usize, colour: Color) -> Line<'static> {
-    let text = format!("── {text} ");
-    let rest = "─".repeat(width.saturating_sub(text.width()));
-    Line::styled(text + &rest, colour)
 }
 
 /// The beginning of a text that fits into so many columns.

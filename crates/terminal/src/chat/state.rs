@@ -1,17 +1,21 @@
 //! What the client knows, and what it does next: inputs go in, [`Output`]s come out.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    time::Duration,
+};
 
 use client::{
     Event,
     files::FileInfo,
     messages::{self, ShownMessage},
     pending::PendingMessage,
+    streamed::UnfinishedMessages,
     timeline::Timeline,
 };
 use crossterm::event::Event as TerminalEvent;
 use protocol::{
-    Body, ClientFrame, ErrorCode, Kind, Millis, RoomId, Seq, UserId,
+    Body, ClientFrame, ErrorCode, Kind, Millis, RoomId, Seq, StreamedId, UserId,
     client::{PresenceStatus, Read, RequestId, Status, Watch},
     timeline::{TimelinePage, TimelineQuery},
 };
@@ -127,6 +131,7 @@ pub(crate) enum Request {
     Create(String),
     Direct(String),
     Leave(RoomId),
+    Stop(RoomId, StreamedId),
 }
 
 /// What is being written.
@@ -155,6 +160,7 @@ pub(crate) struct ChatState {
     /// The first message of the open thread.
     pub(crate) thread: Option<Seq>,
     pub(crate) timelines: HashMap<RoomId, Timeline>,
+    pub(crate) unfinished: UnfinishedMessages,
     pub(crate) people: HashMap<UserId, Profile>,
     asked_people: HashSet<UserId>,
     pub(crate) presence: HashMap<UserId, PresenceStatus>,
@@ -220,6 +226,9 @@ impl ChatState {
 
     /// Handles an input at this time of a monotonic clock; returns what to do, in order.
     pub(crate) fn handle(&mut self, input: Input, now: Millis) -> Vec<Output> {
+        if let Input::Client(event) = &input {
+            self.unfinished.apply(event, Duration::from_millis(now));
+        }
         match input {
             Input::Terminal(event) => {
                 self.is_changed = true;
@@ -227,6 +236,7 @@ impl ChatState {
                 self.terminal(event, now);
             }
             Input::Client(Event::Received(frame)) => self.received(&frame, now),
+            Input::Client(Event::Streamed(frame)) => self.streamed(&frame),
             Input::Client(Event::Disconnected) => {
                 (self.is_online, self.page, self.is_changed) = (false, None, true);
             }
@@ -444,6 +454,9 @@ impl ChatState {
         self.typing.retain(|(_, _, until)| *until > now);
         self.notice = self.notice.take().filter(|(_, until)| *until > now);
         self.is_changed |= before != (self.typing.len(), self.notice.is_some());
+        if self.unfinished.expire(Duration::from_millis(now)) {
+            self.refresh();
+        }
         if self.used_at == 0 {
             self.used_at = now;
         }

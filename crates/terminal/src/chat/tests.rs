@@ -3,6 +3,7 @@
 mod encrypted;
 mod pages;
 mod read_marks;
+mod streamed;
 
 use client::{Event, pending::PendingMessage, record::Outcome};
 use crossterm::event::{Event as TerminalEvent, KeyCode, KeyEvent, KeyModifiers};

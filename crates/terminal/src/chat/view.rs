@@ -39,6 +39,7 @@ const HELP: &[(&str, &str)] = &[
     ("Ctrl K", "find a room, a person, an account"),
     ("Ctrl N, Ctrl P", "next, previous room; also Alt with ↓ ↑"),
     ("Ctrl G", "next room with unread messages"),
+    ("Ctrl X", "stop the answer that is being written to you"),
     ("Page ↑ ↓, wheel", "scroll"),
     ("↑ or click", "select a message; then:"),
     ("  r  e  d", "reply, edit, delete"),
@@ -155,6 +156,7 @@ fn below(state: &ChatState, now: Millis, width: usize) -> Line<'static> {
     let text = match *names {
         [] if state.progress().is_some() => state.progress().unwrap_or_default(),
         [] if state.layout.scroll > 0 => "↓ newer messages: Esc".to_owned(),
+        [] if state.is_being_answered() => "Stop the answer: Ctrl X".to_owned(),
         [] if state.thread.is_none()
             && state.unread_after.is_some_and(|after| state.layout.has_above(after)) =>
         {
