@@ -65,7 +65,7 @@ impl WebClient {
             return encode(frame);
         }
         let mut identify = json!(frame);
-        for feature in ["changes", "latest", "previews", "totals"] {
+        for feature in ["changes", "latest", "previews", "streamed", "totals"] {
             identify[feature] = true.into();
         }
         identify.to_string()
