@@ -114,8 +114,11 @@ impl Measurements {
         };
         let moves = by_kind(faults, |fault| {
             let claims = operations.iter().filter(|At(at, _)| (fault.time.0..fault.time.1).contains(at));
+            let (began, _, next) = window(fault);
             let silence = |At(at, operation): &At<Operation>| match operation {
-                Operation::Claimed { room, .. } => silence_around(&elsewhere(fault, *room), *at),
+                Operation::Claimed { room, .. } => {
+                    silence_around(&elsewhere(fault, *room), *at, (began, next))
+                }
                 _ => None,
             };
             claims.filter_map(silence).collect()
@@ -204,13 +207,14 @@ fn longest_silence(messages: &[(u64, u64)], (from, until, end): (u64, u64, u64))
     silences.max()
 }
 
-/// How long messages waited in a room and none was answered when it got an owner at this time. `None` without later messages.
-fn silence_around(messages: &[(u64, u64)], at: u64) -> Option<u64> {
-    let later = || messages.iter().filter(|(_, settled)| *settled >= at);
+/// How long messages waited in a room and none was answered when it got an owner at this time. Waits before `from` and after `end`
+/// belong to other faults, and don't count. `None` without later messages.
+fn silence_around(messages: &[(u64, u64)], at: u64, (from, end): (u64, u64)) -> Option<u64> {
+    let later = || messages.iter().filter(|(due, settled)| *settled >= at && *due < end);
     let first = later().map(|(_, settled)| *settled).min()?;
     let earliest = later().map(|(due, _)| *due).min()?;
     let last = messages.iter().map(|(_, settled)| *settled).filter(|settled| *settled < at).max();
-    Some(first.saturating_sub(earliest.max(last.unwrap_or(0))))
+    Some(first.min(end).saturating_sub(earliest.max(last.unwrap_or(0)).max(from)))
 }
 
 /// How long after this time a room answered a message that was waiting then. `None` if none was.
@@ -257,10 +261,20 @@ mod tests {
     #[test]
     fn a_room_that_moves_is_silent_until_its_next_owner_answers() {
         let messages = [(10, 12), (15, 60), (30, 40), (100, 103)];
-        assert_eq!(silence_around(&messages, 20), Some(25));
-        assert_eq!(silence_around(&messages, 70), Some(3), "nothing waited");
-        assert_eq!(silence_around(&messages, 104), None);
+        assert_eq!(silence_around(&messages, 20, (0, 200)), Some(25));
+        assert_eq!(silence_around(&messages, 70, (0, 200)), Some(3), "nothing waited");
+        assert_eq!(silence_around(&messages, 104, (0, 200)), None);
         assert_eq!((recovery(&messages, 35), recovery(&messages, 70)), (Some(5), None));
+    }
+
+    #[test]
+    fn the_silence_of_a_room_that_moves_leaves_out_the_previous_and_the_next_fault() {
+        // The database fails at 10, and the room answers again at 60.
+        let messages = [(1, 2), (11, 60)];
+        assert_eq!(silence_around(&messages, 59, (10, 200)), Some(49), "it moves during that fault");
+        assert_eq!(silence_around(&messages, 59, (57, 200)), Some(3), "it moves during the next fault");
+        assert_eq!(silence_around(&messages, 5, (4, 10)), None, "it moved earlier, and nothing was sent");
+        assert_eq!(silence_around(&[(8, 60)], 5, (4, 10)), Some(2), "it moved earlier, and a message waited");
     }
 
     #[test]
