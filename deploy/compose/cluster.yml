@@ -11,7 +11,8 @@ name: rookery-cluster
 
 x-server: &server
   image: rookery:0.3.0
-  build: ../..
+  # `migrate` builds the image. Compose can fail if several services build the same tag at once.
+  pull_policy: never
   depends_on:
     migrate:
       condition: service_completed_successfully

@@ -228,6 +228,12 @@ class Manifests(unittest.TestCase):
             images |= {service["image"] for service in yaml.safe_load(file.read_text())["services"].values()}
         self.assertEqual({image for image in images if image.startswith("rookery")}, {f"rookery:{version}"})
 
+    def test_one_compose_service_builds_the_image_and_no_other_pulls_it(self):
+        services = yaml.safe_load((DEPLOY / "compose/cluster.yml").read_text())["services"]
+        [builder] = [service for service in services.values() if "build" in service]
+        others = [service for service in services.values() if service["image"] == builder["image"] and service is not builder]
+        self.assertEqual({service.get("pull_policy") for service in others}, {"never"})
+
 
 class Network(unittest.TestCase):
     PRIVATE, PUBLIC = "10.1.2.3", "203.0.113.7"
