@@ -26,14 +26,14 @@ SINGLE = {
     "host": "chat.example",
     "image": {"repository": "rookery"},
     "secrets": {"existing": "rookery", "existingLink": "rookery-link"},
-    "networkPolicy": {"clients": namespaces("ingress-nginx"), "database": namespaces("scylla")},
+    "networkPolicy": {"clients": namespaces("ingress-nginx", "traefik"), "database": namespaces("scylla")},
 }
 PRODUCTION = SINGLE | {"database": {"contactPoints": ["scylla-client.scylla:9042"], "replication": "dc1:3"}}
 AUTOSCALE = PRODUCTION | {"cluster": {"autoscaling": {"enabled": True}}}
 OPERATORS = PRODUCTION | {
     "serviceMonitor": {"enabled": True},
     "httpRoute": {"parentRefs": [{"name": "public", "namespace": "gateways"}]},
-    "networkPolicy": {"clients": namespaces("gateways", "envoy-gateway-system")},
+    "networkPolicy": {"clients": namespaces("gateways", "envoy-gateway-system"), "identityProvider": {"to": namespaces("keycloak")}},
 }
 
 
@@ -115,7 +115,7 @@ class Drift(unittest.TestCase):
     def test_options_render_the_same_resources_as_components(self):
         found = comparable(render(OPERATORS))
         self.assertNotIn("Ingress/rookery", found)
-        for component in ["gateway", "prometheus-operator"]:
+        for component in ["gateway", "identity-provider", "prometheus-operator"]:
             for name, resource in comparable(parse(run("kubectl", "kustomize", K8S / "components" / component))).items():
                 self.assertEqual(found[name], resource, name)
 
@@ -133,7 +133,7 @@ class Rendering(unittest.TestCase):
             run("helm", "lint", "--strict", CHART, "--values", "-", stdin=json.dumps(values))
 
     def test_two_releases_can_share_any_namespace(self):
-        for release in ["a", "b" * 38]:
+        for release in ["a", "b" * 37]:
             for resource in render(AUTOSCALE | OPERATORS, release=release, namespace="123"):
                 self.assertEqual(resource["metadata"]["namespace"], "123")
                 self.assertRegex(resource["metadata"]["name"], f"^{release}-rookery")
@@ -189,6 +189,7 @@ class Rendering(unittest.TestCase):
             "database.contactPoints={database}": "/database/contactPoints",
             "database.replication=0": "/database/replication",
             "persistence.size=10": "/persistence/size",
+            "networkPolicy.identityProvider.ports={0}": "/networkPolicy/identityProvider/ports",
             "fullnameOverride=1st": "fullnameOverride",
             "config.listen.address=0.0.0.0:80": "config.listen.address",
             "config.sso.work.client_secret=x": "config.sso.work.client_secret_file",

@@ -46,6 +46,7 @@ RENDERED = {name: render(DEPLOY / "k8s/overlays" / name) for name in OVERLAYS}
 RENDERED_OPTIONS = {
     "operators": render_with("overlays/production", "cert-manager", "prometheus-operator"),
     "gateway": render_with("base", "gateway"),
+    "identity-provider": render_with("base", "identity-provider"),
     "rollback": [yaml.safe_load((DEPLOY / "k8s/rollback.yaml").read_text())],
     "scylla": render(DEPLOY / "k8s/scylla"),
     "scylla-racks": render(DEPLOY / "k8s/scylla-racks"),
@@ -253,6 +254,14 @@ class Network(unittest.TestCase):
             for other in ("another-namespace", self.PRIVATE):
                 for port in (22, 80, 443, 6443):
                     self.assertFalse(allows(overlay, "egress", other, port), (overlay, other, port))
+
+    def test_the_component_for_an_identity_provider_opens_only_its_namespace(self):
+        for other, is_open in [("keycloak", True), ("another-namespace", False), (self.PRIVATE, False)]:
+            self.assertEqual(allows("identity-provider", "egress", other, 8443), is_open, other)
+
+    def test_ingress_controllers_reach_the_servers(self):
+        for namespace, is_open in [("traefik", True), ("ingress-nginx", True), ("another-namespace", False)]:
+            self.assertEqual(allows("production", "ingress", namespace, "http"), is_open, namespace)
 
     def test_the_proxies_of_a_gateway_reach_the_servers(self):
         [gateway] = one("gateway", "HTTPRoute")["spec"]["parentRefs"]

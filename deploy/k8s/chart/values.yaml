@@ -86,11 +86,16 @@ networkPolicy:
         matchLabels: {k8s-app: kube-dns}
     # The usual address of NodeLocal DNSCache.
     - ipBlock: {cidr: 169.254.20.10/32}
-  # Allows HTTPS to public IP addresses, for push services, buckets, webhooks, commands and previews.
+  # Allows HTTPS to public IP addresses, for push services, buckets, identity providers, webhooks, commands and previews.
   push: true
   # Allows the usual ports of mail servers, OpenSearch, an OTLP collector, clamd and a private object store.
   services: true
-  # More egress rules, for example for an identity provider at a private IP address.
+  # For an identity provider in the cluster or in a private network. Unlike the lists above, an empty `to` allows nothing.
+  identityProvider:
+    to: []
+    # For a provider in the cluster, the port is that of its pods, not of its Service.
+    ports: [443, 8443]
+  # More egress rules, for example for an outbound proxy.
   extraEgress: []
 
 # Of each server. Without a CPU limit, peaks are not throttled.

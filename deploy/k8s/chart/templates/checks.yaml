@@ -1,8 +1,8 @@
 {{- /* Refuses what the schema can't express, before Helm changes anything. */}}
 {{- $name := include "rookery.name" . }}
 {{- /* Leaves room for the suffixes that the chart and Kubernetes add: a label's value has at most 63 characters. */}}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,45}$" $name) }}
-  {{- fail (printf "%s must begin with a letter, and have no dots and at most 46 characters: set fullnameOverride" $name) }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" $name) }}
+  {{- fail (printf "%s must begin with a letter, and have no dots and at most 45 characters: set fullnameOverride" $name) }}
 {{- end }}
 
 {{- with .Values.cluster }}

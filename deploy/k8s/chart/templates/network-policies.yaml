@@ -109,6 +109,17 @@ spec:
         - {protocol: TCP, port: 9000} # an object store
 {{- end }}
 
+{{- if $policy.identityProvider.to }}
+{{ include "rookery.policy" (list . "identity-provider" $servers) }}
+  policyTypes: [Egress]
+  egress:
+    - to: {{ toJson $policy.identityProvider.to }}
+      ports:
+        {{- range $policy.identityProvider.ports }}
+        - {protocol: TCP, port: {{ . }}}
+        {{- end }}
+{{- end }}
+
 {{- if $policy.extraEgress }}
 {{ include "rookery.policy" (list . "extra" $all) }}
   policyTypes: [Egress]

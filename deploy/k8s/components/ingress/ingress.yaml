@@ -20,7 +20,7 @@ metadata:
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
     nginx.org/client-max-body-size: "0"
 spec:
-  # ingressClassName: nginx
+  # ingressClassName: traefik
   tls:
     - hosts: [chat.example]
       secretName: rookery-tls

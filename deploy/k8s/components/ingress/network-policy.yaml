@@ -1,4 +1,4 @@
-# Lets the ingress controller in. Set the name of its namespace.
+# Lets the ingress controller in. For another controller than Traefik, set the name of its namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -11,9 +11,13 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from:
+        # Only for existing installations: ingress-nginx has had no security fixes since March 2026.
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: ingress-nginx
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: traefik
       ports:
         - protocol: TCP
           port: http

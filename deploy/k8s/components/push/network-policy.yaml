@@ -1,5 +1,5 @@
 # Lets servers reach the push services of browsers, receivers of webhooks and linked pages, which may be at any public address.
-# Leave this component out with push.enabled = false and previews.enabled = false.
+# Public buckets and identity providers need this component, too. Leave it out only if you use none of these.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -12,6 +12,7 @@ components:
   - ../../components/push
   - ../../components/services
   # - ../../components/cert-manager
+  # - ../../components/identity-provider
   # - ../../components/prometheus-operator
 configMapGenerator:
   - name: rookery

@@ -9,6 +9,7 @@ components:
   - ../../components/ingress
   - ../../components/push
   - ../../components/services
+  # - ../../components/identity-provider
   # - ../../components/prometheus-operator
 configMapGenerator:
   - name: rookery
