@@ -1,10 +1,14 @@
 /**
  * An OpenID Connect provider for tests, as a program: the npm package `oidc-provider`, and control requests to
  * `POST {issuer}/control/NAME`, which `provider.ts` describes. It prints its issuer URL, and exits when stdin closes.
+ *
+ * It listens on loopback without TLS, unless it is started with the arguments `IP_ADDRESS PORT PEM_FILE`. The file has a key and its certificate.
  */
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import { json, text } from "node:stream/consumers";
 import Provider from "oidc-provider";
 
@@ -22,11 +26,13 @@ console.info = console.error;
 // It also warns, for each configuration, that it keeps everything in memory.
 console.warn = () => {};
 
+const [host = "127.0.0.1", wantedPort = 0, pemFile] = process.argv.slice(2);
+const pem = pemFile && readFileSync(pemFile);
 // Idle connections stay open: closing them would race with a client's next request.
-const server = createServer({ keepAliveTimeout: 0 });
-await once(server.listen(0, "127.0.0.1"), "listening");
+const server = pem ? createTlsServer({ keepAliveTimeout: 0, key: pem, cert: pem }) : createServer({ keepAliveTimeout: 0 });
+await once(server.listen(Number(wantedPort), host), "listening");
 const { port } = server.address();
-const issuer = `http://127.0.0.1:${port}`;
+const issuer = `${pem ? "https" : "http"}://${host}:${port}`;
 // Browsers share cookies between ports, so each provider needs its own names.
 const cookieNames = Object.fromEntries(["session", "interaction", "resume"].map((name) => [name, `${name}_${port}`]));
 

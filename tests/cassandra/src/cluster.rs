@@ -1,6 +1,9 @@
 //! One to three nodes that a test starts, pauses, kills and restarts.
 
-use std::{net::SocketAddr, sync::OnceLock};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    sync::OnceLock,
+};
 
 use crate::{
     HarnessError,
@@ -55,6 +58,8 @@ pub struct ClusterOptions {
     pub behind_proxies: bool,
     /// The data centre of each node. Empty: all nodes are in one.
     pub data_centres: Vec<String>,
+    /// An IP address of this machine for each node, for clients that can't reach loopback. Empty: unused loopback addresses.
+    pub addresses: Vec<Ipv4Addr>,
     /// Whether tests may kill nodes and start them again. If not, tables are created in a quarter of the time, because nothing
     /// waits for the disk; a killed node would forget them.
     pub can_restart: bool,
@@ -69,6 +74,7 @@ impl Default for ClusterOptions {
             java: Vec::new(),
             behind_proxies: false,
             data_centres: Vec::new(),
+            addresses: Vec::new(),
             can_restart: true,
         }
     }
@@ -98,7 +104,8 @@ impl Cluster {
     ///
     /// When another number of nodes is asked for than 1 to 3.
     pub fn start(options: ClusterOptions) -> Result<Self, HarnessError> {
-        let ClusterOptions { nodes, yaml, mut java, behind_proxies, data_centres, can_restart } = options;
+        let ClusterOptions { nodes, yaml, mut java, behind_proxies, data_centres, addresses, can_restart } =
+            options;
         if !can_restart {
             java.splice(..0, WITHOUT_DISK.map(str::to_owned));
         }
@@ -106,12 +113,13 @@ impl Cluster {
         let installation = Installation::find()?;
         let hosts = 1..=u8::try_from(nodes).expect("at most three");
         let block = Block::take(*hosts.end())?;
+        let address_of =
+            |host: u8| addresses.get(usize::from(host - 1)).copied().unwrap_or(block.address(host));
         let prepare = |(index, host)| {
-            let address = block.address(host);
+            let address = address_of(host);
             let told_address = if behind_proxies { block.address(host + proxy::DISTANCE) } else { address };
             let data_centre = data_centres.get(index).cloned();
-            let identity =
-                Identity { index, nodes, address, told_address, seed: block.address(1), data_centre };
+            let identity = Identity { index, nodes, address, told_address, seed: address_of(1), data_centre };
             Process::prepare(identity, block.folder().join(format!("node{host}")), &yaml, &java)
         };
         let processes = hosts.enumerate().map(prepare).collect::<Result<_, _>>()?;
