@@ -17,7 +17,7 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 
 .PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
-.PHONY: chart chart-check chart-test
+.PHONY: chart chart-check chart-test production-test
 .PHONY: help test-all test-slow test-installation test-clusters test-random test-integrations
 .PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
@@ -188,6 +188,12 @@ chart-check: shellcheck
 chart-test: shell-tools
 	@scripts/need openssl openssl
 	scripts/chart-test $(IMAGE)
+
+production-test: rust node client-web/node_modules/.package-lock.json cassandra s3
+	@scripts/need openssl openssl
+	@scripts/need socat socat
+	$(BUILD) --bin rookery-chaos --bin rookery-test-cassandra-nodes
+	scripts/production-test $(IMAGE) $(STEPS)
 
 proxy-test: rust
 	@scripts/need nginx nginx
