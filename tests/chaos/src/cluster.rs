@@ -10,12 +10,16 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
+    time::Duration,
 };
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
 use rookery_test_cassandra::{Cluster as Cassandra, ClusterOptions};
-use tokio::sync::Mutex as AsyncMutex;
+use tokio::{
+    sync::Mutex as AsyncMutex,
+    time::{Instant, sleep},
+};
 
 use crate::{
     disk::Disk,
@@ -28,6 +32,8 @@ use crate::{
 
 /// The keyspace of a run; its database has no other.
 const KEYSPACE: &str = "chaos";
+/// Longest time until a server knows that the last release no longer runs.
+const FINALISATION: Duration = Duration::from_secs(60);
 /// The library that changes what a process sees of the clock, from Debian's package `libfaketime`.
 pub const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
@@ -165,6 +171,20 @@ impl Cluster {
             .and_then(|line| line["key"].as_str())
             .context("create-key has printed no key")?
             .to_owned())
+    }
+
+    /// Finalises the update from the last release, if that has created the tables. The release can't run afterwards.
+    pub(crate) async fn finalise_update(&self) -> Result<()> {
+        if self.released.is_none() || self.database.is_none() {
+            return Ok(());
+        }
+        let (server, deadline) = (self.servers[0].lock().await, Instant::now() + FINALISATION);
+        loop {
+            match server.admin(&["finalise-update"]).await {
+                Err(_) if Instant::now() < deadline => sleep(Duration::from_secs(1)).await,
+                result => return result.map(drop),
+            }
+        }
     }
 
     /// Where the logs of the rooms can be read.

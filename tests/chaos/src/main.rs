@@ -94,7 +94,7 @@ struct RunOptions {
     /// Further users, who have no room open and are told what is unread.
     #[arg(long, default_value_t = 8)]
     watchers: usize,
-    /// Also let two copies of a backend make the same calls at once, and erase users.
+    /// Also let two copies of a backend make the same calls at once, erase users, and stream answers.
     #[arg(long)]
     backend: bool,
     /// Messages a second.

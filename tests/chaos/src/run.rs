@@ -26,7 +26,7 @@ use crate::{
     schedule::{Schedule, ScheduleOptions, Step},
     servers::watch_health,
     usage,
-    workload::{Access, LongRoom, Shop, Size, Workload, crowd::Crowd},
+    workload::{Access, LongRoom, Shop, Size, Workload, assistant, crowd::Crowd},
 };
 
 /// Load without faults at the end, in which everything has to work again.
@@ -110,7 +110,9 @@ pub(crate) async fn calm() {
 pub async fn run(plan: Plan) -> Result<Report> {
     let Plan { seed, schedule, faults, size, has_backend, folder, cluster: options, left_out } = plan;
     let mut random = Random(seed);
-    let schedule = Schedule::draw(&faults, usize::from(options.servers), schedule, &mut random);
+    let mut schedule = Schedule::draw(&faults, usize::from(options.servers), schedule, &mut random);
+    // Answers are streamed only after the update is finalised, and the last release runs only before that.
+    let finalise_after = has_backend.then(|| schedule.begin_with(Fault::Versions));
     say(&format!("seed {seed}\n{schedule}"));
     left_out.iter().for_each(|missing| say(&format!("left out: {missing}")));
     let mut recording = Recording::start(seed, version_of(&options.program)?, folder)?;
@@ -138,6 +140,11 @@ pub async fn run(plan: Plan) -> Result<Report> {
     if has_backend {
         backend.spawn(Shop::new(&access, &cluster.create_key("shop").await?).await?.run(is_over.subscribe()));
         eraser = Some(Shop::new(&access, &cluster.create_key("eraser").await?).await?);
+        let key = cluster.create_key(assistant::BACKEND).await?;
+        backend.spawn(assistant::run(access.clone(), key, Random(seed).fork(), is_over.subscribe()));
+    }
+    if finalise_after == Some(0) {
+        cluster.finalise_update().await?;
     }
     let mut workload = recording.workload(&size, &access, &mut random).await?;
     let early = cluster.common.rooms.lock().expect("no holder panics").set(&recording.run.rooms);
@@ -153,12 +160,15 @@ pub async fn run(plan: Plan) -> Result<Report> {
             None => injection.await?,
         }
         progress.tell(&format!("step {} of {}", index + 1, schedule.0.len()), &workload, &step.faults);
+        if finalise_after == Some(index + 1) {
+            cluster.finalise_update().await?;
+        }
     }
     recording.run.calm_from = operations.now();
     calm().await;
     is_over.send_replace(true);
     workload.settle().await?;
-    if let Some(checked) = backend.join_next().await {
+    while let Some(checked) = backend.join_next().await {
         say(&checked??);
     }
     if let Some(eraser) = eraser {

@@ -75,6 +75,13 @@ impl Schedule {
         Self(steps)
     }
 
+    /// Moves the steps with this fault to the beginning, and returns their number.
+    pub(crate) fn begin_with(&mut self, fault: Fault) -> usize {
+        let has_fault = |step: &Step| step.faults.iter().any(|planned| planned.fault == fault);
+        self.0.sort_by_key(|step| !has_fault(step));
+        self.0.partition_point(has_fault)
+    }
+
     /// The faults, without their order.
     pub fn faults(&self) -> impl Iterator<Item = Planned> {
         self.0.iter().flat_map(|step| step.faults.iter().copied())

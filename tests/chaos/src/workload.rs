@@ -11,10 +11,12 @@
 //! * [`watchers`]: users who have no room open, and see what is unread;
 //! * [`long_room`]: messages that retention could delete;
 //! * [`shop`]: a backend's repeated calls, and erasures that the job queue has to finish;
+//! * [`assistant`]: streamed answers of backends that are killed;
 //! * [`crowd`]: people with many rooms, for the restart of one server;
 //! * [`settle`]: waits until everything has arrived, and reads all logs through REST.
 
 mod account;
+pub(crate) mod assistant;
 pub(crate) mod crowd;
 mod long_room;
 mod members;
