@@ -8,6 +8,7 @@
 //! | [`connections`] | `idle`, `reconnect` |
 //! | [`stopped_reader`] | `stopped` |
 //! | [`sends`], compared with the [`disk`] alone | `sends` |
+//! | [`streamed`] | `streamed` |
 //! | [`reads`] | `history`, `many-rooms` |
 //! | [`interference`] | `sign-ins`, `pictures`, `indexing` |
 //! | [`growth`] and [`scale`], on several [`nodes`] | `growth`, `scale` |
@@ -28,6 +29,7 @@ pub(crate) mod reads;
 pub(crate) mod scale;
 pub(crate) mod sends;
 pub(crate) mod stopped_reader;
+pub(crate) mod streamed;
 pub(crate) mod web_chat;
 
 use anyhow::Result;

@@ -32,7 +32,7 @@ use tokio::{runtime::Builder, task::LocalSet};
 
 use bench::{
     connections, deliveries, growth, interference, paired, peer_comparison, reads, scale, sends,
-    stopped_reader, web_chat,
+    stopped_reader, streamed, web_chat,
 };
 pub use engine::web_page::{ListedRoom, WebPage};
 
@@ -67,6 +67,8 @@ enum LoadCommand {
     Stopped(stopped_reader::StoppedReaderOptions),
     /// Durable messages a second and their latency, compared with SQLite alone.
     Sends(sends::SendsOptions),
+    /// Storage, traffic and delay of streamed answers.
+    Streamed(streamed::StreamedOptions),
     /// Pages of history a second and their latency, from memory and from a long log.
     History(reads::HistoryOptions),
     /// How soon a user with many rooms sees what is unread.
@@ -128,6 +130,7 @@ async fn execute(cli: &Cli) -> Result<()> {
         LoadCommand::WebChat(options) => web_chat::run(&builds()?, options).await,
         LoadCommand::Stopped(options) => stopped_reader::run(&build()?, options).await,
         LoadCommand::Sends(options) => sends::run(&build()?, options).await,
+        LoadCommand::Streamed(options) => streamed::run(&build()?, options).await,
         LoadCommand::History(options) => reads::history(&build()?, options).await,
         LoadCommand::ManyRooms(options) => reads::many_rooms(&build()?, options).await,
         LoadCommand::SignIns(options) => interference::sign_ins(&build()?, options).await,

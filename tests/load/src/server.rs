@@ -23,12 +23,20 @@ const START: Duration = Duration::from_secs(60);
 /// Longest time for a server to stop.
 const STOP: Duration = Duration::from_secs(20);
 
-/// High limits, and long token lifetimes, so that no client has to wait.
+/// With tokens that outlast a measurement.
 const CONFIGURATION: &str = r#"
 [listen]
 address = "127.0.0.1:0"
 [auth]
 access_token_minutes = 600
+[admin]
+socket = "off"
+[log]
+level = "warn"
+format = "human"
+"#;
+/// Limits for which no client has to wait.
+const HIGH_LIMITS: &str = "
 [limits]
 connections_per_address = 100000
 unidentified_per_address = 100000
@@ -43,12 +51,7 @@ requests_per_user_per_second = 1000000
 requests_per_user_burst = 1000000
 sign_ins_per_address_per_second = 1000000
 sign_ins_per_address_burst = 1000000
-[admin]
-socket = "off"
-[log]
-level = "warn"
-format = "human"
-"#;
+";
 
 /// A binary of Rookery with its settings, and the folder for its data, which copies of the value share.
 #[derive(Debug, Clone)]
@@ -57,6 +60,8 @@ pub(crate) struct Build {
     pub(crate) binary: PathBuf,
     /// Configuration keys as `KEY=VALUE`. A later one replaces an earlier one.
     pub(crate) settings: Vec<String>,
+    /// `false`: the server keeps its default limits.
+    pub(crate) has_high_limits: bool,
     pub(crate) folder: Rc<TempDir>,
     /// The PEM file of its certificate, if it listens with TLS.
     pub(crate) certificate: Option<PathBuf>,
@@ -83,6 +88,7 @@ pub(crate) fn builds(binaries: &[PathBuf], settings: &[String]) -> Result<Vec<Bu
             name,
             binary,
             settings: settings.to_vec(),
+            has_high_limits: true,
             folder: Rc::new(TempDir::new()?),
             certificate: None,
         })
@@ -209,7 +215,10 @@ impl Build {
 
     fn command(&self, name: &str) -> Result<Command> {
         let configuration = self.folder.path().join("rookery.toml");
-        fs::write(&configuration, CONFIGURATION)?;
+        fs::write(
+            &configuration,
+            [CONFIGURATION, if self.has_high_limits { HIGH_LIMITS } else { "" }].concat(),
+        )?;
         let mut command = Command::new(&self.binary);
         command.arg(name).arg("--config").arg(&configuration);
         command.env("ROOKERY__STORE__FOLDER", self.folder.path().join("data"));
