@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use anyhow::{Result, anyhow};
-use protocol::{CloseCode, Millis, ServerFrame, close::ComeBack};
+use protocol::{ClientFrame, CloseCode, Millis, ServerFrame, client::Ping, close::ComeBack};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use crate::{
@@ -23,6 +23,8 @@ const WELCOME: Duration = Duration::from_secs(10);
 const ADVICE: Duration = Duration::from_secs(3);
 /// Longest `Retry-After` of a refused handshake that is followed.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
+/// Longest silence after a message before the client pings, and after that ping before it reconnects.
+const RESPONSE: Duration = Duration::from_secs(8);
 /// An access token is refreshed after this share of its lifetime.
 const REFRESH_AT: f64 = 0.8;
 
@@ -127,6 +129,7 @@ async fn run_connection(
         shared,
         heartbeat: None,
         deadline: Instant::now() + WELCOME,
+        ping_at: None,
         clock: (0, Instant::now()),
         refresh: None,
         end: Disconnected::NETWORK,
@@ -171,6 +174,8 @@ struct Connection<'a> {
     heartbeat: Option<Duration>,
     /// The connection counts as dead if nothing arrives before this.
     deadline: Instant,
+    /// When to ping, if nothing has arrived since a message was sent.
+    ping_at: Option<Instant>,
     /// The server's clock at `welcome`, and ours at the same moment: tokens end by the server's clock.
     clock: (Millis, Instant),
     /// When to refresh the access token.
@@ -197,6 +202,7 @@ impl Connection<'_> {
                     Ok(None) => {}
                     Err(_) => return,
                 },
+                () = at(self.ping_at) => self.ping(),
                 () = self.shared.wake.notified() => {}
                 () = at(due) => {}
             }
@@ -211,12 +217,24 @@ impl Connection<'_> {
             // be set.
             let (mut state, now) = (shared.state(), shared.now());
             let frame = state.next_frame(now);
-            if frame.is_none() {
-                due = state.due(now);
+            match frame {
+                None => due = state.due(now),
+                Some(ClientFrame::Send(_)) => {
+                    _ = self.ping_at.get_or_insert_with(|| Instant::now() + RESPONSE)
+                }
+                Some(_) => {}
             }
             frame
         })?;
         Ok(due)
+    }
+
+    /// Tells a slow room from a server that has lost its power or network.
+    fn ping(&mut self) {
+        self.ping_at = None;
+        if self.shared.state().request(ClientFrame::Ping(Ping { id: None })) {
+            self.deadline = self.deadline.min(Instant::now() + RESPONSE);
+        }
     }
 
     /// Handles what arrived; returns whether the connection goes on.
@@ -248,6 +266,7 @@ impl Connection<'_> {
                 return false;
             }
         }
+        self.ping_at = None;
         if let Some(heartbeat) = self.heartbeat {
             self.deadline = Instant::now() + heartbeat;
         }

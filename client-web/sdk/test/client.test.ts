@@ -548,6 +548,16 @@ describe("staying connected", () => {
     await until(() => world.server.of("identify").length > identified, "the reconnect");
   });
 
+  test("a message into a dead connection is sent again after 16 s, however many follow it", async () => {
+    const alice = await opened();
+    world.server.sockets.forEach((socket) => (socket.send = () => {}));
+    for (let second = 1; second <= 19; second++) {
+      await world.clock.advance(1_000);
+      alice.send(room.id, "anybody there?");
+    }
+    expect(room.head).toBeGreaterThan(0);
+  });
+
   test("reconnect delays grow, and start over after a good connection", async () => {
     const alice = await opened();
     await world.clock.advance(10_000);

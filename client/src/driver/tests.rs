@@ -96,6 +96,26 @@ async fn after_welcome_the_server_may_be_silent_for_two_heartbeats() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_unanswered_message_ends_the_connection_early_unless_the_server_answers_a_ping() {
+    for (answers_pings, seconds) in [(false, 16), (true, 58)] {
+        let (client, mut streams) = client();
+        let mut socket = welcomed(streams.recv().await.unwrap()).await;
+        client.wait_connected().await.unwrap();
+        let send = serde_json::json!({
+            "type": "send", "room": "1".repeat(32), "writer": "2".repeat(32), "n": 1, "kind": "message", "body": { "text": "Hi" },
+        });
+        assert!(client.request(serde_json::from_str(&send.to_string()).unwrap()));
+        let began = Instant::now();
+        while let Some(Ok(frame)) = socket.next().await {
+            if answers_pings && frame.to_string().contains("ping") {
+                socket.send(Message::text(r#"{"type":"pong","server_time":1}"#)).await.unwrap();
+            }
+        }
+        assert_eq!(began.elapsed().as_secs(), seconds);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_token_that_can_not_be_refreshed_is_used_until_the_server_ends_it() {
     let (client, mut streams) = client();
     let mut socket = welcomed(streams.recv().await.unwrap()).await;

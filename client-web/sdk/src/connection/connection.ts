@@ -15,7 +15,7 @@ import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type
 const CONNECT_MS = 15_000;
 /** Longest wait for the advice where to connect. */
 const ASK_MS = 3_000;
-/** Longest wait for the answer to a ping. */
+/** Longest silence after a message before the client pings, and after a ping before it reconnects. */
 const PONG_MS = 8_000;
 /** After a connection of at least this length, the wait before the next one is short again, unless the server is overloaded. */
 const STOOD_MS = 5_000;
@@ -143,6 +143,7 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   /** Sends the frame as soon as the server's rates allow it, unless the connection ends first. False without a connection, or if thousands wait. */
   send(frame: ClientFrame): boolean {
+    if (frame.type === "send" && this.#pacer && this.#heardAt >= this.#probedAt) this.#expect(() => this.#probe());
     return this.#pacer?.send(frame) ?? false;
   }
 
@@ -254,16 +255,20 @@ export class Connection extends Emitter<ConnectionEvents> {
   /** Scripts can't see the server's pings, so the client sends its own when nothing has arrived for a while. */
   #listen(): void {
     this.#probing = false;
-    const silence = this.#welcome!.heartbeat_ms;
-    const rest = this.#heardAt + silence - this.platform.clock.now();
-    this.#after(Math.max(rest, 1), () => (this.platform.clock.now() - this.#heardAt >= silence ? this.#probe() : this.#listen()));
+    const rest = () => this.#heardAt + this.#welcome!.heartbeat_ms - this.platform.clock.now();
+    this.#after(Math.max(rest(), 1), () => (rest() > 0 ? this.#listen() : this.#probe()));
   }
 
   #probe(): void {
     this.#probing = true;
-    this.#probedAt = this.platform.clock.now();
+    this.#expect(() => this.#drop(SILENT));
     this.send({ type: "ping", id: this.nextId() });
-    this.#after(PONG_MS, () => (this.#heardAt >= this.#probedAt ? this.#listen() : this.#drop(SILENT)));
+  }
+
+  /** Calls `onSilence` unless any frame arrives in time. */
+  #expect(onSilence: () => void): void {
+    this.#probedAt = this.platform.clock.now();
+    this.#after(PONG_MS, () => (this.#heardAt >= this.#probedAt ? this.#listen() : onSilence()));
   }
 
   /** Sends the server a token that is newer than the one it knows, and schedules the next refresh. */
