@@ -17,6 +17,7 @@
 //! between two requests with the same refresh token: therefore all keys are tried to find the successor that the first
 //! one got.
 
+mod contention;
 mod files;
 mod key;
 mod seal;
@@ -260,7 +261,7 @@ impl Keys {
             None => der.as_bytes().to_vec(),
         };
         let kept = accounts::SigningKey { key_id: new.id, private, created_at: now };
-        self.store.put_signing_key(&kept).await?;
+        contention::until_decided(|| self.store.put_signing_key(&kept)).await?;
         tracing::info!(key_id = kept.key_id, "created a new key to sign access tokens");
         if let Some(now) = self.clock.trusted_now() {
             self.store.delete_signing_keys_before(self.expired_before(now)).await?;

@@ -3,7 +3,10 @@
 use actors::SecureRandom;
 use store::{Store, StoreError};
 
-use super::seal::{self, Seal};
+use super::{
+    contention::until_decided,
+    seal::{self, Seal},
+};
 
 /// Why there is no key.
 #[derive(Debug, thiserror::Error)]
@@ -34,10 +37,11 @@ pub(crate) async fn load(
     let mut kept = store.server_key(name).await?;
     if kept.is_none() {
         let new = create();
-        if store.replace_server_key(name, None, &encrypt(&new)).await? {
+        let encrypted = encrypt(&new);
+        if until_decided(|| store.replace_server_key(name, None, &encrypted)).await? {
             return Ok(new);
         }
-        // Another server was faster.
+        // Another server, or an earlier attempt, was faster.
         kept = store.server_key(name).await?;
     }
     let kept = kept.ok_or_else(|| StoreError::Unavailable("the new key can't be read back yet".into()))?;
