@@ -7,6 +7,8 @@ use super::message::StreamItem;
 
 /// From these percentages of its capacity, a part ends before the next paragraph outside code, line, and word.
 const CUT_PERCENT: [usize; 3] = [85, 95, 99];
+/// A longer line opens no code block, so that repeating it leaves space for text.
+const MAX_FENCE_BYTES: usize = 80;
 
 /// What a writer has taken from its stream.
 #[derive(Debug, Default)]
@@ -15,6 +17,8 @@ pub(super) struct OutgoingText {
     text: String,
     /// The text of the parts that other writers have stored, as long as `text` is a beginning of it.
     skipped: String,
+    /// The first line of the code block that those parts leave open.
+    skipped_fence: String,
     status: Option<String>,
     /// How the stream has ended.
     outcome: Option<Result<()>>,
@@ -39,12 +43,14 @@ struct Part {
 impl OutgoingText {
     /// Another writer has stored a part with this text. Call it before the first item.
     pub(super) fn skip(&mut self, stored: &str) {
-        self.skipped.push_str(stored);
+        self.skipped.push_str(stored.strip_prefix(&self.skipped_fence).unwrap_or(stored));
+        self.skipped_fence = open_fence(stored).to_owned();
     }
 
-    /// Begins the first part, or the one after the current part.
+    /// Begins the first part, or the one after the current part. A code block that was cut is opened again.
     pub(super) fn begin_part(&mut self, capacity: usize) {
-        self.text.drain(..self.part.length);
+        let fence = open_fence(self.part_text()).to_owned();
+        self.text.replace_range(..self.part.length, &fence);
         self.part = Part { capacity, ..Part::default() };
         self.fill_part();
     }
@@ -65,9 +71,13 @@ impl OutgoingText {
             None => self.outcome = Some(Ok(())),
         }
         if self.text.starts_with(&self.skipped) {
-            self.text.drain(..std::mem::take(&mut self.skipped).len());
+            self.text.replace_range(
+                ..std::mem::take(&mut self.skipped).len(),
+                &std::mem::take(&mut self.skipped_fence),
+            );
         } else if !self.skipped.starts_with(&self.text) || matches!(self.outcome, Some(Ok(()))) {
             self.skipped.clear();
+            self.skipped_fence.clear();
         }
         self.fill_part();
     }
@@ -129,6 +139,19 @@ impl OutgoingText {
     }
 }
 
+/// The first line of the code block in which a text ends; empty if there is none.
+fn open_fence(text: &str) -> &str {
+    let ticks = |line: &str| line.trim().bytes().take_while(|byte| *byte == b'`').count();
+    let is_fence = |line: &&str| {
+        ticks(line) >= 3 && ticks(line) == line.matches('`').count() && line.len() <= MAX_FENCE_BYTES
+    };
+    text.split_inclusive('\n').filter(is_fence).fold("", |open, line| match open {
+        "" => line,
+        _ if ticks(line) >= ticks(open) && ticks(line) == line.trim().len() => "",
+        _ => open,
+    })
+}
+
 fn json_size(char: char) -> usize {
     match char {
         '"' | '\\' | '\n' | '\r' | '\t' | '\u{8}' | '\u{c}' => 2,
@@ -179,6 +202,15 @@ mod tests {
             }
         }
         assert_eq!(parts("", &x(100), 1), [x(100)]);
+    }
+
+    #[test]
+    fn a_code_block_that_is_cut_is_opened_again_also_after_a_takeover() {
+        let first = format!("```py\n{}\n", "x".repeat(88));
+        let text = format!("{first}rest\n```");
+        assert_eq!(parts("", &text, 3), [first.as_str(), "```py\nrest\n```"]);
+        assert_eq!(parts(&first, &text, 3), ["```py\nrest\n```"]);
+        assert_eq!(parts(&first, "other", 3), ["other"]);
     }
 
     #[test]
