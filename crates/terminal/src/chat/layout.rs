@@ -3,7 +3,12 @@
 use std::collections::HashMap;
 
 use client::{messages::ShownMessage, record::Outcome, streamed::UnfinishedMessage, timeline::Timeline};
-use protocol::{Millis, RoomId, Seq, StreamedId, UserId, entry::Mask, markup, streamed::StreamedMark};
+use protocol::{
+    Millis, RoomId, Seq, StreamedId, UserId,
+    entry::Mask,
+    markup,
+    streamed::{EndReason, StreamedMark},
+};
 use ratatui::{
     layout::Rect,
     style::{Color, Modifier, Style, Stylize},
@@ -144,10 +149,21 @@ impl Layout {
             // Counted from the first line of the message, because it may grow at its end.
             Some(anchor.first_in(&rows)? + bottom - anchor.first_in(&self.rows)?)
         });
+        let moved = moved.or_else(|| self.bottom_for_hidden_message(&rows));
         self.rows = rows;
         if let Some(bottom) = moved {
             self.scroll = self.rows.len().saturating_sub(bottom + 1);
         }
+    }
+
+    /// If a new message has arrived above an unfinished one that fills the screen: the last line of a screen that shows it.
+    fn bottom_for_hidden_message(&self, rows: &[Row]) -> Option<usize> {
+        let newest = rows.iter().rposition(|row| row.key.is_some())?;
+        let was_followed =
+            rows.last().is_some_and(|last| last.streamed.is_some() && last.first_in(&self.rows).is_some());
+        let is_hidden = rows.len() - 1 - newest > self.height * 3 / 4;
+        (was_followed && is_hidden && rows[newest].first_in(&self.rows).is_none())
+            .then_some(newest + self.height / 2)
     }
 
     fn show_selection(&mut self, selected: Option<MessageKey>) {
@@ -308,7 +324,8 @@ impl ChatState {
 
 /// The text of a message and its files, or why there is nothing to show. At least one paragraph.
 fn content(message: &ShownMessage) -> Vec<Paragraph> {
-    let completed = end_note(message).map(|_| closed(&message.text));
+    let mark = message.body.as_ref().and_then(StreamedMark::of);
+    let completed = mark.filter(|mark| mark.end != EndReason::Finished).map(|_| closed(&message.text));
     let text = completed.as_ref().unwrap_or(&message.text);
     let mut all = if markup::is_blank(text) { Vec::new() } else { paragraphs(text) };
     if let Some(files) =

@@ -68,14 +68,14 @@ fn open_fence(text: &str) -> Option<(usize, &str)> {
     open
 }
 
-/// Keeps only the label of a link that is incomplete.
+/// Keeps only the label of a link that is incomplete. Before `](`, a bracket may be text.
 fn without_open_link(line: &str) -> String {
     let label_only = || {
         let (before, link) = line.rsplit_once('[')?;
-        let (label, url) = link.split_once(']').unwrap_or((link, ""));
+        let (label, url) = link.split_once("](")?;
         let is_code = before.matches('`').count() % 2 == 1
             || before.ends_with(|char: char| char.is_ascii_alphanumeric());
-        let is_open = url.is_empty() || (url.starts_with('(') && !url.contains([')', ' ']));
+        let is_open = !url.contains([')', ' ']);
         (is_open && !is_code).then(|| format!("{before}{label}"))
     };
     label_only().unwrap_or_else(|| line.to_owned())
@@ -89,7 +89,7 @@ mod tests {
     fn the_visible_text_only_grows() {
         for text in [
             "A **bold *and* ~~struck~~** word, `a * b`, _été_ and ***both*** end",
-            "See [the **manual**](https://a.example/b) or list[0] now",
+            "The range [0, 1) or list[0] now",
             "## Steps\n\n1. one\n2. two\n\n- **a** b\n\n---\n> done",
             "Run:\n```sh\nls *.rs\n\necho done\n```\nThen stop",
             "- item\n  ```\n  code\n  ```\nend",
@@ -108,6 +108,7 @@ mod tests {
 
     #[test]
     fn open_formatting_is_shown_at_once() {
+        assert_eq!(settled("See [the manual](https://a.ex"), "See the manual");
         assert_eq!(closed(&settled("a **b ~~c ")), "a **b ~~c~~**");
         assert_eq!(closed(&settled("```sh\nls\n``")), "```sh\nls\n```");
     }

@@ -78,6 +78,16 @@ fn a_reader_who_has_scrolled_back_stays_in_place() {
 }
 
 #[test]
+fn a_message_that_arrives_above_a_tall_answer_comes_into_view() {
+    let mut screen = Screen::answering(ADA, &json!({ "text": "line\n".repeat(40) }), "Writing…");
+    screen.assert_shows("Writing…");
+    screen.entries(vec![message(2, BOB, "Urgent")]);
+    screen.assert_shows("Urgent");
+    screen.add(&"line\n".repeat(40));
+    screen.assert_shows("Urgent");
+}
+
+#[test]
 fn the_user_who_asked_and_administrators_can_stop_an_answer() {
     let mut screen = Screen::answering(ADA, &json!({ "text": "It" }), "Searching…");
     screen.assert_shows("Ctrl X");
