@@ -7,7 +7,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from rookery import Bot, Refusal
+from rookery import Bot, Refusal, staleness
 from servers import PATIENCE, ROOT, running, until
 
 _numbers = count(1)
@@ -142,3 +142,20 @@ def test_a_message_gets_one_answer_from_the_example_and_a_slower_copy(ada):
 def test_a_wrong_token_ends_the_bot(server):
     with pytest.raises(Refusal, match="unauthenticated"), running(Bot(server.url, "rkb_wrong").listen, print) as outcome:
         outcome.result(PATIENCE)
+
+
+def test_a_question_that_is_deleted_behind_a_streamed_answer_is_skipped(ada, monkeypatch):
+    monkeypatch.setattr(staleness, "STALE_AFTER", 0)
+    id, token = ada.create_bot()
+    room = ada.create_room(id)
+    first, secret, last = (ada.say(room, text) for text in ("first", "secret", "last"))
+    heard = []
+
+    def words(message):
+        if message.seq == first:
+            ada.request("POST", f"/rooms/{room}/entries", {"kind": "deletion", "target": secret, "body": {}})
+        yield "Yes"
+
+    with running(Bot(ada.url, token).listen, lambda message: heard.append(message.seq) or words(message), interval=0.2):
+        ada.wait_until_handled(room, token, last)
+    assert heard == [first, last]

@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from itertools import count, repeat
 from threading import Barrier, Lock
 from threading import Event as Flag
+from unittest.mock import Mock
 
 import pytest
 
-from rookery import Backend, Refusal, backend, transport
+from rookery import Backend, Batch, Event, Refusal, backend, staleness, transport
 from rookery.writing import draft, writer
 from rookery.writing.splitter import Splitter
 from servers import PATIENCE, running, until
@@ -222,3 +223,50 @@ def test_messages_share_requests_within_the_limit_of_size(chat, rooms):
         list(threads.map(lambda _: chat.send("r", text()), range(20)))
     assert rooms.stored() == [("😀" * 2_500, "finished")] * 20
     assert 60_000 < max(len(transport.encode(body)) for body in rooms.requests) <= 65_536
+
+
+def test_the_next_part_waits_for_slow_mode_beyond_the_timeout(chat, rooms, monkeypatch):
+    rooms.capacity, start, refusals = 4, rooms._start, [Refusal("rate_limited", "", 429, 0.01)] * 2
+
+    def slow_start(id, lease):
+        if id == "m.2" and refusals:
+            raise refusals.pop()
+        return start(id, lease)
+
+    monkeypatch.setattr(rooms, "_start", slow_start)
+    chat.send("r", iter("One two"), id="m")
+    assert (rooms.stored(), refusals) == ([("One ", "continued"), ("two", "finished")], [])
+
+
+@pytest.mark.parametrize("stored", [[], ["m"], ["m", "m.2"]])
+def test_each_part_of_a_code_block_has_its_opening_line_also_after_a_takeover(chat, rooms, stored):
+    rooms.capacity, parts = 17, ["```js\nfirst();\n", "```js\nagain();\n", "```js\nz\n```\nOk", "ay"]
+    rooms.messages = {id: Message("dead", parts[at], "continued") for at, id in enumerate(stored)}
+    chat.send("r", iter("```js\nfirst();\nagain();\nz\n```\nOkay"), id="m")
+    assert [text for text, _ in rooms.stored()] == parts
+
+
+def test_another_text_does_not_continue_a_stored_code_block(chat, rooms):
+    rooms.messages = {"m": Message("dead", "```js\na\n", "continued")}
+    chat.send("r", iter("Prose"), id="m")
+    assert rooms.stored()[1] == ("Prose", "finished")
+
+
+def test_options_in_place_of_the_text_are_explained(chat):
+    with pytest.raises(TypeError, match="room, text"):
+        chat.send("r", {"text": "Hi"})
+
+
+@pytest.mark.parametrize(("stale_after", "expected"), [(0, ("", "deleted")), (PATIENCE, ("Hi", None))])
+def test_only_a_question_that_has_waited_is_masked_when_its_room_is_gone(chat, monkeypatch, stale_after, expected):
+    monkeypatch.setattr(staleness, "STALE_AFTER", stale_after)
+    events = [Event(id=str(seq), type="message", room="r", seq=seq, at=0, from_id="ada", body={"text": "Hi"}) for seq in (1, 2)]
+    chat.read_feed, chat.entries = Mock(return_value=Batch(events=events, cursor="end")), Mock(side_effect=Refusal("not_found", "", 404))
+    seen, stop = [], Flag()
+
+    def handler(event):
+        seen.append((event.text, event.masked))
+        return asynchronous("Yes") if event.seq == 1 else stop.set()
+
+    chat.listen(handler, stop=stop)
+    assert seen == [("Hi", None), expected]

@@ -125,6 +125,8 @@ class Backend:
         Readers see the text of a generator while it grows. The call returns when that text has ended or was stopped, with the `seq` of
         its first message, or 0 for an empty text. If the generator raises, the message ends as `interrupted`, and the call raises.
         """
+        if not (isinstance(text, str | None) or is_text_stream(text)):
+            raise TypeError(f"the text must be a str or a generator, not {type(text).__name__}: call send(room, text, from_=user)")
         fields = _fields(from_, mentions, reply_to=reply_to, thread=thread, data=data, trusted=trusted)
         return self._deliver(self._destination(room, text_of_id(uuid4() if id is None else id), fields), text)
 

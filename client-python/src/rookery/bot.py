@@ -21,6 +21,7 @@ from .errors import Refusal, Stopped
 from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
 from .models import Json, TextStream, text_of
 from .process import PerProcess
+from .staleness import Staleness
 from .transport import Transport, backoff, path
 from .writing.additions import Additions
 from .writing.source import InvalidItem, is_text_stream
@@ -168,6 +169,7 @@ class _Listener:
         self._transport, self._additions, self._runner, self._workers = transport, additions, runner, workers
         self._handler, self._include_bots = with_signal(handler), include_bots
         self._me = ""
+        self._staleness = Staleness()
         self._rooms: dict[str, _Room] = {}
         self._is_bot: dict[str, bool] = {}
 
@@ -193,10 +195,11 @@ class _Listener:
         self._me = self._me or self._transport.request("GET", "/me")["id"]
         after = {room.id: room.handled for room in self._rooms.values()}
         feed = self._transport.request("POST", "/feed", {"after": after}, retry=False)
+        read_at = time.monotonic()
         self._rooms = {id: room for id in feed["after"] if (room := self._rooms.get(id) or self._load(id))}
         for item in feed["items"]:
             if (room := self._rooms.get(item["room"])) and time.monotonic() >= room.retry_at:
-                self._workers.start(room.id, partial(self._try_page, room, item))
+                self._workers.start(room.id, partial(self._try_page, room, item, read_at))
         return bool(feed["more"])
 
     def _load(self, id: str) -> _Room | None:
@@ -208,18 +211,18 @@ class _Listener:
             raise
         return _Room(id, handled=after, saved=after)
 
-    def _try_page(self, room: _Room, page: Json) -> None:
+    def _try_page(self, room: _Room, page: Json, read_at: float) -> None:
         """After a failure, the feed returns the rest again, without the bodies of messages that were deleted in the meantime."""
         try:
             with suppress(Stopped):
-                self._handle_page(room, page)
+                self._handle_page(room, page, read_at)
         except Exception as raised:
             error = raised.error if isinstance(raised, HandlerFailure) else raised
             log.error("room %s: can't continue after entry %d, trying again", room.id, room.handled, exc_info=error)
             asked = error.retry_after if isinstance(error, Refusal) else None
             room.retry_at = time.monotonic() + (asked or next(room.pauses))
 
-    def _handle_page(self, room: _Room, page: Json) -> None:
+    def _handle_page(self, room: _Room, page: Json, read_at: float) -> None:
         if (gap := page.get("gap")) and gap["upto"] > room.handled:
             log.warning("room %s: the entries %d to %d can't be read", room.id, room.handled + 1, gap["upto"])
             room.writer = None
@@ -229,12 +232,17 @@ class _Listener:
             room.writer = room.writer or Writer(self._additions, self._runner, self._workers.stop)
             has_ended = not self._is_for_handler(entry)
             while not has_ended:
-                has_ended = self._handle(room.id, entry, room.writer)
+                is_gone = self._staleness.is_stale(read_at) and self._is_gone(room.id, entry["seq"])
+                has_ended = is_gone or self._handle(room.id, entry, room.writer)
             room.writer.interrupt()
             room.handled, room.pauses, room.writer = entry["seq"], backoff(), None
             if room.handled - room.saved >= SAVE_ENTRIES:
                 self._save(room)
         self._save(room)
+
+    def _is_gone(self, room: str, seq: int) -> bool:
+        page = self._transport.request("GET", path("rooms", room, "entries"), query={"after": seq - 1, "limit": 1})
+        return not any(entry["seq"] == seq and entry.get("body") for entry in page["entries"])
 
     def _save(self, room: _Room) -> None:
         if room.handled > room.saved:
@@ -269,7 +277,8 @@ class _Listener:
         try:
             if is_text_stream(text := reply.get("text")):
                 to = _destination(self._transport, room, f"answer-{seq}", reply, put, reply_to=target, question=seq)
-                return writer.write(to, text, stopped)
+                with self._staleness.streaming():
+                    return writer.write(to, text, stopped)
             put(reply)
         except (Refusal, InvalidItem) as error:
             if isinstance(error, Refusal) and error.code not in FINAL_CODES:

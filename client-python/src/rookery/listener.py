@@ -1,9 +1,11 @@
 """Follows a backend's feed, through outages of the server and failures of the handler."""
 
 import logging
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from contextlib import closing, suppress
 from contextvars import copy_context
+from dataclasses import replace
 from functools import partial
 from threading import Condition, Thread
 from threading import Event as Flag
@@ -13,6 +15,7 @@ from .backlog import Backlog
 from .errors import Refusal, Stopped
 from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
 from .models import Answer, Batch, Event, TextStream
+from .staleness import Staleness
 from .transport import backoff
 from .writing.additions import Additions
 from .writing.source import is_text_stream
@@ -38,6 +41,7 @@ class Source(Protocol):
     def read_feed(self, after: str | None, *, wait: int) -> Batch: ...
     def get_cursor(self, name: str) -> str | None: ...
     def put_cursor(self, name: str, cursor: str) -> None: ...
+    def entries(self, room: str, *, after: int, limit: int) -> list[Event]: ...
     def answer(self, event: Event, answer: str | Answer) -> int: ...
 
 
@@ -53,7 +57,7 @@ def batches(source: Source, after: str | None, wait: int, stop: Flag) -> Iterato
 class Listener:
     def __init__(self, source: Source, additions: Additions, address: Callable[[Event, Answer], Destination], handler: Handler) -> None:
         self._source, self._additions, self._address, self._handler = source, additions, address, with_signal(handler)
-        self._runner = Runner()
+        self._runner, self._staleness = Runner(), Staleness()
 
     def run(self, name: str, wait: int, stop: Flag, concurrency: int) -> None:
         def save(cursor: str) -> None:
@@ -66,16 +70,19 @@ class Listener:
                 _Workers(Backlog(after, concurrency), self._handle).run(partial(batches, self._source, after, wait), save, stop)
                 return
             for batch in batches(self._source, after, wait, stop):
+                read_at = time.monotonic()
                 for event in _events_for_handler(batch):
-                    self._handle(event, stop)
+                    self._handle(event, read_at, stop)
                 save(batch.cursor)
 
-    def _handle(self, event: Event, stop: Flag) -> None:
+    def _handle(self, event: Event, read_at: float, stop: Flag) -> None:
         writer, pauses, has_ended = Writer(self._additions, self._runner, stop), backoff(), False
         while not has_ended:
             if stop.is_set():
                 raise Stopped
             try:
+                if self._staleness.is_stale(read_at):
+                    event = self._current(event, stop)
                 has_ended = self._answer(event, writer, stop)
             except HandlerFailure as failure:
                 log.error("the handler has failed for the event %s, trying again", event.id, exc_info=failure.error)
@@ -87,6 +94,20 @@ class Listener:
                 break
         writer.interrupt()
 
+    def _current(self, event: Event, stop: Flag) -> Event:
+        """Masks the event if its content was removed since it was read."""
+        if not event.body or event.type not in ("message", "reply", "edit", "unread"):
+            return event
+        try:
+            page = _repeat(partial(self._source.entries, event.room, after=event.seq - 1, limit=1), stop)
+        except Refusal as refusal:
+            if refusal.code not in ("not_a_member", "not_found"):
+                raise
+            page = []
+        if not page or (now := page[0]).seq != event.seq:
+            return replace(event, body={}, masked="deleted")
+        return replace(event, body={}, masked=now.masked, from_=now.from_) if now.masked else event
+
     def _answer(self, event: Event, writer: Writer, stop: Flag) -> bool:
         """Calls the handler once. Returns false if its text is needed again."""
         stopped = Flag()
@@ -97,7 +118,8 @@ class Listener:
         elif is_text_stream(answer):
             log.warning("the %s for the event %s is ignored: to stream it, return it in an Answer", type(answer).__name__, event.id)
         if isinstance(answer, Answer) and is_text_stream(answer.text):
-            return writer.write(_repeating(self._address(event, answer), stop), answer.text, stopped)
+            with self._staleness.streaming():
+                return writer.write(_repeating(self._address(event, answer), stop), answer.text, stopped)
         if answer and isinstance(answer, str | Answer):
             _repeat(partial(self._source.answer, event, answer), stop)
         return True
@@ -106,7 +128,7 @@ class Listener:
 class _Workers:
     """One thread reads the feed, each running event has a thread, and the caller's thread saves the cursor."""
 
-    def __init__(self, backlog: Backlog, handle: Callable[[Event, Flag], None]) -> None:
+    def __init__(self, backlog: Backlog, handle: Callable[[Event, float, Flag], None]) -> None:
         self._backlog, self._handle = backlog, handle
         self._context = copy_context()
         self._over = Flag()
@@ -144,13 +166,13 @@ class _Workers:
             self._over.wait(READ_INTERVAL)
 
     def _dispatch(self) -> None:
-        while not self._over.is_set() and (event := self._backlog.take()):
-            self._spawn(partial(self._work, event))
+        while not self._over.is_set() and (taken := self._backlog.take()):
+            self._spawn(partial(self._work, *taken))
             self._running += 1
 
-    def _work(self, event: Event) -> None:
+    def _work(self, event: Event, read_at: float) -> None:
         try:
-            self._handle(event, self._over)
+            self._handle(event, read_at, self._over)
             with self._changed:
                 self._backlog.finish(event)
                 self._dispatch()

@@ -91,6 +91,8 @@ class RoomBot {
   #saved = 0;
   /** Messages that were handled since the position was saved. */
   #unsaved = 0;
+  /** The entries up to this one have waited behind a streamed answer, and may have been deleted since they were read. */
+  #staleUpto = 0;
   #isBot = new Map<Id, boolean>();
   #over = new AbortController();
 
@@ -189,6 +191,7 @@ class RoomBot {
   }
 
   async #handle(entry: Entry): Promise<void> {
+    if (entry.seq <= this.#staleUpto && (await this.#isGone(entry))) return;
     const writer = new Writer(additionsOf(this.rookery), this.#over.signal);
     await this.#answer(entry, writer).finally(() => writer.close());
     await writer.interrupt();
@@ -210,9 +213,13 @@ class RoomBot {
         this.#report("retrying", error.cause, entry.seq);
         await this.#pause(backoff(failures++, Math.random));
       }
-      const { entries: [now] } = await this.#repeat(() => rookery.rest.entries(room, { after: entry.seq - 1 }, 1), entry.seq);
-      if (now?.seq !== entry.seq || !now.body) return;
+      if (await this.#isGone(entry)) return;
     }
+  }
+
+  async #isGone({ seq }: Entry): Promise<boolean> {
+    const { entries: [now] } = await this.#repeat(() => this.rookery.rest.entries(this.room, { after: seq - 1 }, 1), seq);
+    return now?.seq !== seq || !now.body;
   }
 
   /** Returns false if the text is needed again. */
@@ -228,6 +235,8 @@ class RoomBot {
       if (!(isAboutAnswer(error, body) || error instanceof TypeError || (error instanceof Refusal && error.code === "encrypted"))) throw error;
       this.#report("skipped", error, seq);
       return true;
+    } finally {
+      this.#staleUpto = this.rookery.room(this.room)?.head ?? Infinity;
     }
   }
 

@@ -19,6 +19,8 @@ const WIDENED: Record<string, string> = {
   "Backend.answer: (BackendEvent, Answer, ?_) => Promise<number>": "Backend.answer: (BackendEvent, Answer, ?_ | undefined) => Promise<number>",
   "Backend.send: (ExternalId, string, ?SendOptions & _) => Promise<number>":
     "Backend.send: (ExternalId, string, ?(SendOptions & _) | undefined) => Promise<number>",
+  "Backend.entries: (ExternalId, ?{ after?: number; limit?: number; }) => Promise<Array<BackendEvent>>":
+    "Backend.entries: (ExternalId, ?{ after?: number; limit?: number; }, ?_) => Promise<Array<BackendEvent>>",
   "Backend.listen: (EventHandler, ?ListenOptions) => Promise<void>":
     "Backend.listen: (StreamingEventHandler, ?ListenOptions) => Promise<void>",
   "answerMessages: (Rookery, string, BotHandler, ?BotOptions) => Promise<void>":

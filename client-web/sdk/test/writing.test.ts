@@ -117,6 +117,32 @@ describe("send", () => {
     expect(splitter.take(`${first}Next`)).toBe(first);
   });
 
+  test.each([5_000, 60_000])("the next part waits for a slow mode of %i ms", async (ms) => {
+    const end = clock.now() + ms;
+    const refusal = () => new Response(JSON.stringify({ code: "rate_limited", retry_after_ms: end - clock.now() }), { status: 429 });
+    [server.capacity, server.intercept] = [4, (path) => path.endsWith("m.2") && clock.now() < end && refusal()];
+    const sent = backend.send("r", script("One two"), { id: "m" });
+    await clock.advance(ms - 1);
+    expect(server.stored).toHaveLength(1);
+    expect([await outcome(sent), server.stored[1]]).toEqual([1, ["two", "finished"]]);
+  });
+
+  test.each([0, 1, 2])("each part of a code block has its opening line, also after a takeover of %i parts", async (count) => {
+    const parts = ["```js\nfirst();\n", "```js\nagain();\n", "```js\nz\n```\nOk", "ay"];
+    server.capacity = 17;
+    parts.slice(0, count).forEach((text, at) => server.messages.set(at ? "m.2" : "m", { lease: "dead", heardAt: 0, text, end: "continued" }));
+    await outcome(backend.send("r", script(..."```js\nfirst();\nagain();\nz\n```\nOkay"), { id: "m" }));
+    expect([...server.messages.values()].map(({ text }) => text)).toEqual(parts);
+  });
+
+  test("another text does not continue a stored code block", async () => {
+    server.messages.set("m", { lease: "dead", heardAt: 0, text: "```js\na\n", end: "continued" });
+    await outcome(backend.send("r", script("Prose"), { id: "m" }));
+    expect(server.stored[1]).toEqual(["Prose", "finished"]);
+  });
+
+  test("options in place of the text are explained", () => expect(backend.send("r", { text: "Hi" } as never)).rejects.toThrow("send(room, text"));
+
   test.each([[409, "conflict", ""], [404, "not_found", "no such route"]])("after %i %s, the text becomes an ordinary message", async (status, code, detail) => {
     server.intercept = (path) => path.includes("streams") && problem(status, code, detail);
     expect(await backend.send("r", script({ status: "Busy" }, "Hel", "lo"), { id: "m" })).toBe(1);
@@ -209,6 +235,19 @@ describe("listen", () => {
     expect([seen, server.saved]).toEqual([begun, 1]);
     await allHandled();
     expect(server.stored).toEqual(Array(6).fill(["Yes", "finished"]));
+  });
+
+  test.each([
+    [1, 2_000, "erased"], [2, 2_000, "erased"], [2, 2_000, "deleted"], [1, 100, undefined],
+  ])("with concurrency %i, a question behind an answer of %i ms is masked as %s", async (concurrency, ms, masked) => {
+    server.batchSize = 2;
+    for (const text of ["First", "Secret"]) server.ask("r", { body: { text } });
+    const page = masked === "deleted" ? problem(404, "not_found") : new Response('{"items":[{"seq":2,"masked":"erased"}]}');
+    server.intercept = (path) => path.includes("entries") && page;
+    const seen: unknown[] = [];
+    void listen(({ text, body, masked }) => seen.push([text, body, masked]) === 1 && script("Yes", ms), concurrency);
+    await allHandled();
+    expect(seen[1]).toEqual(masked ? ["", undefined, masked] : ["Secret", { text: "Secret" }, undefined]);
   });
 
   test("the feed pauses while 10,000 events wait", async () => {

@@ -8,7 +8,7 @@ import { streamedMessages, streamsOf } from "@rookery/sdk/streamed";
 import { root } from "../readmes.js";
 import { Server, until } from "../server.js";
 import { createProject, manual, Shop } from "../shop/manual.js";
-import { Model } from "../shop/model.js";
+import { Model, REFUSED_QUESTION } from "../shop/model.js";
 
 const IS_LONG = !!process.env["ROOKERY_TEST_LONG"];
 
@@ -79,6 +79,29 @@ describe.each(["TypeScript", "Python"] as const)("the assistant in %s", (languag
     expect(second.request).toEqual({ model: "stand-in", stream: true, messages });
     second.write("Gladly").end();
     await answers(2);
+  });
+
+  test("a follow-up during an answer knows that answer, and removed questions don't reach the model", async () => {
+    await chat.putMember(room, "bob");
+    const completion = await ask("One");
+    const deleted = await chat.send(room, "Deleted", { from: "ada" });
+    await chat.send(room, "Erased", { from: "bob" });
+    await chat.send(room, "Two", { from: "ada" });
+    // A question in another room shows that the assistant has read the feed up to here.
+    await chat.putRoom("other", { members: ["ada", "assistant"] });
+    await chat.send("other", "Hello", { from: "ada" });
+    (await model.next()).end();
+    // Only a question that has waited for over a second is read again.
+    await Promise.all([chat.deleteMessage(room, deleted), chat.eraseUser("bob"), sleep(1_100)]);
+    completion.write("First").end();
+    const second = await model.next();
+    second.end();
+    expect(second.request.messages.map(({ content }) => content)).toEqual(["One", "First", "Two"]);
+  });
+
+  test("apologises if the model refuses the request", async () => {
+    await chat.send(room, REFUSED_QUESTION, { from: "ada" });
+    expect((await answers(1))[0]!.text).toMatch(/^Sorry/);
   });
 
   test("a stop keeps the text, and ends the request to the model", async () => {

@@ -261,3 +261,17 @@ test("a bot streams a message and its answers, also in a thread, in several part
   expect(answers.at(-1)!.body).toMatchObject({ mood: "glad", streamed: { end: "finished" } });
   expect(problems).toMatchObject(Array(2).fill({ outcome: "retrying", error: { message: "no model" } }));
 });
+
+test("a streamed answer waits for slow mode, and a question that is deleted behind it is skipped", async () => {
+  const [bot, heard] = [await createBot(ada, room), [] as string[]];
+  const [, secret] = [await say("First"), await say("Secret"), await say("Last")];
+  await ada.auth.request("PATCH", `/v1/rooms/${room}`, { slow_mode_s: 1 });
+  async function* long() {
+    await post("deletion", {}, secret);
+    yield `${"x".repeat(16_000)}\nThe rest`;
+  }
+  run(bot, ({ text }) => (heard.push(text) === 1 ? long() : null));
+  await answersUpTo("The rest", bot);
+  await until(() => heard.includes("Last"), "the last question");
+  expect(heard).toEqual(["First", "Last"]);
+});

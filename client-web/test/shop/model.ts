@@ -36,12 +36,17 @@ export class Completion {
   }
 }
 
+/** The model responds to this question with 400. */
+export const REFUSED_QUESTION = "More than the context holds";
+
 export class Model {
   /** The completions that `next` has not returned yet. */
   readonly waiting: Completion[] = [];
   readonly #server = createServer(async (request, response) => {
-    if (request.url === "/v1/chat/completions") this.waiting.push(new Completion((await json(request)) as CompletionRequest, response));
-    else response.writeHead(404).end();
+    if (request.url !== "/v1/chat/completions") return void response.writeHead(404).end();
+    const body = (await json(request)) as CompletionRequest;
+    if (body.messages.at(-1)?.content === REFUSED_QUESTION) response.writeHead(400).end();
+    else this.waiting.push(new Completion(body, response));
   });
 
   /** Returns the environment that leads the client libraries here. */

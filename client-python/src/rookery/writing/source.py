@@ -18,7 +18,7 @@ from typing import TypeGuard
 from ..handlers import HandlerFailure, Runner
 from ..models import TextStream
 from .draft import Draft, End
-from .splitter import Splitter
+from .splitter import Splitter, join_parts, opening_line
 
 log = logging.getLogger("rookery")
 
@@ -51,17 +51,22 @@ class Source:
         self._buffer = ""
         # The text to leave out, and how much of it was read so far.
         self._stored, self._equal = "", 0
+        # Precedes the next text, if that continues a code block in a new message.
+        self._opening = ""
         # Joins surrogate pairs that are split between items, and replaces lone halves.
         self._decoder = codecs.getincrementaldecoder("utf-16-le")("replace")
         self._splitter = Splitter()
 
-    def fill(self, draft: Draft, capacity: int, stored: str, when_full: End) -> None:
+    def fill(self, draft: Draft, capacity: int, stored: list[str], when_full: End) -> None:
         """Writes into a draft and finishes it, in the background. The first call leaves out `stored`, if the text begins with that."""
         with self._lock:
             self._draft, self._when_full = draft, when_full
             self._splitter.begin(capacity)
+            opening = opening_line(stored[-1]) if stored else ""
+            # A longer line would leave too little space for the text.
+            self._opening = opening if len(opening.encode()) <= capacity / 2 else ""
             if not self.is_started:
-                self.is_started, self._stored = True, stored
+                self.is_started, self._stored = True, join_parts(stored)
                 self._start()
             elif self._flush():
                 self._resume()
@@ -138,7 +143,7 @@ class Source:
     def _skip(self) -> None:
         compared = self._buffer[: len(self._stored) - self._equal]
         if self._is_done or not self._stored.startswith(compared, self._equal):
-            self._buffer, self._stored = self._stored[: self._equal] + self._buffer, ""
+            self._buffer, self._stored, self._opening = self._stored[: self._equal] + self._buffer, "", ""
             return
         self._buffer, self._equal = self._buffer[len(compared) :], self._equal + len(compared)
         if self._equal == len(self._stored):
@@ -146,6 +151,8 @@ class Source:
 
     def _flush(self) -> bool:
         """Returns whether the message had space for the whole buffer."""
+        if self._buffer:
+            self._buffer, self._opening = self._opening + self._buffer, ""
         if text := self._splitter.take(self._buffer):
             self._draft.append(text)
             self._buffer = self._buffer[len(text) :]

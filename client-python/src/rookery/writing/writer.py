@@ -99,9 +99,20 @@ class Writer:
             raise Stopped
         # With a new lease, a handler that has failed before its first word would wait for its own old lease to expire.
         lease = self._held.lease if self._held and not self._held.text else uuid4().hex
-        started = to.start(f"{to.id}.{len(self._stored) + 1}" if self._stored else to.id, lease)
+        started = self._start_next_part(to, lease) if self._stored else to.start(to.id, lease)
         self._held = None
         return started | {"lease": lease}
+
+    def _start_next_part(self, to: Destination, lease: str) -> Json:
+        """Waits for slow mode beyond the timeout of a call, because the rest of the text would be lost."""
+        while True:
+            try:
+                return to.start(f"{to.id}.{len(self._stored) + 1}", lease)
+            except Refusal as refusal:
+                if refusal.code != "rate_limited" or not refusal.retry_after:
+                    raise
+                if self._stop.wait(refusal.retry_after):
+                    raise Stopped from None
 
     def _write_parts(self, to: Destination, started: Json, source: Source, can_restart: bool) -> bool:
         draft: Draft | None = None
@@ -136,7 +147,7 @@ class Writer:
 
     def _fill(self, draft: Draft, source: Source, capacity: int) -> bool:
         """Returns whether the text is known to have ended. Otherwise, the next start tells how it continues."""
-        source.fill(draft, capacity, "".join(self._stored), "continued" if len(self._stored) + 1 < MAX_PARTS else "interrupted")
+        source.fill(draft, capacity, self._stored, "continued" if len(self._stored) + 1 < MAX_PARTS else "interrupted")
         outcome = self._carry(draft)
         self._held = None
         if outcome["state"] != "ended" or draft.end != "continued":
@@ -152,7 +163,7 @@ class Writer:
 
     def _send_whole(self, to: Destination, source: Source) -> None:
         draft = _LocalDraft("", "", "writer", 0, Flag(), Flag())
-        source.fill(draft, WHOLE_CAPACITY, "", "interrupted")
+        source.fill(draft, WHOLE_CAPACITY, [], "interrupted")
         if self._wait(draft)["end"] != "finished":
             raise Refusal("too_large", "the text can't be streamed here, and exceeds one message")
         if draft.text:

@@ -129,6 +129,9 @@ export class Backend {
    */
   send(room: ExternalId, text: string | TextStream, options?: SendOptions & Abortable): Promise<Seq | null>;
   async send(room: ExternalId, text: string | TextStream, options: SendOptions & Abortable = {}): Promise<Seq | null> {
+    if (typeof text === "object" && text && !isTextStream(text)) {
+      throw new TypeError("the text must be a string or an async iterable: call send(room, text, { from })");
+    }
     return this.#deliver({ text, to: this.#destination(room, options) }, options.signal);
   }
 
@@ -146,8 +149,8 @@ export class Backend {
   }
 
   /** A page of a room's log, beginning after the position `after`. */
-  async entries(room: ExternalId, query: { after?: Seq; limit?: number } = {}): Promise<BackendEvent[]> {
-    return (await this.#transport.call<List<BackendEvent>>("GET", path`rooms/${room}/entries`, { query })).items.map(withText);
+  async entries(room: ExternalId, query: { after?: Seq; limit?: number } = {}, { signal }: Abortable = {}): Promise<BackendEvent[]> {
+    return (await this.#transport.call<List<BackendEvent>>("GET", path`rooms/${room}/entries`, { query, signal })).items.map(withText);
   }
 
   async edit(room: ExternalId, seq: Seq, change: MessageChange): Promise<void> {

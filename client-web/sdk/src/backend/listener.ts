@@ -3,7 +3,7 @@
  * stores one answer for each event, so handling a batch again does no harm.
  */
 import { backoff } from "../connection/backoff.js";
-import { Refusal } from "../protocol/refusal.js";
+import { isRoomGone, Refusal } from "../protocol/refusal.js";
 import { isTemporary, pause } from "../runtime/retries.js";
 import type { Additions } from "../writing/additions.js";
 import { isTextStream, SourceFailure, type TextStream } from "../writing/source.js";
@@ -18,6 +18,8 @@ const WAIT_S = 25;
 const MAX_BACKLOG = 10_000;
 /** With `concurrency`, the least times between reads of the feed and between saves of the cursor. They leave the rate limit to the answers. */
 const [READ_MS, SAVE_MS] = [50, 250];
+/** An event that has waited for so long behind a streamed answer is read again. */
+const STALE_MS = 1_000;
 
 type HandlerResult = Answer | false | null | void;
 /** Returns the answer, or nothing. If it throws, it is called again until it succeeds; later events wait. */
@@ -49,6 +51,7 @@ interface Feed {
   readFeed(after: string | null, options: Abortable & { wait: number }): Promise<EventBatch>;
   getCursor(name: string, options: Abortable): Promise<string | null>;
   putCursor(name: string, cursor: string, options: Abortable): Promise<void>;
+  entries(room: string, query: { after: number; limit: number }, options: Abortable): Promise<BackendEvent[]>;
   answer(event: BackendEvent, answer: Answer, options: Abortable): Promise<unknown>;
 }
 
@@ -87,6 +90,9 @@ export class Listener {
   #failure: { error: unknown } | undefined;
   /** The tasks that wait for a change of the backlog. */
   #sleepers: (() => void)[] = [];
+  #readAt = new WeakMap<BackendEvent, number>();
+  /** When the last streamed answer has ended or failed. */
+  #streamedAt = -Infinity;
 
   constructor(
     private readonly platform: BackendPlatform, private readonly feed: Feed, private readonly streams: Streams,
@@ -141,8 +147,7 @@ export class Listener {
       const event = backlog.take();
       if (!event) return this.#wake();
       this.#spawn(async (signal) => {
-        // The backlog needs the event unchanged.
-        await this.#handle({ ...event }, signal);
+        await this.#handle(event, signal);
         backlog.finish(event);
         this.#dispatch(backlog);
       });
@@ -152,6 +157,7 @@ export class Listener {
   async #read(after: string | null, signal: AbortSignal): Promise<EventBatch> {
     const { events, cursor, gap } = await this.#repeat(() => this.feed.readFeed(after, { wait: WAIT_S, signal }), signal);
     if (gap) this.#report("skipped", new Refusal("missing", "events have expired, or the server was restored from a backup", 0));
+    for (const event of events) this.#readAt.set(event, this.platform.clock.now());
     return { events: events.filter(isForHandler), cursor };
   }
 
@@ -169,13 +175,28 @@ export class Listener {
     await writer.interrupt();
   }
 
+  /** A copy of the event, which the handler may change. It is masked if its content was removed during a streamed answer. */
+  async #current(event: BackendEvent, signal: AbortSignal): Promise<BackendEvent> {
+    const { body, ...bare } = event;
+    const hasContent = body && ["message", "reply", "edit", "unread"].includes(event.type);
+    if (!hasContent || this.#streamedAt - this.#readAt.get(event)! <= STALE_MS) return { ...event };
+    const read = () => this.feed.entries(event.room, { after: event.seq - 1, limit: 1 }, { signal });
+    const [now] = await this.#repeat(read, signal, event).catch((error: unknown) => {
+      if (error instanceof Refusal && isRoomGone(error.code)) return [];
+      throw error;
+    });
+    if (now?.seq !== event.seq) return { ...bare, text: "", masked: "deleted" };
+    return now.masked ? { ...bare, text: "", masked: now.masked, from: now.from } : { ...event };
+  }
+
   /** Calls the handler once. Returns false if its text is needed again. */
-  async #answer(event: BackendEvent, writer: Writer, signal: AbortSignal): Promise<boolean> {
+  async #answer(read: BackendEvent, writer: Writer, signal: AbortSignal): Promise<boolean> {
+    const event = await this.#current(read, signal);
     const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
     const result = await SourceFailure.wrap(() => this.handler(event, writer.newContext()));
     if (isStreamed(result)) {
       const { text, to } = this.streams.address(event, result, signal);
-      return writer.write(repeating(to, repeat), text as TextStream);
+      return writer.write(repeating(to, repeat), text as TextStream).finally(() => (this.#streamedAt = this.platform.clock.now()));
     }
     if (isAnswer(result)) await repeat(() => this.feed.answer(event, result, { signal }));
     return true;

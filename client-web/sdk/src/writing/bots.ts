@@ -46,7 +46,8 @@ export function botDestination(
 
 /**
  * Sends a bot's message while its text grows. Resolves when the text has ended or was stopped, with the position of its first message, or
- * null for an empty text. If `text` throws, the message ends as `interrupted`. Requests are repeated for 30 s.
+ * null for an empty text. If `text` throws, the message ends as `interrupted`. Requests are repeated for 30 s, but the further
+ * messages of a long text wait for as long as slow mode requires.
  */
 export function streamMessage(rookery: Rookery, room: Id, text: TextStream, { target, body = {}, signal }: StreamOptions = {}): Promise<Seq | null> {
   const id = randomId();

@@ -1,8 +1,9 @@
 /** Reads the application's iterable, and only as far as the current message has space. */
 import { Refusal } from "../protocol/refusal.js";
 import { DEFAULT_LIMITS } from "../protocol/wire.js";
+import { byteLength } from "../sending/sendable.js";
 import type { Draft, End } from "./draft.js";
-import { Splitter } from "./splitter.js";
+import { joinParts, openingLine, Splitter } from "./splitter.js";
 
 const STATUS_CHARACTERS = 200;
 
@@ -49,14 +50,18 @@ export class Source {
     this.#iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items;
   }
 
-  /** Writes into a draft and finishes it. The first call leaves out `stored`, if the text begins with that. */
-  async fill(draft: Draft, capacity: number, stored: string, whenFull: End): Promise<void> {
+  /** Writes into a draft and finishes it. The first call leaves out the `stored` parts, if the text begins with them. */
+  async fill(draft: Draft, capacity: number, stored: string[], whenFull: End): Promise<void> {
+    let opening = openingLine(stored.at(-1));
+    // Such a line would leave too little space for the text.
+    if (byteLength(opening) > capacity / 2) opening = "";
     if (!this.isStarted) {
       this.isStarted = true;
-      await this.#skip(stored, draft);
+      if (!(await this.#skip(joinParts(stored), draft))) opening = "";
     }
     this.#splitter.begin(capacity);
     while (!this.isClosed) {
+      if (this.#buffer) [this.#buffer, opening] = [opening + this.#buffer, ""];
       const text = this.#splitter.take(this.#buffer);
       this.#buffer = this.#buffer.slice(text.length);
       if (text) draft.append(text);
@@ -83,18 +88,20 @@ export class Source {
     (async () => this.#iterator.return?.())().catch(() => {});
   }
 
-  async #skip(stored: string, draft: Draft): Promise<void> {
+  /** Returns whether the text begins with `stored`. */
+  async #skip(stored: string, draft: Draft): Promise<boolean> {
     let equal = 0;
     while (equal < stored.length) {
       if (!this.isClosed) await this.#read(draft);
       const compared = this.#buffer.slice(0, stored.length - equal);
       if (this.#isDone || this.isClosed || !stored.startsWith(compared, equal)) {
         this.#buffer = stored.slice(0, equal) + this.#buffer;
-        return;
+        return false;
       }
       equal += compared.length;
       this.#buffer = this.#buffer.slice(compared.length);
     }
+    return true;
   }
 
   async #read(draft?: Draft): Promise<void> {

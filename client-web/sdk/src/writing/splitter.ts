@@ -4,6 +4,31 @@ import { byteLength } from "../sending/sendable.js";
 /** The shares of a message's capacity from which it ends after a paragraph outside a code block, after a line, and after a word. */
 const [PARAGRAPH, LINE, WORD] = [0.85, 0.95, 0.99];
 
+/** The marker of the code block that is open after `line`, given the one that was open before it. */
+function fenceAfter(fence: string, line: string): string {
+  const marker = /^(`{3,}(?!.*`)|~{3,})/.exec(line)?.[0] ?? "";
+  if (!fence) return marker;
+  return line === marker && marker.startsWith(fence) ? "" : fence;
+}
+
+/** The opening line of the code block in which a message ends, if any. The next message repeats it. */
+export function openingLine(part = ""): string {
+  let [fence, opening] = ["", ""];
+  for (const line of part.split("\n")) {
+    if (!fence) opening = line;
+    fence = fenceAfter(fence, line.trim());
+  }
+  return fence && `${opening}\n`;
+}
+
+/** The text that was split into these messages, without the repeated lines. */
+export function joinParts(parts: string[]): string {
+  return parts.map((part, at) => {
+    const opening = openingLine(parts[at - 1]);
+    return part.startsWith(opening) ? part.slice(opening.length) : part;
+  }).join("");
+}
+
 export class Splitter {
   #capacity = 0;
   #used = 0;
@@ -14,7 +39,7 @@ export class Splitter {
 
   /** Begins a message whose text may have `capacity` bytes as a JSON string. */
   begin(capacity: number): void {
-    [this.#capacity, this.#used] = [capacity, 0];
+    [this.#capacity, this.#used, this.#line, this.#fence] = [capacity, 0, "", ""];
   }
 
   /** The beginning of `text` that belongs to the current message. If that is not all of it, the message is full. */
@@ -41,9 +66,7 @@ export class Splitter {
 
   #endLine(): void {
     const line = this.#line.trim();
-    const marker = /^(`{3,}(?!.*`)|~{3,})/.exec(line)?.[0] ?? "";
-    if (!this.#fence) this.#fence = marker;
-    else if (line === marker && marker.startsWith(this.#fence)) this.#fence = "";
+    this.#fence = fenceAfter(this.#fence, line);
     [this.#line, this.#isAfterBlankLine] = ["", !line];
   }
 }

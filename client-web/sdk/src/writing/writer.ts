@@ -120,9 +120,21 @@ export class Writer {
     this.signal?.throwIfAborted();
     // With a new lease, a handler that has failed before its first word would wait for its own old lease to expire.
     const lease = this.#held?.text === "" ? this.#held.lease : this.additions.link.newLease();
-    const started = await to.start(this.#stored.length ? `${to.id}.${this.#stored.length + 1}` : to.id, lease);
+    const started = await (this.#stored.length ? this.#startNextPart(to, lease) : to.start(to.id, lease));
     this.#held = undefined;
     return { ...started, lease };
+  }
+
+  /** Waits for slow mode beyond the timeout of a call, because the rest of the text would be lost. */
+  async #startNextPart(to: Destination, lease: string): Promise<Started> {
+    for (;;) {
+      try {
+        return await to.start(`${to.id}.${this.#stored.length + 1}`, lease);
+      } catch (error) {
+        if (!(error instanceof Refusal && error.code === "rate_limited" && error.retryAfterMs)) throw error;
+        await pause(this.additions.link.clock, error.retryAfterMs, this.signal);
+      }
+    }
   }
 
   async #writeParts(to: Destination, first: Start, source: Source, canRestart: boolean): Promise<boolean> {
@@ -162,7 +174,7 @@ export class Writer {
     const carried = this.additions.carry(draft, this.signal);
     const { carrier } = draft;
     const whenFull = this.#stored.length + 1 < MAX_PARTS ? "continued" : "interrupted";
-    source.fill(draft, capacity, this.#stored.join(""), whenFull).catch((error: unknown) => carrier?.reject(error));
+    source.fill(draft, capacity, this.#stored, whenFull).catch((error: unknown) => carrier?.reject(error));
     const outcome = await carried;
     this.#held = undefined;
     if (outcome.state !== "ended" || draft.end !== "continued") source.close();
