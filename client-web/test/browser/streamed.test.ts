@@ -109,6 +109,26 @@ function observe(): Promise<void> {
   });
 }
 
+/** While the list in `view` follows a long answer, another's message and the user's own come into sight. */
+async function showsNewMessages(view: Locator, fields: { reply_to?: number; body?: object }): Promise<void> {
+  const sees = (text: string) => until(() => ada.isInSight(view.getByRole("log").getByText(text, { exact: true })), text);
+  const follow = () => view.getByRole("log").press("End").then(() => sees("Last row"));
+  const write = await start(fields);
+  await write(`${"- Row\n".repeat(70)}- Last row`);
+  await follow();
+  if (writer.api === "/v1") await call("POST", `rooms/${writer.room}/entries`, { kind: fields.reply_to ? "reply" : "message", target: fields.reply_to, body: { ...fields.body, text: "Look here" } });
+  else await call("PUT", `rooms/${writer.room}/messages/look`, { text: "Look here" });
+  await sees("Look here");
+  await follow();
+  await view.locator("textarea").fill("My own");
+  await page.keyboard.press("Enter");
+  await view.locator(ada.stored("My own")).waitFor();
+  await write("", { end: "finished" });
+  await view.locator(ada.stored("Last row")).waitFor();
+  await sees("My own");
+  await follow();
+}
+
 async function openApplication(): Promise<void> {
   const { id: room } = await bob.rest.createRoom({ name: "Orders", visibility: "public" });
   writer = { api: "/v1", room, token: (await createBot(bob, room)).token };
@@ -207,6 +227,23 @@ describe.each([["application", openApplication], ["element", openElement]])("the
     expect(Math.abs((await topOf("Step 50")) - top)).toBeLessThan(1);
   });
 
+  test("shows new messages above a long answer", () => showsNewMessages(page.locator("body"), {}));
+
+  test("keeps a selection while the text grows and ends, and the open code of a continued part", async () => {
+    const write = await start();
+    await write("Pick these words");
+    await growing("Pick").getByText("Pick these").dblclick({ position: { x: 10, y: 10 } });
+    const selected = () => page.evaluate(() => String(getSelection()).trim());
+    for (const more of [" too", "\n\nsecond", "\n```\nopen"]) {
+      await write(more);
+      await growing(/\w+/.exec(more)![0]).waitFor();
+      expect(await selected()).toBe("Pick");
+    }
+    await write(" code", { end: "continued" });
+    await ada.stored("Pick").locator("pre", { hasText: "open code" }).waitFor();
+    expect(await selected()).toBe("Pick");
+  });
+
   if (name === "element") test("follows the page's colours although motion is reduced", async () => {
     const colour = () => page.getByRole("log").evaluate((log) => getComputedStyle(log).color);
     expect(await colour()).toBe("rgb(43, 38, 32)");
@@ -228,5 +265,6 @@ describe.each([["application", openApplication], ["element", openElement]])("the
     await ada.hears("It is in the box.");
     expect(await topOf("It")).toBeCloseTo(top, 0);
     expect(await spoken()).toEqual([expect.stringMatching(/: It is in the box.$/)]);
+    await showsNewMessages(page.getByRole("complementary", { name: "Thread" }), { reply_to: root, body: { thread: true } });
   });
 });

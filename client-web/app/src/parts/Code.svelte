@@ -1,6 +1,7 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { growingText } from "../lib/markup/growing.js";
   import { highlight, type Piece } from "../lib/markup/highlight.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { messageTexts as words } from "../texts/messages.js";
@@ -19,7 +20,8 @@
   /** Longer code is folded to 20 lines. Folding fewer would save no space. */
   const MOST_UNFOLDED = 24;
   const lines = $derived(text.split("\n").length);
-  let isOpen = $state(untrack(() => isGrowing));
+  const wasGrowing = untrack(() => isGrowing);
+  let isOpen = $state(wasGrowing);
 
   $effect(() => {
     void [width, text];
@@ -34,9 +36,11 @@
   });
 </script>
 
+{#snippet chars(text: string)}{#if wasGrowing}<span {@attach growingText(text)}></span>{:else}{text}{/if}{/snippet}
+
 <div class="code" dir="ltr">
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <pre class:folded={lines > MOST_UNFOLDED && !isOpen} bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{text}</span>{:else}{text}{/if}{/each}{:else}{text}{/if}</code></pre>
+  <pre class:folded={lines > MOST_UNFOLDED && !isOpen} bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{@render chars(text)}</span>{:else}{@render chars(text)}{/if}{/each}{:else}{@render chars(text)}{/if}</code></pre>
   <button class="icon-button small copy" type="button" tabindex={stop} aria-label={t.copyCode} title={t.copyCode} onclick={() => chat.copy(text)}><Icon name="copy" size={15} /></button>
   {#if lines > MOST_UNFOLDED}<button class="fold" type="button" tabindex={stop} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>{isOpen ? words.showFewerLines : words.showAllLines(lines)}</button>{/if}
 </div>

@@ -1,8 +1,10 @@
 <script lang="ts">
   import type { Id, Mentions } from "@rookery/sdk";
+  import { untrack } from "svelte";
   import { follow, opening } from "../lib/navigation/anchors.js";
   import { chat } from "../lib/chat.svelte.js";
   import { directionOf } from "../lib/markup/direction.js";
+  import { growingText } from "../lib/markup/growing.js";
   import { shortcodes } from "../lib/composer/emoji.svelte.js";
   import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -24,8 +26,9 @@
   } = $props();
   // Unlike the properties, these change only with their values, so that the same text is not parsed again.
   const source = $derived(text);
-  const parse = $derived(progress ? parseUnfinished : parseMarkup);
-  const blocks = $derived(parse(source));
+  const stage = $derived(progress);
+  const blocks = $derived(stage ? parseUnfinished(source, stage === "cut_off") : parseMarkup(source));
+  const wasGrowing = untrack(() => progress === "growing");
   const large = $derived(!progress && isEmojiOnly(shortcodes.replace(text)));
   /** What to say about each name, and whether it is the user's. */
   const people = $derived.by(() => {
@@ -55,11 +58,13 @@
   }
 </script>
 
-{#snippet run(nodes: Inline[], isLabel: boolean = false)}{#each nodes as node}{#if node.type === "text"}{#if isLabel}{node.text}{:else}{@render words(node.text)}{/if}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children, isLabel)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children, isLabel)}</em>{:else if node.type === "struck"}<s>{@render run(node.children, isLabel)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
+{#snippet run(nodes: Inline[], isLabel: boolean = false)}{#each nodes as node}{#if node.type === "text"}{#if isLabel}{node.text}{:else}{@render words(node.text)}{/if}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{@render chars(node.text)}</code>{:else if node.type === "bold"}<strong>{@render run(node.children, isLabel)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children, isLabel)}</em>{:else if node.type === "struck"}<s>{@render run(node.children, isLabel)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
+
+{#snippet chars(text: string)}{#if wasGrowing}<span {@attach growingText(text)}></span>{:else}{text}{/if}{/snippet}
 
 {#snippet link(href: string, children: Inline[])}<a {href} {...opening(href)} tabindex={stop}>{@render run(children, true)}</a>{/snippet}
 
-{#snippet words(written: string)}{#each splitAtTags(shortcodes.replace(written), (tag) => (isEmbedded ? undefined : roomLinks.find(tag, rooms))) as { text, room }}{#if room}<a class="mention" href={roomHref(room)} dir="auto" tabindex={stop} onclick={(event) => follow(event, roomHref(room))}>{text}</a>{:else}{text}{/if}{/each}{/snippet}
+{#snippet words(written: string)}{#each splitAtTags(shortcodes.replace(written), (tag) => (isEmbedded ? undefined : roomLinks.find(tag, rooms))) as { text, room }}{#if room}<a class="mention" href={roomHref(room)} dir="auto" tabindex={stop} onclick={(event) => follow(event, roomHref(room))}>{text}</a>{:else}{@render chars(text)}{/if}{/each}{/snippet}
 
 {#snippet end(block: Block | null | undefined)}{#if remark && block === lastParagraph}{" "}<span class="remark soft tiny" dir="auto">{remark}</span>{/if}{/snippet}
 

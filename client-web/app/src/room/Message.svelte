@@ -25,7 +25,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
   import { claimsOf } from "../lib/messages/claims.js";
-  import { cutOffNote } from "../lib/messages/cutoff.js";
+  import { continuesInCode, cutOffNote } from "../lib/messages/cutoff.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated, isRightToLeft } from "../lib/markup/direction.js";
   import { likes } from "../lib/composer/emoji.svelte.js";
@@ -69,6 +69,7 @@
   const wasUnfinished = untrack(() => !!line.unfinished);
   const note = $derived(cutOffNote(line.body));
   const progress = $derived(line.unfinished ? "growing" : note ? "cut_off" : undefined);
+  const textProgress = $derived(progress ?? (continuesInCode(line.body, line.text) ? "cut_off" : undefined));
   const mayHavePreviews = $derived(!progress && !cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
   /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
   const subject = $derived.by(() => {
@@ -141,7 +142,7 @@
       <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
-      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} {progress} remark={line.isEdited ? t.edited : ""} /></div>{/if}
+      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} progress={textProgress} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
       {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? onhide : undefined} />{/if}
     {/if}

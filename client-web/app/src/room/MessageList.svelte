@@ -141,17 +141,28 @@
     };
   });
 
+  /** The lines of the unfinished messages, as they were last drawn. */
+  let growing: Line[] = [];
+  /** If little follows the line, this is the end of the list, which then goes on following. */
+  const inSight = ({ key }: Line): Place => ({ key, offset: box.clientHeight * ABOVE });
+
   /** `place` is where to go, at the message `seq`. */
   function draw(place?: Place, seq?: Seq) {
     waiting = false;
     if (!placed) return;
-    const known = lines.list.length;
+    const [known, end, grown] = [lines.list.length, lines.end, growing];
     const from = lines.update(shown, options());
     if (known > 0 && from >= known) announce(known);
     // Such as a message that was deleted.
     else if (from < known) spoken = "";
+    growing = lines.unfinished(unfinished ?? []);
+    // A new message stands above the unfinished ones, which may fill the screen.
+    if (!place && known > 0 && scroller.atEnd && (grown.length || growing.length)) {
+      const news = lines.list.slice(from).find((line) => line.type === "message" && line.seq > end && !grown.some(({ key }) => key === line.formerKey));
+      place = news && inSight(news);
+    }
     // In the order in which they will be stored.
-    const tail = [...lines.pending(pending), ...lines.unfinished(unfinished ?? [])];
+    const tail = [...lines.pending(pending), ...growing];
     scroller.update(lines.list, from, tail, source.continues, place && existing(place, seq));
   }
 
@@ -298,6 +309,8 @@
   async function toOwnMessage() {
     const read = Math.max(marked, source.readSeq);
     await goTo("end", "end");
+    const own = growing.length > 0 && !gone && (lines.pending(pending).at(-1) ?? lines.messages().findLast((line) => line.from === me));
+    if (own) scroller.goTo(inSight(own));
     skipped ??= read;
     scroller.look();
   }

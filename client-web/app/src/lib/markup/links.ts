@@ -2,7 +2,7 @@
 import { isAscii, isDigit, isEastAsian, isEmoji, isInvisible, isLetter, isOneOf, isSpace, trimmed, type Char } from "./chars.js";
 
 /** Only addresses that cannot run anything. */
-const PREFIXES = ["https://", "http://", "www.", "mailto:"];
+export const PREFIXES = ["https://", "http://", "www.", "mailto:"];
 /** Belongs to the sentence if it is last. */
 const TRAILING = ".,;:!?'|([{’…—–";
 /** Quotation marks and the punctuation of other scripts: never part of an address. */

@@ -213,9 +213,9 @@ function alignOf(mark: string): Align {
 }
 
 /** A message in one line, without its markup and without what would turn the direction of the text around it. Empty if it is blank. */
-export function plain(text: string): string {
+export function plain(text: string, parse = parseMarkup): string {
   if (isBlank(text)) return "";
-  return flatBlocks(parseMarkup(text)).replace(/[\u202a-\u202e\u2066-\u2069]/g, "").split(/[\p{White_Space}\p{Cc}]/u).filter(Boolean).join(" ");
+  return flatBlocks(parse(text)).replace(/[\u202a-\u202e\u2066-\u2069]/g, "").split(/[\p{White_Space}\p{Cc}]/u).filter(Boolean).join(" ");
 }
 
 const flatBlocks = (blocks: Block[]): string => blocks.map(flatBlock).join(" ");

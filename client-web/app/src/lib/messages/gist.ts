@@ -6,6 +6,7 @@ import { shortcodes } from "../composer/emoji.svelte.js";
 import { kindOf } from "../files/files.js";
 import { language, t } from "../settings/language.svelte.js";
 import { plain } from "../markup/markup.js";
+import { plainPreview } from "../markup/unfinished.js";
 
 /** What stands for files without a text: "Picture", "3 pictures", or the name of a file. */
 export function nameFiles(files: readonly FileInfo[]): string {
@@ -18,12 +19,13 @@ export function nameFiles(files: readonly FileInfo[]): string {
 }
 
 /** The text of a message, or what stands for its files. */
-export const gist = (text: string, files: readonly FileInfo[] = []): string => shortcodes.replace(plain(text)) || nameFiles(files);
+export const gist = (text: string, files: readonly FileInfo[] = [], flatten: (text: string) => string = plain): string =>
+  shortcodes.replace(flatten(text)) || nameFiles(files);
 
 /** A notice of the server, in the user's language. */
 export const noticeIn = (entry: Pick<Entry, "from" | "body">): string | undefined => noticeText(entry, language.code, chat.me?.name);
 
 export function gistOf(entry: Pick<Entry, "from" | "body" | "sealed">): string {
   if (entry.sealed) return t.messageHidden;
-  return noticeIn(entry) ?? gist(textOf(entry), filesOf(entry));
+  return noticeIn(entry) ?? gist(textOf(entry), filesOf(entry), plainPreview);
 }
