@@ -69,6 +69,16 @@ async function act(text: string, button: string): Promise<void> {
   await chat().getByRole("button", { name: button, exact: true }).click();
 }
 
+test("the element has a width in a flex row and in a dialog, and shrinks where there is less space", async () => {
+  await createRoom("width");
+  await visit("width");
+  const widths = await chat().evaluate((element) => ["display: flex", "width: fit-content", "width: fit-content; max-width: 300px"].map((style) => {
+    element.parentElement!.style.cssText = style;
+    return element.getBoundingClientRect().width;
+  }));
+  expect(widths).toEqual([402, 402, 300]);
+});
+
 test("a customer writes, replies, reacts, edits and sends a picture, and the page stays as it is", async () => {
   await createRoom("1");
   await shop.say("1", "Paid");

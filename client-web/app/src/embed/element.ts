@@ -13,12 +13,16 @@ import { fetchToken } from "./token.js";
 const INCOMPLETE_AFTER_MS = 1_000;
 const PROPERTIES = ["room", "tokenUrl", "server", "token"] as const;
 
-/** Here, so that the element has its size before the client has loaded. The page's own rules take precedence. */
+/**
+ * Here, so that the element has its size before the client has loaded. The page's own rules take precedence. The empty grid gives it a
+ * preferred width, but no minimum, where its content decides the width.
+ */
 const FRAME = `
   :host {
     display: block; position: relative; box-sizing: border-box; height: 520px; max-height: 100dvh; overflow: hidden;
     border: 1px solid color-mix(in srgb, currentColor 16%, transparent); border-radius: var(--rookery-radius, 16px);
   }
+  :host::before { content: ""; display: grid; grid-template-columns: minmax(0, 400px); }
   :host([hidden]) { display: none; }
   :host > p { margin: 0; padding: 2em; text-align: center; }`;
 
