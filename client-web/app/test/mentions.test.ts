@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addedTo, isSmallRoom, namedIn, namesIn, personIn } from "../src/lib/markup/mentions.js";
+import { addedTo, byMentionName, isSmallRoom, namedIn, namesIn, personIn } from "../src/lib/markup/mentions.js";
 
 const people = new Map([["ada", 1], ["ada.", 2], ["dr-no", 3]]);
 const find = (text: string) => personIn(text, (name) => people.get(name));
@@ -41,4 +41,13 @@ test("only people count towards the 20 up to which everybody may mention the roo
   expect(isSmallRoom(51, others(20, 30))).toBe(false);
   expect([20, 21].map((count) => isSmallRoom(count, [])), "before the members are loaded").toEqual([true, false]);
   expect(isSmallRoom(21, others(20, 1)), "a bot has joined since the server has counted").toBe(false);
+});
+
+test("a backend's user gets an alias only if it can be written and stands for nobody else", () => {
+  const customers = ["Zoë O'Neil", "Sam", "SAM", "Agnes", "Everyone", "李明", "x".repeat(33)]
+    .map((display_name, at) => ({ name: `zz-${at}`, display_name, external: true as const }));
+  const names = byMentionName([...customers, { name: "agnes", display_name: "Agnes Berg" }]);
+  expect([...names].map(([name, person]) => [name, person.name])).toEqual([
+    ["zoe.oneil", "zz-0"], ["agnes", "agnes"], ...customers.map(({ name }) => [name, name]),
+  ]);
 });

@@ -79,6 +79,22 @@ test("the element has a width in a flex row and in a dialog, and shrinks where t
   expect(widths).toEqual([402, 402, 300]);
 });
 
+test("a customer mentions others by their display names", async () => {
+  for (const [user, name] of [["tutor", "Samira Tutor"], ["li", "李明"]]) await shop.call("PUT", `users/${user}`, { name });
+  await createRoom("course", ["ada", "tutor", "li"]);
+  await visit("course");
+  for (const [typed, name] of [["@Sam", "Samira Tutor"], ["@李", "李明"]] as const) {
+    await field().pressSequentially(typed);
+    await chat().getByRole("option", { name }).click();
+  }
+  expect(await field().inputValue()).toMatch(/^@samira\.tutor @/);
+  await field().press("Enter");
+  await person.stored("@Samira Tutor @李明").waitFor();
+  for (const user of ["tutor", "li"]) {
+    await expect.poll(() => shop.call("GET", `users/${user}/unread`), { timeout: 20_000 }).toMatchObject({ items: [{ mentions: 1 }] });
+  }
+});
+
 test("a customer writes, replies, reacts, edits and sends a picture, and the page stays as it is", async () => {
   await createRoom("1");
   await shop.say("1", "Paid");

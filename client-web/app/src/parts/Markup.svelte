@@ -9,7 +9,7 @@
   import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup/markup.js";
-  import { NAMES_OF_EVERYBODY, personIn } from "../lib/markup/mentions.js";
+  import { byMentionName, NAMES_OF_EVERYBODY, personIn } from "../lib/markup/mentions.js";
   import { parseUnfinished } from "../lib/markup/unfinished.js";
   import { hasUserName } from "../lib/people/profiles.js";
   import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
@@ -34,9 +34,8 @@
   const people = $derived.by(() => {
     const all = new Map<string, { title: string; me: boolean; shown?: string }>();
     if (mentions?.room) for (const name of NAMES_OF_EVERYBODY) all.set(name, { title: t.everybodyHere, me: true });
-    for (const user of mentions?.users ?? []) {
-      const profile = chat.profile(user);
-      if (profile) all.set(profile.name, { title: profile.display_name, me: user === chat.me?.id, ...(!hasUserName(profile) && { shown: `@${profile.display_name}` }) });
+    for (const [name, profile] of byMentionName(mentions?.users.flatMap((user) => chat.profile(user) ?? []) ?? [])) {
+      all.set(name, { title: profile.display_name, me: profile.id === chat.me?.id, ...(!hasUserName(profile) && { shown: `@${profile.display_name}` }) });
     }
     return all;
   });

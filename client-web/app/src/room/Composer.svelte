@@ -214,7 +214,7 @@
     } else {
       const next = /^\s/.test(text.slice(area.selectionEnd));
       const name = suggestion.type === "command" ? `/${suggestion.command.name}` : suggestion.type === "link" ? tagOf(suggestion.room.name ?? "")
-        : `@${suggestion.type === "room" ? suggestion.name : suggestion.person.name}`;
+        : `@${suggestion.type === "room" ? suggestion.name : people.mentionName(suggestion.person)}`;
       insert(next ? name : `${name} `);
       if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
     }

@@ -4,6 +4,7 @@
   import { inSight } from "../lib/input/highlighted.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { MOST, type Suggestion } from "../lib/composer/suggestions.svelte.js";
+  import { handleOf } from "../lib/people/profiles.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -25,7 +26,7 @@
         <span class="emoji">{likes.toned(emoji)}</span><span class="grow cut">{emoji.name}</span>{#if emoji.codes[0]}<span class="soft tiny">:{emoji.codes[0]}:</span>{/if}
       {:else if suggestion.type === "person"}
         {@const { person } = suggestion}
-        <Avatar size="small" name={person.display_name} colour={person.colour} avatar={person.avatar} /><span class="grow cut" dir="auto">{person.display_name}</span><AccountBadge profile={person} /><span class="soft tiny">@{person.name}</span>
+        <Avatar size="small" name={person.display_name} colour={person.colour} avatar={person.avatar} picture={person.picture} /><span class="grow cut" dir="auto">{person.display_name}</span><AccountBadge profile={person} /><span class="soft tiny">{handleOf(person)}</span>
       {:else if suggestion.type === "link"}
         <span class="sign"><Icon name={iconOf(suggestion.room)} size={16} /></span><span class="grow cut" dir="auto">{suggestion.room.name}</span>
       {:else if suggestion.type === "command"}

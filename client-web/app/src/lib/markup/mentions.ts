@@ -1,5 +1,7 @@
 /** Finds `@name` in texts, and decides whom it can stand for. Functions without side effects. */
 import type { Id, Mentions, Profile } from "@rookery/sdk";
+import { hasUserName } from "../people/profiles.js";
+import { fold } from "../search/fold.js";
 import { parseMarkup, type Block, type Inline } from "./markup.js";
 
 /** Stands for everybody, as in `@room`. */
@@ -18,6 +20,28 @@ const SMALL_ROOM = 20;
 export function isSmallRoom(count: number, others: readonly Pick<Profile, "bot">[]): boolean {
   const bots = others.filter(({ bot }) => bot).length;
   return Math.max(count, others.length + 1) - bots <= SMALL_ROOM;
+}
+
+type Named = Pick<Profile, "name" | "display_name" | "external" | "system">;
+
+/** Such as `zoe.oneil` for "Zoë O'Neil"; undefined if the display name can't follow an `@`. */
+export function aliasOf({ display_name }: Named): string | undefined {
+  const alias = fold(display_name).replace(/['’]/g, "").match(/[\p{L}\p{N}]+/gu)?.join(".") ?? "";
+  return /^[a-z\d.]{1,32}$/.test(alias) && !NAMES_OF_EVERYBODY.includes(alias) ? alias : undefined;
+}
+
+/**
+ * People by the names that mention them. A backend's users have generated user names, so they also get an alias from their display name,
+ * unless it could stand for somebody else. Aliases come first.
+ */
+export function byMentionName<T extends Named>(people: readonly T[]): Map<string, T> {
+  const aliases = new Map<string, T | null>();
+  for (const person of people) {
+    const alias = !hasUserName(person) && aliasOf(person);
+    if (alias) aliases.set(alias, aliases.has(alias) ? null : person);
+  }
+  const unique = [...aliases].flatMap(([alias, person]) => (person ? [[alias, person] as const] : []));
+  return new Map([...unique, ...people.map((person) => [person.name, person] as const)]);
 }
 
 /**

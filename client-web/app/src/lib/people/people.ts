@@ -2,7 +2,7 @@
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { fold } from "../search/fold.js";
-import { isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
+import { aliasOf, byMentionName, isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
 import { hasUserName, isActive } from "./profiles.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
@@ -30,11 +30,17 @@ export class RoomPeople {
     return visibility !== "direct" && (role !== "member" || isSmallRoom(member_count ?? Infinity, this.#all()));
   }
 
-  /** Whose name, or a word of it, begins like `text`. Those without a user name are mentioned only by a reply. */
+  /** Whose name, or a word of it, begins like `text`. */
   find(text: string, most: number): Profile[] {
     const wanted = fold(text);
-    const fits = ({ name, display_name }: Profile) => name.startsWith(wanted) || fold(display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
-    return this.#all().filter(hasUserName).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+    const fits = (person: Profile) => ((hasUserName(person) ? person.name : aliasOf(person)) ?? "").startsWith(wanted)
+      || fold(person.display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
+    return this.#all().filter(({ system }) => !system).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+  }
+
+  /** What is written after `@` to mention this person. */
+  mentionName({ id, name }: Profile): string {
+    return [...byMentionName(this.#all())].find(([, person]) => person.id === id)?.[0] ?? name;
   }
 
   /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
@@ -42,7 +48,7 @@ export class RoomPeople {
     // Before the members are loaded, such as without a connection, all people whom this page knows count.
     const known = !text.includes("@") ? [] : this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
     const isPerson = repliedTo !== chat.me?.id && !chat.profiles.get(repliedTo ?? "")?.bot;
-    return namedIn(text, new Map(known.map(({ name, id }) => [name, id])), isPerson ? repliedTo : undefined);
+    return namedIn(text, new Map([...byMentionName(known)].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
   }
 
   /** The people whom a text names, and who are not in the room. */
@@ -52,7 +58,7 @@ export class RoomPeople {
     if (!names.length || chat.isRestricted || (await chat.rookery.isEncrypted(this.room().id))) return [];
     await this.load();
     while (this.#next) await this.#next;
-    const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);
+    const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...byMentionName(this.#all()).keys()]);
     const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
     const found = await Promise.all(unknown.slice(0, MOST_MENTIONED).map(async (name) => {
       const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());
