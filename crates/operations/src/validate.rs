@@ -153,6 +153,17 @@ impl Validator {
         text.trim().nfc().filter(|c| is_visible(*c)).take(LABEL_CHARS).collect()
     }
 
+    /// Fits a product's text, such as the title of a listing, into a line of `most` characters. A cut one ends with "…".
+    pub fn shortened(text: &str, most: usize) -> String {
+        let line = text.trim().replace(['\n', '\t'], " ");
+        let mut chars: Vec<char> = line.chars().filter(|c| is_visible(*c)).nfc().collect();
+        if chars.len() > most {
+            chars.truncate(most - 1);
+            chars.push('…');
+        }
+        String::from_iter(chars)
+    }
+
     /// The name of a file, without folders. A long one is cut in front of its extension, because a program may have chosen it.
     pub fn file_name(name: &str) -> String {
         let name = name.rsplit(['/', '\\']).next().unwrap_or_default();

@@ -100,6 +100,21 @@ async fn a_key_reaches_nothing_of_other_backends_or_of_the_server() {
 }
 
 #[tokio::test]
+async fn a_name_or_topic_that_is_long_or_has_several_lines_is_shortened() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    for (field, most) in [("name", 64), ("topic", 256)] {
+        for (given, stored) in [
+            ("e\u{301}".repeat(most), "é".repeat(most)),
+            ("é".repeat(most + 1), "é".repeat(most - 1) + "…"),
+            ("Oak\r\ntable\u{200e}".to_owned(), "Oak table".to_owned()),
+        ] {
+            assert_eq!(shop.done("PUT rooms/item", json!({ field: given })).await[field], stored);
+        }
+    }
+}
+
+#[tokio::test]
 async fn only_the_backend_writes_what_is_trusted() {
     let server = server().await;
     let shop = server.backend("shop").await;

@@ -4,6 +4,7 @@ use actors::rooms::{AdminCommand, NewRoom, RoomCommand};
 use protocol::{
     ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
+    limits::{ROOM_NAME_CHARS, TOPIC_CHARS},
 };
 use store::{
     Listing,
@@ -71,7 +72,10 @@ impl Operations {
             rules.require(change.members.len() <= MAX_MEMBERS, "members", "must have at most 100 ids");
             rules.own_data("data", change.own.data.as_ref());
             rules.own_data("trusted", change.own.trusted.as_ref());
-            (change.name.map(|name| rules.room_name(&name)), change.topic.map(|topic| rules.topic(&topic)))
+            (
+                change.name.map(|name| rules.room_name(&Validator::shortened(&name, ROOM_NAME_CHARS))),
+                change.topic.map(|topic| rules.topic(&Validator::shortened(&topic, TOPIC_CHARS))),
+            )
         })?;
         let (room, system) = (caller.room(id), caller.id.system_user());
         let mut record = match current_room(&*self.store, room).await? {

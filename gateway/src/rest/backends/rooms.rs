@@ -25,9 +25,9 @@ pub(super) fn routes() -> Routes {
 /// What a backend says about a room. A field that is left out keeps its value.
 #[derive(Default, Deserialize, ToSchema)]
 struct BackendRoomRequest {
-    /// 1 to 64 characters. Default: your id for the room.
+    /// Not empty. More than 64 characters are cut, and end with "…". Default: your id for the room.
     name: Option<String>,
-    /// What the room is about: at most 256 characters. An empty string removes it.
+    /// What the room is about. More than 256 characters are cut in the same way. An empty string removes it.
     #[serde(default, deserialize_with = "input::any_text")]
     topic: Option<String>,
     /// At most 100 users, who are added, and created if they are new. Those who are banned or erased are left out. Nobody is removed.
