@@ -2,10 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::future::join_all;
 use rookery_gateway::rest::RestSettings;
 use serde_json::json;
 use store::memory::{Delay, MemoryStore};
-use tokio::sync::RwLock;
+use tokio::{sync::RwLock, time::sleep};
 
 use crate::support::rest::{RestServer, lenient, server_on};
 
@@ -82,4 +83,19 @@ async fn backends_wait_too_but_a_feed_without_events_takes_no_place() {
         batch = shop.get("feed?wait=25") => panic!("{batch}"),
         cursor = shop.get("cursors/mail") => assert_eq!(cursor, json!({ "cursor": null })),
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backend_reads_its_feed_while_its_other_requests_have_all_its_places() {
+    let delay: Delay = Arc::new(|| Box::pin(sleep(Duration::from_millis(100))));
+    let server = server(Arc::new(MemoryStore::new().shared(delay)), 64).await;
+    let shop = server.backend("shop").await;
+    shop.room("order", &["42"]).await;
+    let others = join_all((0..33).map(|_| shop.ask("GET rooms/order/entries", json!(null))));
+    let (others, feed) = tokio::join!(others, async {
+        sleep(Duration::from_millis(5)).await;
+        shop.ask("GET feed", json!(null)).await
+    });
+    assert_eq!(others.iter().filter(|response| response.status == 503).count(), 1);
+    feed.expect(200);
 }
