@@ -44,6 +44,12 @@ describe("the lines of a room", () => {
     ]);
   });
 
+  test("an administrator whose name the reader can't load is described without one", () => {
+    const events: Happening[] = [{ type: "membership", change: "joined", user: bob, authority: "administrator" }, { type: "settings" }];
+    expect(events.map((what) => en.happened(what, ada, (user) => (user === bob ? "Bob" : "…"), false)))
+      .toEqual(["An administrator of this server added Bob", "Somebody changed the room's settings"]);
+  });
+
   test("have the files of a message, as its last edit keeps them, and none after its deletion", () => {
     const files = ["a", "b"].map((id) => ({ id, name: `${id}.png`, type: "image/png", size: 1 }));
     const edits = [entry(1, ada, "x", { body: { text: "x", files } }), entry(2, ada, "", { kind: "edit", target: 1, body: { text: "y", files: files.slice(1) } })];

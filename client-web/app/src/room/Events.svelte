@@ -11,12 +11,14 @@
   /** Names in one sentence. */
   const NAMED = 3;
   const name = (user: string) => isolated(chat.name(user));
+  // Guests and customers can't load the profile of an administrator who is not in their room.
+  const describe = ({ what, from }: RoomEvent) => t.happened(what, from, name, !chat.isRestricted || !!chat.profile(from));
   const is = (event: RoomEvent, change: string) => event.what.type === "membership" && event.what.change === change;
   const who = (event: RoomEvent) => (event.what.type === "membership" ? event.what.user : "");
   const hidesMessage = ({ what }: RoomEvent) => what.type === "remark" && what.hidesMessage;
   const events = $derived(line.events.filter((event) => !hidesMessage(event)));
   /** Why messages are hidden here: each reason once. */
-  const reasons = $derived(new Set(line.events.filter(hidesMessage).map(({ what, from }) => t.happened(what, from, name))));
+  const reasons = $derived(new Set(line.events.filter(hidesMessage).map(describe)));
 
   /** Joins and leaves in one sentence each, if there are several; everything else in its own words. */
   const told = $derived.by(() => {
@@ -28,7 +30,7 @@
       while (change && end < events.length && is(events[end]!, change)) end += 1;
       const users = [...new Set(events.slice(at, end).map(who))];
       const tell = change === "joined" ? t.joinedTogether : t.leftTogether;
-      const text = users.length > 1 ? tell(users.slice(0, NAMED).map(name), Math.max(0, users.length - NAMED)) : t.happened(event.what, event.from, name);
+      const text = users.length > 1 ? tell(users.slice(0, NAMED).map(name), Math.max(0, users.length - NAMED)) : describe(event);
       sentences.push({ seq: event.seq, parts: splitSentence(text, event.what), ...(event.what.type === "pin" && { href: roomHref(room, event.what.seq) }) });
       at = end;
     }

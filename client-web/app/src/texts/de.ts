@@ -211,7 +211,7 @@ export const de: Texts = {
   originalMissing: "Ursprüngliche Nachricht",
   deleteThis: "Diese Nachricht löschen?",
   deleteForAll: "Sie verschwindet für alle in diesem Raum.",
-  happened: (what, from, name) => sentence(what, from, name),
+  happened: (what, from, name, isNamed = true) => sentence(what, from, name, isNamed),
   joinedTogether: (names, others) => `${people(names, others)} ${are(names, others)} beigetreten`,
   leftTogether: (names, others) => `${people(names, others)} ${are(names, others)} gegangen`,
 
@@ -559,8 +559,8 @@ export const de: Texts = {
   },
 };
 
-function sentence(what: Happening, from: string, name: Names): string {
-  const who = name(from);
+function sentence(what: Happening, from: string, name: Names, isNamed: boolean): string {
+  const who = isNamed ? name(from) : "Jemand";
   switch (what.type) {
     case "remark": return what.text();
     case "created": return `${who} hat den Raum angelegt`;
@@ -571,15 +571,15 @@ function sentence(what: Happening, from: string, name: Names): string {
     case "pin": return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;
     case "reason": return `Grund: ${what.reason}`;
     case "settings": return `${who} hat die Einstellungen des Raums geändert`;
-    case "membership": return membership(what, from, name);
+    case "membership": return membership(what, from, name, isNamed);
   }
 }
 
-function membership(what: Happening & { type: "membership" }, from: string, name: Names): string {
+function membership(what: Happening & { type: "membership" }, from: string, name: Names, isNamed: boolean): string {
   const whom = name(what.user);
   const by = what.user === from ? "" : ` von ${name(from)}`;
   if (what.authority) {
-    const who = what.authority === "operator" ? "Der Betreiber des Servers" : `${name(from)}, Admin dieses Servers,`;
+    const who = what.authority === "operator" ? "Der Betreiber des Servers" : isNamed ? `${name(from)}, Admin dieses Servers,` : "Ein Admin dieses Servers";
     const role = what.role === "member" ? "Mitglied" : what.role === "admin" ? "Admin" : "Besitzer";
     if (what.change === "role") return `${who} hat ${what.user === from ? "sich selbst" : whom} zum ${role} dieses Raums gemacht`;
     if (what.change === "kicked" && by) return `${who} hat ${whom} entfernt`;

@@ -218,7 +218,8 @@ export const en = {
   originalMissing: "Original message",
   deleteThis: "Delete this message?",
   deleteForAll: "It disappears for everybody in this room.",
-  happened: (what: Happening, from: string, name: Names) => sentence(what, from, name),
+  /** `isNamed`: whether the name of `from` is known. */
+  happened: (what: Happening, from: string, name: Names, isNamed = true) => sentence(what, from, name, isNamed),
   joinedTogether: (names: string[], others: number) => `${people(names, others)} joined`,
   leftTogether: (names: string[], others: number) => `${people(names, others)} left`,
 
@@ -588,8 +589,8 @@ export const en = {
 /** "Ada, Bob and 3 others". */
 const people = (names: string[], others: number): string => list.format(others ? [...names, s(others, "other")] : names);
 
-function sentence(what: Happening, from: string, name: Names): string {
-  const who = name(from);
+function sentence(what: Happening, from: string, name: Names, isNamed: boolean): string {
+  const who = isNamed ? name(from) : "Somebody";
   switch (what.type) {
     case "remark": return what.text();
     case "created": return `${who} created the room`;
@@ -600,16 +601,16 @@ function sentence(what: Happening, from: string, name: Names): string {
     case "pin": return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;
     case "reason": return `Reason: ${what.reason}`;
     case "settings": return `${who} changed the room's settings`;
-    case "membership": return membership(what, from, name);
+    case "membership": return membership(what, from, name, isNamed);
   }
 }
 
-function membership(what: Happening & { type: "membership" }, from: string, name: Names): string {
+function membership(what: Happening & { type: "membership" }, from: string, name: Names, isNamed: boolean): string {
   const whom = name(what.user);
   const by = what.user === from ? "" : ` by ${name(from)}`;
   const role = what.role === "member" ? "a member" : what.role === "admin" ? "an admin" : "an owner";
   if (what.authority) {
-    const who = what.authority === "operator" ? "The server's operator" : `${name(from)}, an administrator of this server,`;
+    const who = what.authority === "operator" ? "The server's operator" : isNamed ? `${name(from)}, an administrator of this server,` : "An administrator of this server";
     if (what.change === "role") return `${who} made ${what.user === from ? "themselves" : whom} ${role} of this room`;
     if (what.change === "kicked" && by) return `${who} removed ${whom}`;
     if (what.change === "joined") return by ? `${who} added ${whom}` : `${whom} joined, using their rights as an administrator of this server`;
