@@ -234,5 +234,5 @@ async fn target_of(store: &dyn Store, id: RoomId, target: Seq) -> Result<Option<
     let rows = store.rows_after(id, target - 1, target, 1).await?;
     let deleted = store::deleted::deleted_entries(store, id, &rows, Seq::MAX).await?;
     let is_masked = |row: &store::log::Row| deleted.contains(&row.seq) || row.body.is_none();
-    Ok(rows.first().map(|row| TargetEntry::new(row.from, &row.kind, is_masked(row))))
+    Ok(rows.first().map(|row| TargetEntry::new(row.from, &row.kind, row.body.as_ref(), is_masked(row))))
 }

@@ -95,6 +95,18 @@ test("a customer mentions others by their display names", async () => {
   }
 });
 
+test("a customer is not offered to edit a message with `trusted`", async () => {
+  await createRoom("paid");
+  await shop.say("paid", "A question", { from: "ada" });
+  await shop.say("paid", "Paid 10 euros", { from: "ada", trusted: { paid: true } });
+  await visit("paid");
+  await person.stored("Paid 10 euros").hover();
+  await chat().getByRole("button", { name: "Reply", exact: true }).waitFor();
+  expect(await chat().getByRole("button", { name: "Edit", exact: true }).count()).toBe(0);
+  await field().press("ArrowUp");
+  expect(await field().inputValue()).toBe("A question");
+});
+
 test("a customer writes, replies, reacts, edits and sends a picture, and the page stays as it is", async () => {
   await createRoom("1");
   await shop.say("1", "Paid");

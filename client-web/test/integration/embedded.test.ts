@@ -103,12 +103,16 @@ test("own data reaches the page, survives edits, and only the backend writes `tr
   const rookery = await page(() => backend.token(4));
   const { id: room, trusted } = await rookery.openExternal("order/4 ü");
   expect([trusted, rookery.auth.session?.user.trusted]).toEqual([{ paid: false }, { tier: "gold" }]);
-  const seq = await backend.send("order/4 ü", "Lamp", { from: 4, data: { product: 7 }, trusted: { price: 5 } });
-  await until(() => texts(rookery, room).length, "the message");
+  const seq = await backend.send("order/4 ü", "Lamp", { from: 4, data: { product: 7 } });
+  const offer = await backend.send("order/4 ü", "5 euros", { from: 4, trusted: { price: 5 } });
+  await until(() => texts(rookery, room).length === 2, "the messages");
   rookery.edit(room, seq, "Red lamp");
   rookery.send(room, { text: "Free", trusted: { price: 0 } });
   expect(await rookery.settled()).toMatchObject([{ code: "forbidden", body: { text: "Free" } }]);
-  const edited = { text: "Red lamp", data: { product: 7 }, trusted: { price: 5 } };
+  rookery.edit(room, offer, "500 euros");
+  expect((await rookery.settled()).at(-1)).toMatchObject({ code: "forbidden", body: { text: "500 euros" } });
+  expect(rookery.messages(room)[1]).toMatchObject({ text: "5 euros", trusted: { price: 5 } });
+  const edited = { text: "Red lamp", data: { product: 7 } };
   expect([rookery.messages(room)[0], (await rookery.rest.messages(room, [seq])).items[0]?.body]).toMatchObject([edited, edited]);
 
   await backend.putRoom("order/4 ü", { trusted: { paid: true } });

@@ -115,6 +115,29 @@ async fn a_name_or_topic_that_is_long_or_has_several_lines_is_shortened() {
 }
 
 #[tokio::test]
+async fn an_author_can_delete_but_not_edit_a_message_with_trusted() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let (room, customer) = (shop.room("order", &["42"]).await, shop.sign_in("42").await);
+    let say = async |id: usize, message: Value| {
+        shop.done(&format!("PUT rooms/order/messages/{id}"), message).await["seq"].take()
+    };
+    let change = async |kind: &str, seq: &Value| {
+        let entry = json!({ "kind": kind, "target": seq, "body": { "text": "Paid 1000 euros" } });
+        server.send_entry(&customer, room, entry).await
+    };
+    let paid = say(0, json!({ "text": "Paid 10 euros", "from": 42, "trusted": { "paid": true } })).await;
+    let plain = say(1, json!({ "text": "trusted", "from": 42, "data": { "trusted": true } })).await;
+    change("edit", &paid).await.refused("forbidden");
+    change("edit", &plain).await.expect(201);
+
+    // Afterwards, the room has to read the message from the store.
+    join_all((2..200).map(|id| say(id, json!({ "text": "Later" })))).await;
+    change("edit", &paid).await.refused("forbidden");
+    change("deletion", &paid).await.expect(201);
+}
+
+#[tokio::test]
 async fn only_the_backend_writes_what_is_trusted() {
     let server = server().await;
     let shop = server.backend("shop").await;
@@ -133,10 +156,8 @@ async fn only_the_backend_writes_what_is_trusted() {
     send(json!({ "kind": "edit", "target": seq, "body": { "text": "Mine", "trusted": {} } }))
         .await
         .refused("forbidden");
-    send(json!({ "kind": "edit", "target": seq, "body": { "text": "Edited", "data": { "size": 2 } } }))
-        .await
-        .expect(201);
-    shop.done(&format!("PATCH rooms/order/entries/{seq}"), json!({ "text": "Again" })).await;
+    shop.done(&format!("PATCH rooms/order/entries/{seq}"), json!({ "text": "Again", "data": { "size": 2 } }))
+        .await;
     let now = server.get(&format!("/v1/rooms/{room}/messages?seqs={seq}")).by(&customer).send().await.json();
     assert_eq!(now["items"][0]["body"], json!({ "text": "Again", "data": { "size": 2 }, "trusted": paid }));
 

@@ -227,4 +227,6 @@ pub(crate) struct TargetEntry {
     pub(crate) is_message: bool,
     /// Whether it is deleted already: then nothing can be added to it.
     pub(crate) is_masked: bool,
+    /// Whether its body has the field `trusted`.
+    pub(crate) has_trusted: bool,
 }

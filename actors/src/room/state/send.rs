@@ -16,7 +16,7 @@ use store::{
 };
 
 use super::{
-    ParkedSends, RoomState, encryption,
+    ParkedSends, RoomState, backends, encryption,
     io::{RoomOutput, TargetEntry},
     no_such_room,
 };
@@ -202,6 +202,7 @@ impl RoomState {
         match self.target(entry.writer, target) {
             Some(Some(found)) => {
                 self.check_target(&entry.kind, target, found, &member)?;
+                self.check_trusted_target(send, found)?;
                 self.check_indirect_reaction(entry, found).map(|()| SendCheck::Allowed)
             }
             Some(None) => Err(Refusal::new(ErrorCode::NotFound, "the target does not exist")),
@@ -290,7 +291,9 @@ impl RoomState {
     /// What is known of an entry. `None`: ask the store. `Some(None)`: there is no such entry.
     pub(super) fn target(&self, writer: WriterId, seq: Seq) -> Option<Option<TargetEntry>> {
         let held = self.recent_entries.get(seq);
-        let held = held.map(|entry| TargetEntry::new(entry.from, &entry.kind, entry.masked.is_some()));
+        let held = held.map(|entry| {
+            TargetEntry::new(entry.from, &entry.kind, entry.body.as_ref(), entry.masked.is_some())
+        });
         // A reaction may be deleted with a message to which only older entries link it.
         let is_decided = held.is_some_and(|held| held.is_masked || !held.is_amendment());
         if is_decided || self.durability() == Durability::Ephemeral {
@@ -403,12 +406,13 @@ pub(super) enum SendCheck {
 }
 
 impl TargetEntry {
-    pub(crate) fn new(author: UserId, kind: &Kind, is_masked: bool) -> Self {
+    pub(crate) fn new(author: UserId, kind: &Kind, body: Option<&Body>, is_masked: bool) -> Self {
         Self {
             author,
             is_user_content: kind.is_sendable() && *kind != Kind::Deletion,
             is_message: matches!(kind, Kind::Message | Kind::Reply),
             is_masked,
+            has_trusted: body.is_some_and(backends::has_trusted),
         }
     }
 
@@ -510,7 +514,7 @@ mod tests {
 
         /// The store answers as if nothing was deleted.
         fn answer(&mut self, writer: WriterId, target: Seq) {
-            let found = Ok(Some(TargetEntry::new(ANN, &Kind::Message, false)));
+            let found = Ok(Some(TargetEntry::new(ANN, &Kind::Message, None, false)));
             self.take(RoomInput::TargetLoaded { writer, target, found });
         }
 
@@ -548,7 +552,7 @@ mod tests {
         let mut room = TestRoom::new();
         room.say(200);
         let (message, edit) = (20, 21);
-        let found = || Ok(Some(TargetEntry::new(ANN, &Kind::Edit, false)));
+        let found = || Ok(Some(TargetEntry::new(ANN, &Kind::Edit, None, false)));
         let early = room.change(Kind::Reaction, edit);
         let deletion = room.change(Kind::Deletion, message);
         room.answer(deletion, message);

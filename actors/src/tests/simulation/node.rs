@@ -472,7 +472,7 @@ impl Node {
                 let found = self
                     .runtime
                     .block_on(self.store.rows_after(ROOM, target - 1, target, 1))
-                    .map(|rows| rows.first().map(|row| TargetEntry::new(row.from, &row.kind, false)));
+                    .map(|rows| rows.first().map(|row| TargetEntry::new(row.from, &row.kind, None, false)));
                 self.to_room.push_back(RoomInput::TargetLoaded { writer, target, found });
             }
             RoomOutput::Deliver(delivery) => match &self.audience {

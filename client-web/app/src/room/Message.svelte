@@ -23,6 +23,7 @@
   import { badgeOf } from "../lib/messages/author.js";
   import { foreignPictures, leadOf } from "../lib/messages/cards.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { mayEdit } from "../lib/messages/editing.js";
   import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
   import { claimsOf } from "../lib/messages/claims.js";
   import { continuesInCode, cutOffNote } from "../lib/messages/cutoff.js";
@@ -85,6 +86,7 @@
   const stop = $derived(active || isPreview ? 0 : -1);
   const notice = $derived(noticeIn(line.entry));
   const readOnly = $derived(isReadOnly(chat.room(room)));
+  const isEditable = $derived(mayEdit(line, me, chat.room(room)));
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
   /** The menu of a long press has all actions, so the buttons would only cover text. */
   let wasPressed = $state(false);
@@ -144,7 +146,7 @@
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
       {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} progress={textProgress} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
-      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? onhide : undefined} />{/if}
+      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={isEditable && !readOnly ? onhide : undefined} />{/if}
     {/if}
     {#if progress}{@render footer()}{/if}
     {#if line.reactions.length}
@@ -169,7 +171,7 @@
         <button class="icon-button small" type="button" aria-label={t.react} title={t.react} onclick={(event) => actions.open("picker", line, event.currentTarget)}><Icon name="react" /></button>
         {#if actions.reply}<button class="icon-button small" type="button" aria-label={t.reply} title={t.reply} onclick={() => actions.reply?.(line)}><Icon name="reply" /></button>{/if}
         {#if threads}<button class="icon-button small" type="button" aria-label={t.thread} title={t.replyInThread} onclick={() => actions.thread?.(line)}><Icon name="thread" /></button>{/if}
-        {#if line.from === me}<button class="icon-button small" type="button" aria-label={t.edit} title={t.edit} onclick={() => actions.edit(line)}><Icon name="edit" size={16} /></button>{/if}
+        {#if isEditable}<button class="icon-button small" type="button" aria-label={t.edit} title={t.edit} onclick={() => actions.edit(line)}><Icon name="edit" size={16} /></button>{/if}
       {/if}
       <button class="icon-button small" type="button" aria-label={t.more} title={t.more} aria-haspopup="menu" onclick={(event) => actions.open("menu", line, event.currentTarget)}><Icon name="more" /></button>
     </div>

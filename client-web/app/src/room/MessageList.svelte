@@ -2,6 +2,7 @@
   import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { mayEdit } from "../lib/messages/editing.js";
   import { unfurlerOf } from "../lib/messages/unfurlers.js";
   import { cutOffNote } from "../lib/messages/cutoff.js";
   import { gist } from "../lib/messages/gist.js";
@@ -437,7 +438,7 @@
 
   /** Begins to edit the last message of the user. Returns whether there is one. */
   export function editLast(): boolean {
-    const last = lines.messages().findLast((line) => line.from === me && !line.masked && line.seq !== root);
+    const last = lines.messages().findLast((line) => mayEdit(line, me, room) && !line.masked && line.seq !== root);
     if (last) onbegin({ type: "edit", line: last });
     return !!last;
   }

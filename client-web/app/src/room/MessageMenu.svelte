@@ -2,6 +2,7 @@
   import type { ListedRoom } from "@rookery/sdk";
   import { tick } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { mayEdit } from "../lib/messages/editing.js";
   import { hidePreviews } from "../lib/messages/unfurlers.js";
   import { isConversation, isNotices, isReadOnly } from "../lib/rooms/conversations.js";
   import { likes } from "../lib/composer/emoji.svelte.js";
@@ -25,6 +26,7 @@
   /** After a long press, the menu also has what a pointer finds above the message. */
   const isWhole = $derived(!readOnly && !anchor.matches("button"));
 
+  const isEditable = $derived(mayEdit(line, chat.me?.id, room));
   const mayPin = $derived(!readOnly && room.role !== "member" && room.durability === "durable" && !!chat.pins.of(room.id));
   const pinned = $derived(chat.pins.has(room.id, line.seq));
   const saved = $derived(settings.isSaved(room.id, line.seq));
@@ -64,7 +66,7 @@
     <hr />
     {#if actions.reply}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.reply)}><Icon name="reply" />{t.reply}</button>{/if}
     {#if threads}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.thread)}><Icon name="thread" />{t.replyInThread}</button>{/if}
-    {#if line.from === chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.edit)}><Icon name="edit" />{t.edit}</button>{/if}
+    {#if isEditable}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.edit)}><Icon name="edit" />{t.edit}</button>{/if}
   {/if}
   {#if !isEmbedded}<button class="item" role="menuitem" type="button" onclick={copy}><Icon name="link" />{t.copyLink}</button>{/if}
   {#if line.text}<button class="item" role="menuitem" type="button" onclick={() => { void chat.copy(line.text); onclose(); }}><Icon name="copy" />{t.copyText}</button>{/if}
@@ -75,7 +77,7 @@
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length || (line.isEdited && room.durability === "durable")}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
-  {#if !readOnly && line.from === chat.me?.id && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
+  {#if !readOnly && isEditable && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
     {@const isHidden = hidesPreviews(line.body)}
     <button class="item" role="menuitem" type="button" onclick={() => { hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
   {/if}
