@@ -1,7 +1,9 @@
 <script lang="ts">
+  import { FORMATS } from "../lib/formatting/formats.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { isMac } from "../lib/page/platform.js";
   import Dialog from "../parts/Dialog.svelte";
+  import { formattingTexts, keyNames } from "../texts/formatting.js";
   import { words } from "../texts/list.js";
 
   let { onclose }: { onclose: () => void } = $props();
@@ -17,8 +19,9 @@
       [keyGroups.inbox, [[does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"]]],
       [keyGroups.list, [[does.step, "↑ ↓"], [does.menu, "Tab", "Enter"], [does.favourite, alt, shift, "↑ ↓"]]],
       [keyGroups.writing, [
-        [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ # : /"], [does.style, control, "B I"], [does.messages, shift, "Tab"],
+        [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ # : /"], [does.messages, shift, "Tab"],
       ]],
+      [formattingTexts.formatting, FORMATS.map((format) => [formattingTexts.formats[format], ...keyNames(format)])],
     ];
   });
 </script>

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { inThread, withMentions, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
-  import { onMount, untrack } from "svelte";
+  import { onMount, tick, untrack } from "svelte";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { answers } from "../lib/commands/answers.svelte.js";
@@ -14,7 +14,11 @@
   import { takesTyping } from "../lib/composer/fields.js";
   import { gist } from "../lib/messages/gist.js";
   import { isEmbedded } from "../lib/page/host.js";
-  import { isShortcut } from "../lib/input/keys.js";
+  import { breakLine, isInCodeBlock } from "../lib/formatting/blocks.js";
+  import { formatOf, toggle, type Format } from "../lib/formatting/formats.js";
+  import { linkAt, withLink, withPastedLink, type Link } from "../lib/formatting/link.js";
+  import { withCursor } from "../lib/formatting/selection.js";
+  import { insertText, rewrite, selectedIn } from "../lib/formatting/textarea.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/timeline/lines.js";
   import { isBlank, isInOpenCode } from "../lib/markup/markup.js";
@@ -30,6 +34,8 @@
   import AttachButton from "./AttachButton.svelte";
   import Attachments from "./Attachments.svelte";
   import CommandNotes from "./CommandNotes.svelte";
+  import FormatBar from "./FormatBar.svelte";
+  import LinkDialog from "./LinkDialog.svelte";
   import Outsiders from "./Outsiders.svelte";
   import Suggestions from "./Suggestions.svelte";
   import Unnotified, { type Missed } from "./Unnotified.svelte";
@@ -55,6 +61,10 @@
   let alsoInRoom = $state(false);
   let area: HTMLTextAreaElement;
   let picker = $state<HTMLElement | null>(null);
+  /** The field's content when its cursor last moved. */
+  let selected = $state.raw(withCursor("", 0));
+  /** The link whose dialog is open. */
+  let link = $state.raw<Link | null>(null);
   const people = new RoomPeople(() => room);
   const suggester = new Suggester(() => room, people, complete);
   const commandLine = new CommandLine(() => room, () => place, () => thread);
@@ -193,6 +203,7 @@
   const wordAtCursor = (): string => (!edit && commandToComplete(beforeCursor())) || wordToComplete(beforeCursor());
 
   function oninput() {
+    selected = selectedIn(area);
     const command = typed?.type === "command" ? typed.name : null;
     commandLine.remark = null;
     // Others don't wait for a message while a command is written.
@@ -202,6 +213,7 @@
 
   /** Suggestions are for the word at which the cursor was. */
   function oncursor() {
+    selected = selectedIn(area);
     if (suggester.word && wordAtCursor() !== suggester.word) suggester.close();
   }
 
@@ -221,27 +233,30 @@
     suggester.close();
   }
 
-  /** Takes the place of the selection. The browser does it, so that Undo works. */
-  function insert(added: string) {
-    area.focus();
-    if (!document.execCommand("insertText", false, added)) {
-      area.setRangeText(added, area.selectionStart, area.selectionEnd, "end");
-      area.dispatchEvent(new InputEvent("input", { bubbles: true }));
-    }
+  const insert = (added: string) => insertText(area, added);
+
+  function applyFormat(format: Format) {
+    const field = selectedIn(area);
+    if (format !== "codeBlock" && isInCodeBlock(field)) return;
+    if (format === "link") link = linkAt(field);
+    else rewrite(area, toggle(field, format));
+    oncursor();
   }
 
-  /** Puts signs around the selection, or removes them. */
-  function wrap(sign: string) {
-    const { selectionStart: start, selectionEnd: end } = area;
-    const inner = text.slice(start, end);
-    const wrapped = text.slice(start - sign.length, start) === sign && text.slice(end, end + sign.length) === sign;
-    if (wrapped) area.setSelectionRange(start - sign.length, end + sign.length);
-    insert(wrapped ? inner : `${sign}${inner}${sign}`);
-    const from = wrapped ? start - sign.length : start + sign.length;
-    area.setSelectionRange(from, from + inner.length);
+  async function closeLink(changed?: Link) {
+    link = null;
+    // The field can't have the focus while the dialog is open.
+    await tick();
+    if (changed) rewrite(area, withLink(selectedIn(area), changed));
+    else area?.focus();
   }
 
   function onpaste(event: ClipboardEvent) {
+    const linked = typed?.type !== "command" && !event.clipboardData?.files.length && withPastedLink(selectedIn(area), event.clipboardData?.getData("text/plain") ?? "");
+    if (linked) {
+      event.preventDefault();
+      return rewrite(area, linked);
+    }
     const what = event.clipboardData && pasted(event.clipboardData, beforeCursor());
     if (!what) return;
     event.preventDefault();
@@ -255,15 +270,20 @@
 
   function onkeydown(event: KeyboardEvent) {
     oncursor();
+    const format = formatOf(event, selected);
+    const continued = event.key === "Enter" && breakLine(selected);
     if (suggester.onkeydown(event)) { /* The list has taken it. */ }
     else if (sends(event)) submit();
     else if (event.key === "Escape" && commandLine.remark) commandLine.remark = null;
     else if (event.key === "Escape" && (edit || reply)) cancel();
     else if (event.key === "Escape" && answers.of(place).length) answers.dismiss(place, answers.of(place).at(-1)!.key);
     else if (event.key === "ArrowUp" && !event.altKey && !text && !edit && oneditlast()) { /* The draft has changed. */ }
-    else if (isShortcut(event, "b")) wrap("**");
-    else if (isShortcut(event, "i")) wrap("*");
-    else return;
+    else if (continued) rewrite(area, continued);
+    else if (format) {
+      // The application has other uses for Ctrl K and Ctrl /.
+      event.stopPropagation();
+      applyFormat(format);
+    } else return;
     event.preventDefault();
   }
 </script>
@@ -287,25 +307,29 @@
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
       <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir={isRightToLeft(text) ? "rtl" : "auto"} aria-label={label} placeholder={label} {@attach takesTyping}
-        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
+        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onselect={oncursor} onselectionchange={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
       <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || isEmpty || tooLong}><Icon name="send" /></button>
     </div>
+    <!-- It is shown above the field. Where space is scarce, it appears with the first letter. -->
+    {#if text || !(touch || isEmbedded)}<FormatBar field={selected.text === text ? selected : withCursor(text, text.length)} {disabled} onformat={applyFormat} />{/if}
   </div>
   {#if thread !== undefined}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
   {#if complaints.length}<div class="tiny long" role="alert">{#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}</div>{/if}
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(bytes - limit)}</p>{/if}
 </form>
+{#if link}<LinkDialog {link} onclose={closeLink} />{/if}
 {#if picker}<EmojiPicker anchor={picker} label={t.emoji} onclose={() => (picker = null)} onpick={(emoji) => { picker = null; insert(emoji); }} />{/if}
 
 <style>
   .composer { position: relative; width: 100%; padding: var(--s2) var(--s4) 0; }
-  .box { position: relative; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
+  .box { position: relative; display: flex; flex-direction: column; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
   .box:focus-within { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   .line { align-items: flex-end; gap: 2px; padding: 3px; }
+  .box > .line { order: 1; }
   textarea { flex: 1; min-width: 0; min-height: var(--tap); padding: calc((var(--tap) - 1.45em) / 2) 0 calc((var(--tap) - 1.45em) / 2) var(--s3); border: 0; background: none; resize: none; line-height: 1.45; outline: none; }
   .send:not(:disabled) { background: var(--accent); color: var(--accent-ink); }
   .about { display: flex; align-items: center; gap: var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); border-bottom: 1px solid var(--line); color: var(--soft); font-size: var(--text-m); }

@@ -50,7 +50,6 @@ const en = {
     line: "New line",
     edit: "Edit your last message",
     suggest: "Suggest people, rooms, emoji, commands",
-    style: "Bold or italic",
     messages: "Go to the messages; then ↑ and ↓",
   },
 };
@@ -104,7 +103,6 @@ const de: typeof en = {
     line: "Neue Zeile",
     edit: "Deine letzte Nachricht bearbeiten",
     suggest: "Leute, Räume, Emoji, Befehle vorschlagen",
-    style: "Fett oder kursiv",
     messages: "Zu den Nachrichten; dann ↑ und ↓",
   },
 };
