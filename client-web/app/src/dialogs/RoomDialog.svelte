@@ -5,6 +5,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
+  import { archivedNote } from "../lib/rooms/archived.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -41,7 +42,7 @@
 </script>
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
-  {#if room.archived}<p class="note">{t.archivedNote}</p>{/if}
+  {#if room.archived}<p class="note">{archivedNote(room)}</p>{/if}
   {#if admin && !room.archived}
     <div class="line"><RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} /></div>
     <form class="form" onsubmit={save}>

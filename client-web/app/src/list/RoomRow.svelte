@@ -12,6 +12,7 @@
   import { longPress } from "../lib/input/press.js";
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import { isUnread } from "../lib/rooms/unread.js";
+  import { archivedLabel } from "../lib/rooms/archived.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/list.js";
@@ -30,7 +31,7 @@
   const doing = $derived(room.peer && chat.statusText(room.peer.id));
   const absence = $derived(absenceOf(chat.peerOf(room)));
   /** Shown on desktops, too. */
-  const remark = $derived(room.archived ? t.archived : absence ? t.absences[absence] : !room.role && room.invited_by ? t.invitedBy(isolated(room.invited_by.display_name)) : "");
+  const remark = $derived(room.archived ? archivedLabel(room) : absence ? t.absences[absence] : !room.role && room.invited_by ? t.invitedBy(isolated(room.invited_by.display_name)) : "");
   const preview = $derived.by(() => {
     if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
     const { last } = room;

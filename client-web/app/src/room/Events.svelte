@@ -2,7 +2,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { clockTime, t } from "../lib/settings/language.svelte.js";
-  import { isByAdministrator, splitSentence, type EventsLine, type RoomEvent } from "../lib/timeline/lines.js";
+  import { isByAdministrator, splitSentence, type EventsLine, type Happening, type RoomEvent } from "../lib/timeline/lines.js";
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
@@ -11,8 +11,9 @@
   /** Names in one sentence. */
   const NAMED = 3;
   const name = (user: string) => isolated(chat.name(user));
+  const worded = (what: Happening): Happening => (what.type === "archived" && chat.room(room)?.external_id ? { ...what, type: "closed" } : what);
   // Guests and customers can't load the profile of an administrator who is not in their room.
-  const describe = ({ what, from }: RoomEvent) => t.happened(what, from, name, !chat.isRestricted || !!chat.profile(from));
+  const describe = ({ what, from }: RoomEvent) => t.happened(worded(what), from, name, !chat.isRestricted || !!chat.profile(from));
   const is = (event: RoomEvent, change: string) => event.what.type === "membership" && event.what.change === change;
   const who = (event: RoomEvent) => (event.what.type === "membership" ? event.what.user : "");
   const hidesMessage = ({ what }: RoomEvent) => what.type === "remark" && what.hidesMessage;

@@ -1,13 +1,14 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { t } from "../lib/settings/language.svelte.js";
+  import { archivedNote } from "../lib/rooms/archived.js";
   import Icon from "../parts/Icon.svelte";
 
   /** Stands in place of the composer, and says why nobody writes here. */
   let { room }: { room: ListedRoom } = $props();
 </script>
 
-<p class="soft" role="status"><Icon name={room.archived ? "archive" : "bell"} size={16} />{room.archived ? t.archivedNote : t.noticesNote}</p>
+<p class="soft" role="status"><Icon name={room.archived ? "archive" : "bell"} size={16} />{room.archived ? archivedNote(room) : t.noticesNote}</p>
 
 <style>
   p {

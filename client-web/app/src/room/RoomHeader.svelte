@@ -5,6 +5,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import { searchIn, searchPanel } from "../lib/search/search.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
+  import { archivedLabel } from "../lib/rooms/archived.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -54,7 +55,7 @@
   {#if conversation || (room.avatar && !room.archived)}<span class="sign"><RoomSign {room} size="normal" /></span>{/if}
   <div class="grow">
     <h1 class="cut" dir="auto">{chat.title(room)}</h1>
-    <p class="soft cut" dir="auto">{#if room.archived}<strong class="archived">{t.archived}</strong>{/if}{@render chat.encryption?.headerLock(room)}{about}</p>
+    <p class="soft cut" dir="auto">{#if room.archived}<strong class="archived">{archivedLabel(room)}</strong>{/if}{@render chat.encryption?.headerLock(room)}{about}</p>
   </div>
   {#if isStored}<button class="icon-button" type="button" aria-label={t.searchRoom} title={t.searchRoom} onclick={search}><Icon name="search" /></button>{/if}
   {#each actions as { label, icon, run, isPressed, isExpanded } (icon)}

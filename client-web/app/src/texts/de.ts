@@ -34,6 +34,8 @@ export const de: Texts = {
   operator: "Serverbetreiber",
   archived: "Archiviert",
   archivedNote: "Dieser Raum ist archiviert. Du kannst ihn lesen und durchsuchen, aber niemand kann hier schreiben.",
+  closed: "Geschlossen",
+  closedNote: "Diese Unterhaltung ist geschlossen. Du kannst sie lesen und durchsuchen, aber niemand kann hier schreiben.",
   serverNotices: "Hinweise des Servers",
   aboutNotices: "Zu deinem Konto und zu diesem Server",
   noticesNote: "Diese Hinweise sind automatisch. Antworten liest niemand.",
@@ -566,6 +568,7 @@ function sentence(what: Happening, from: string, name: Names, isNamed: boolean):
     case "created": return `${who} hat den Raum angelegt`;
     case "deleted": return `${who} hat den Raum gelöscht`;
     case "archived": return what.isArchived ? `${who} hat den Raum archiviert` : `${who} hat den Raum aus dem Archiv geholt`;
+    case "closed": return `${who} hat die Unterhaltung ${what.isArchived ? "geschlossen" : "wieder geöffnet"}`;
     case "renamed": return `${who} hat den Raum „${what.name}“ genannt`;
     case "topic": return what.topic ? `${who} hat das Thema festgelegt: ${what.topic}` : `${who} hat das Thema entfernt`;
     case "pin": return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;

@@ -35,6 +35,8 @@ export const en = {
   operator: "Server operator",
   archived: "Archived",
   archivedNote: "This room is archived. You can read and search it, but nobody can write here.",
+  closed: "Closed",
+  closedNote: "This conversation is closed. You can read and search it, but nobody can write here.",
   serverNotices: "Server notices",
   aboutNotices: "About your account and this server",
   noticesNote: "These notices are automatic. Nobody reads replies.",
@@ -596,6 +598,7 @@ function sentence(what: Happening, from: string, name: Names, isNamed: boolean):
     case "created": return `${who} created the room`;
     case "deleted": return `${who} deleted the room`;
     case "archived": return what.isArchived ? `${who} archived the room` : `${who} restored the room from the archive`;
+    case "closed": return `${who} ${what.isArchived ? "closed" : "reopened"} the conversation`;
     case "renamed": return `${who} named the room “${what.name}”`;
     case "topic": return what.topic ? `${who} set the topic: ${what.topic}` : `${who} removed the topic`;
     case "pin": return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;

@@ -115,6 +115,10 @@ export class Rest {
   setRoomData = (room: Id, data: DataOf<"room">) => this.ask<void>("PUT", `/v1/rooms/${room}/data`, { data });
   setRoomAvatar = (room: Id, picture: Blob) => this.ask<{ avatar: string }>("PUT", `/v1/rooms/${room}/avatar`, picture);
   removeRoomAvatar = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/avatar`);
+  /** Makes a room read-only. For its owner, and for staff in a backend's room. */
+  archiveRoom = (room: Id) => this.ask<void>("PUT", `/v1/rooms/${room}/archive`);
+  /** Refused with `forbidden` if an administrator of the server has archived the room. */
+  unarchiveRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/archive`);
   deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);
   join = (room: Id, invite_secret?: string) =>
     this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});

@@ -99,7 +99,8 @@ export type Happening =
   | { type: "membership"; change: MembershipChange["change"]; user: Id; role?: Role | undefined; authority?: "administrator" | "operator" }
   | { type: "created" }
   | { type: "deleted" }
-  | { type: "archived"; isArchived: boolean }
+  /** `closed` is the same event in a backend's room, which users know as a conversation. */
+  | { type: "archived" | "closed"; isArchived: boolean }
   | { type: "renamed"; name: string }
   | { type: "topic"; topic: string }
   | { type: "pin"; seq: Seq; isPinned: boolean }
