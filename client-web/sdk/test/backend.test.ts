@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import { inspect } from "node:util";
 import { beforeEach, describe, expect, test } from "vitest";
-import { Backend, verifyWebhook, type BackendEvent, type EventHandler, type ListenProblem } from "@rookery/sdk/backend";
+import { Backend, verifyMessageHook, verifyWebhook, type BackendEvent, type EventHandler, type ListenProblem } from "@rookery/sdk/backend";
 import { FakeClock } from "./fake.js";
 import { problem } from "./shop.js";
 
@@ -20,7 +20,7 @@ beforeEach(() => {
   requests = [];
   const fetch = async (url: string, { method, body }: RequestInit) => {
     const line = `${method} ${url.replace("http://test/v1/backend/", "")}`;
-    requests.push({ line, body: body && JSON.parse(String(body)) });
+    requests.push({ line, body: body instanceof Blob ? await body.text() : body && JSON.parse(String(body)) });
     return respond(line);
   };
   backend = new Backend("ws://test/", `${KEY}\n`, { platform: { clock, fetch, random: () => 0.5 } });
@@ -91,6 +91,30 @@ describe("calls", () => {
   });
 });
 
+describe("files", () => {
+  test("new files are uploaded as the sender, and only once if the message is repeated", async () => {
+    script(json({ id: "f1" }), json({ id: "f2" }), problem(503, "unavailable"), json({ seq: 7 }));
+    const files = [{ name: "a&b.txt", content: Buffer.from("one") }, "f0", Object.assign(new Blob(["two"]), { name: "c.txt" })];
+    const sent = backend.send("r", "Here", { id: "m", from: 42, files, markRead: false });
+    await clock.until(() => requests.length === 4);
+    expect(await sent).toBe(7);
+    const message = { line: "PUT rooms/r/messages/m", body: { text: "Here", from: "42", mark_read: false, files: [{ id: "f1" }, "f0", { id: "f2" }] } };
+    expect(requests).toEqual([
+      { line: "POST rooms/r/files?name=a%26b.txt&from=42", body: "one" }, { line: "POST rooms/r/files?name=c.txt&from=42", body: "two" }, message, message,
+    ]);
+  });
+
+  test("what can't be sent is refused before any request", async () => {
+    for (const file of [new Blob(["nameless"]), { name: "a" }, { name: "a", content: {} }, { name: "a", content: null }]) {
+      await expect(backend.send("r", "", { files: [file as never] })).rejects.toThrow("expected a File");
+    }
+    for (const options of [{ files: ["f"] }, { cards: [{}] }, { markRead: false }]) {
+      await expect(backend.send("r", (async function* () {})(), options)).rejects.toThrow("a streamed message can't");
+    }
+    expect(requests).toEqual([]);
+  });
+});
+
 describe("listen", () => {
   const event = (seq: number, more: Partial<BackendEvent> = {}) =>
     ({ id: `e${seq}`, type: "message", room: "r", seq, from: "42", system: false, body: { text: `text ${seq}` }, ...more });
@@ -122,6 +146,15 @@ describe("listen", () => {
     stop.abort();
     await running;
     expect([problems, clock.timers]).toEqual([[], 0]);
+  });
+
+  test("reports, blocks and erasures reach the handler, and are never answered", async () => {
+    const types = ["report", "block", "unblock", "erasure"] as const;
+    const seen: BackendEvent[] = [];
+    void listen({ events: types.map((type, at) => event(at, { type, system: true })) }, (one) => `Answer ${seen.push(one)}`);
+    await clock.until(isIdle);
+    await expect(backend.answer(seen[0]!, "Thanks")).rejects.toThrow("can't be answered");
+    expect([seen.map(({ type }) => type), writes(), problems]).toEqual([types, [["default", { cursor: "c2" }]], []]);
   });
 
   test("a failing handler is called again while later events wait, and an accidental result is no answer", async () => {
@@ -178,7 +211,7 @@ describe("webhooks", () => {
     ["an old time", () => signed(400), BODY, "expired"],
     ["a future time", () => signed(-400), BODY, "expired"],
   ])("a request with %s is refused", async (_, headers, body, code) => {
-    await expect(verifyWebhook(SECRET, headers(), body)).rejects.toMatchObject({ code, status: 401 });
+    for (const verify of [verifyWebhook, verifyMessageHook]) await expect(verify(SECRET, headers(), body)).rejects.toMatchObject({ code, status: 401 });
   });
 
   test("mistakes of the developer are named", async () => {

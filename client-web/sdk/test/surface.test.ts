@@ -21,6 +21,10 @@ const WIDENED: Record<string, string> = {
     "Backend.send: (ExternalId, string, ?(SendOptions & _) | undefined) => Promise<number>",
   "Backend.entries: (ExternalId, ?{ after?: number; limit?: number; }) => Promise<Array<BackendEvent>>":
     "Backend.entries: (ExternalId, ?{ after?: number; limit?: number; }, ?_) => Promise<Array<BackendEvent>>",
+  'Backend.putMember: (ExternalId, ExternalId, ?{ role?: "admin" | "member"; }) => Promise<void>':
+    "Backend.putMember: (ExternalId, ExternalId, ?MemberChange) => Promise<void>",
+  "Backend.putSettings: ({ unread_after_s: number; }) => Promise<void>": "Backend.putSettings: (Partial<BackendSettings>) => Promise<void>",
+  'BackendEvent.type: Kind | "unread"': 'BackendEvent.type: Kind | "block" | "erasure" | "report" | "unblock" | "unread"',
   "Backend.listen: (EventHandler, ?ListenOptions) => Promise<void>":
     "Backend.listen: (StreamingEventHandler, ?ListenOptions) => Promise<void>",
   "answerMessages: (Rookery, string, BotHandler, ?BotOptions) => Promise<void>":

@@ -1,5 +1,6 @@
 /** The API of a product's backend, with one method for each route. */
 import { serverUrl } from "../connection/address.js";
+import type { FileInfo } from "../files/fileinfo.js";
 import type { TimelineQuery } from "../messages/pages.js";
 import type { List } from "../rest/resources.js";
 import { threadOf } from "../protocol/threads.js";
@@ -8,19 +9,22 @@ import { systemClock } from "../runtime/retries.js";
 import { Additions } from "../writing/additions.js";
 import { isTextStream, type TextStream } from "../writing/source.js";
 import { writeOnce, type Destination } from "../writing/writer.js";
-import { withText, withTexts } from "./events.js";
+import { isPrivate, withText, withTexts } from "./events.js";
+import { blobOf, isStored, type NewFile, type StoredFile } from "./files.js";
 import { idText, path } from "./ids.js";
 import { Listener, type ListenOptions, type Outgoing, type StreamingEventHandler } from "./listener.js";
 import { backendOf, signToken } from "./signatures.js";
 import { Transport, type Abortable, type BackendPlatform } from "./transport.js";
 import type {
-  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions,
-  StreamedAnswer, TokenOptions, UnreadRoom, UserChange, Webhook,
+  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendSettings, BackendUser, EventBatch, ExternalId, MemberChange,
+  MessageChange, MessageHook, MessageHookOptions, SendOptions, StaffMember, StreamedAnswer, TokenOptions, UnreadRoom, UserChange, Webhook,
 } from "./types.js";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Between two requests with additions to streamed messages. */
 const ADDITIONS_INTERVAL_MS = 50;
+/** How much longer than other requests an upload or a download may take. */
+const TRANSFER_MS = 300_000;
 
 export interface BackendOptions {
   /** For how long a call is retried, and for how long each attempt may take. Default: 30,000. */
@@ -77,6 +81,11 @@ export class Backend {
     return this.#transport.call("GET", path`users/${user}`);
   }
 
+  /** All users, for `for await`. Pages are requested as they are needed. */
+  users(): AsyncIterable<BackendUser> {
+    return this.#items("users");
+  }
+
   /** Erases a user and their messages. The id can't be used again. */
   async eraseUser(user: ExternalId): Promise<void> {
     await this.#transport.call("DELETE", path`users/${user}`);
@@ -96,6 +105,11 @@ export class Backend {
     return this.#transport.call("GET", path`rooms/${room}`);
   }
 
+  /** All rooms, for `for await`. Pages are requested as they are needed. */
+  rooms(): AsyncIterable<BackendRoom> {
+    return this.#items("rooms");
+  }
+
   /** Deletes a room and its messages. The id can't be used again. */
   async deleteRoom(room: ExternalId): Promise<void> {
     await this.#transport.call("DELETE", path`rooms/${room}`);
@@ -105,12 +119,26 @@ export class Backend {
     return this.#allPages(path`rooms/${room}/members`);
   }
 
-  async putMember(room: ExternalId, user: ExternalId, change: { role?: "member" | "admin" } = {}): Promise<void> {
+  async putMember(room: ExternalId, user: ExternalId, change: MemberChange = {}): Promise<void> {
     await this.#transport.call("PUT", path`rooms/${room}/members/${user}`, { body: change });
   }
 
   async removeMember(room: ExternalId, user: ExternalId): Promise<void> {
     await this.#transport.call("DELETE", path`rooms/${room}/members/${user}`);
+  }
+
+  /** The active accounts that this backend may add to its rooms. */
+  staff(): Promise<StaffMember[]> {
+    return this.#allPages("staff");
+  }
+
+  /** Adds a member of the staff to a room, by `name` or `user_id`. */
+  async putStaff(room: ExternalId, staff: string, change: Pick<MemberChange, "unread"> = {}): Promise<void> {
+    await this.#transport.call("PUT", path`rooms/${room}/staff/${staff}`, { body: change });
+  }
+
+  async removeStaff(room: ExternalId, staff: string): Promise<void> {
+    await this.#transport.call("DELETE", path`rooms/${room}/staff/${staff}`);
   }
 
   async ban(room: ExternalId, user: ExternalId): Promise<void> {
@@ -132,7 +160,7 @@ export class Backend {
     if (typeof text === "object" && text && !isTextStream(text)) {
       throw new TypeError("the text must be a string or an async iterable: call send(room, text, { from })");
     }
-    return this.#deliver({ text, to: this.#destination(room, options) }, options.signal);
+    return this.#deliver(this.#outgoing(room, text, options), options.signal);
   }
 
   /** Answers an event: a message with a reply, in its thread if it has one. Only the first answer to an event is stored, from any process. */
@@ -161,10 +189,23 @@ export class Backend {
     await this.#transport.call("DELETE", path`rooms/${room}/entries/${seq}`);
   }
 
+  /** Stores a file for a message of the system, or of `from`. The server deletes it after a day unless a message has it. */
+  async upload(room: ExternalId, file: NewFile, { from, signal }: { from?: ExternalId | undefined } & Abortable = {}): Promise<FileInfo> {
+    const query = { name: file.name, from: from === undefined ? undefined : idText(from) };
+    return this.#transport.call("POST", path`rooms/${room}/files`, { body: blobOf(file), query, waitMs: TRANSFER_MS, signal });
+  }
+
+  /** The content of a file of the entry `seq`. `filesOf(event)` lists an entry's files. */
+  async download(room: ExternalId, seq: Seq, file: StoredFile, { signal }: Abortable = {}): Promise<Uint8Array> {
+    const route = path`rooms/${room}/entries/${seq}/files/${typeof file === "string" ? file : file.id}`;
+    return new Uint8Array(await this.#transport.call<ArrayBuffer>("GET", route, { read: (response) => response.arrayBuffer(), waitMs: TRANSFER_MS, signal }));
+  }
+
   /**
    * Calls `handler` for each event of all rooms, in order for each room, and sends what it returns as the event's answer. It leaves out the
    * system's entries and the backend's answers. No event is missed and each gets at most one answer, however many copies run and whenever
    * they are killed. The handler may run twice. Waits for a server that is down; rejects if the key is revoked or lacks a scope.
+   * Reports, blocks and erasures reach the handler, but are never answered.
    */
   listen(handler: StreamingEventHandler, options: ListenOptions = {}): Promise<void> {
     return new Listener(this.#platform, this, { additions: this.#additions, address: this.#address.bind(this) }, handler, options).run();
@@ -184,8 +225,11 @@ export class Backend {
     await this.#transport.call("PUT", path`cursors/${name}`, { body: { cursor }, signal });
   }
 
-  /** `unread_after_s`: for how long a message stays unread before an `unread` event reports it. */
-  async putSettings(settings: { unread_after_s: number }): Promise<void> {
+  getSettings(): Promise<BackendSettings> {
+    return this.#transport.call("GET", "settings");
+  }
+
+  async putSettings(settings: Partial<BackendSettings>): Promise<void> {
     await this.#transport.call("PUT", "settings", { body: settings });
   }
 
@@ -202,15 +246,36 @@ export class Backend {
     await this.#transport.call("DELETE", "webhook");
   }
 
+  /** Lets the server ask this URL before it stores a user's message. Check its requests with `verifyMessageHook`. */
+  putMessageHook(url: string, options: MessageHookOptions = {}): Promise<MessageHook> {
+    return this.#transport.call("PUT", "message-hook", { body: { ...options, url } });
+  }
+
+  getMessageHook(): Promise<MessageHook> {
+    return this.#transport.call("GET", "message-hook");
+  }
+
+  async deleteMessageHook(): Promise<void> {
+    await this.#transport.call("DELETE", "message-hook");
+  }
+
   #address(event: BackendEvent, answer: Answer | StreamedAnswer, signal?: AbortSignal): Outgoing {
+    if (isPrivate(event)) throw new TypeError(`an event of the type ${event.type} can't be answered`);
     const { text, ...options } = typeof answer === "string" || isTextStream(answer) ? { text: answer } : answer;
     const root = threadOf({ ...event, kind: event.type });
     const place = root ? { reply_to: root, thread: true } : ["message", "reply"].includes(event.type) && { reply_to: event.seq };
-    return { text, to: this.#destination(event.room, { ...options, ...place, id: `answer-${event.id}`, signal }, event.seq) };
+    return this.#outgoing(event.room, text, { ...options, ...place, id: `answer-${event.id}`, signal }, event.seq);
+  }
+
+  #outgoing(room: ExternalId, text: string | TextStream, options: SendOptions & Abortable, question?: Seq): Outgoing {
+    if (isTextStream(text) && (options.files?.length || options.cards?.length || options.markRead === false)) {
+      throw new TypeError("a streamed message can't have `files`, `cards` or `markRead: false`");
+    }
+    return { text, to: this.#destination(room, options, question) };
   }
 
   #destination(room: ExternalId, options: SendOptions & Abortable, question?: Seq): Destination {
-    const { id: given = this.#platform.crypto.randomUUID(), from, mentions, signal, ...rest } = options;
+    const { id: given = this.#platform.crypto.randomUUID(), from, mentions, files, cards, markRead, signal, ...rest } = options;
     const [id, fields] = [idText(given), { ...rest, from: from === undefined ? undefined : idText(from) }];
     // Further parts of a long text don't mention the users again.
     const first = { ...fields, mentions: mentions?.map(idText) };
@@ -218,7 +283,12 @@ export class Backend {
     return {
       id,
       start: (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? first : fields), question, lease }),
-      sendWhole: async (text) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...first, text })).seq,
+      sendWhole: async (text) => {
+        const stored: StoredFile[] = [];
+        for (const file of files ?? []) stored.push(isStored(file) ? file : await this.upload(room, file, { from, signal }));
+        const message = { mark_read: markRead, ...first, text, cards, files: files && stored };
+        return (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, message)).seq;
+      },
     };
   }
 
@@ -228,12 +298,16 @@ export class Backend {
 
   async #allPages<T>(route: string): Promise<T[]> {
     const items: T[] = [];
+    for await (const item of this.#items<T>(route)) items.push(item);
+    return items;
+  }
+
+  async *#items<T>(route: string): AsyncGenerator<T> {
     let cursor: string | null | undefined;
     do {
       const page: List<T> = await this.#transport.call("GET", route, { query: { cursor } });
-      items.push(...page.items);
+      yield* page.items;
       cursor = page.next;
     } while (cursor);
-    return items;
   }
 }

@@ -9,6 +9,7 @@ import type { Additions } from "../writing/additions.js";
 import { isTextStream, SourceFailure, type TextStream } from "../writing/source.js";
 import { repeating, Writer, type Destination, type HandlerContext } from "../writing/writer.js";
 import { Backlog } from "./backlog.js";
+import { isPrivate } from "./events.js";
 import type { Abortable, BackendPlatform } from "./transport.js";
 import type { Answer, BackendEvent, EventBatch, StreamedAnswer } from "./types.js";
 
@@ -67,7 +68,7 @@ interface Streams {
 }
 
 /** A handler would answer its own answers. */
-const isForHandler = ({ system, answer, type }: BackendEvent): boolean => type === "unread" || !(system || answer);
+const isForHandler = (event: BackendEvent): boolean => event.type === "unread" || isPrivate(event) || !(event.system || event.answer);
 
 const isStreamed = (result: unknown): result is StreamedAnswer => isTextStream(result) || isTextStream((result as { text?: unknown } | null)?.text);
 
@@ -194,6 +195,7 @@ export class Listener {
     const event = await this.#current(read, signal);
     const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
     const result = await SourceFailure.wrap(() => this.handler(event, writer.newContext()));
+    if (isPrivate(read)) return true;
     if (isStreamed(result)) {
       const { text, to } = this.streams.address(event, result, signal);
       return writer.write(repeating(to, repeat), text as TextStream).finally(() => (this.#streamedAt = this.platform.clock.now()));

@@ -1,7 +1,8 @@
 /** The entry `@rookery/sdk/backend` in Node, which has no global `crypto` before version 19. */
 import { webcrypto } from "node:crypto";
 import { Backend as Portable, type BackendOptions } from "./backend.js";
-import type { verifyWebhook as verifyPortably } from "./index.js";
+import { withTexts } from "./events.js";
+import type * as portable from "./index.js";
 import { verifyRequest } from "./signatures.js";
 
 export * from "./index.js";
@@ -14,4 +15,6 @@ export class Backend extends Portable {
   }
 }
 
-export const verifyWebhook: typeof verifyPortably = (secret, headers, body) => verifyRequest(crypto, secret, headers, body);
+export const verifyWebhook: typeof portable.verifyWebhook = async (secret, headers, body) => withTexts(await verifyRequest(crypto, secret, headers, body));
+
+export const verifyMessageHook: typeof portable.verifyMessageHook = (secret, headers, body) => verifyRequest(crypto, secret, headers, body);

@@ -1,8 +1,7 @@
 /** Signs users' tokens, and checks the signatures of webhook requests. Both are HMAC-SHA256. */
 import { Refusal } from "../protocol/refusal.js";
-import { withTexts } from "./events.js";
 import { idText } from "./ids.js";
-import type { EventBatch, ExternalId, TokenOptions } from "./types.js";
+import type { ExternalId, TokenOptions } from "./types.js";
 
 const DEFAULT_LIFETIME_S = 600;
 const MAX_LIFETIME_S = 3_600;
@@ -36,8 +35,8 @@ export async function signToken({ subtle }: Crypto, key: string, user: ExternalI
   return `${signed}.${base64Url(new Uint8Array(signature))}`;
 }
 
-/** See https://www.standardwebhooks.com. */
-export async function verifyRequest({ subtle }: Crypto, secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<EventBatch> {
+/** Returns the JSON of a request that is signed as described at https://www.standardwebhooks.com. */
+export async function verifyRequest<T>({ subtle }: Crypto, secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<T> {
   const encodedKey = /^whsec_([A-Za-z0-9+/]{32,}=*)$/.exec(secret)?.[1];
   if (!encodedKey) throw new TypeError("expected a webhook's secret, which begins with whsec_");
   const bytes = bytesOf(body);
@@ -51,7 +50,7 @@ export async function verifyRequest({ subtle }: Crypto, secret: string, headers:
   const checks = [...signatures!.matchAll(/\bv1,([A-Za-z0-9+/]{43}=)/g)].map(([, one]) => subtle.verify(HMAC, key, fromBase64(one!), signed));
   if (!(await Promise.all(checks)).includes(true)) throw new Refusal("unauthenticated", "the signature is missing or wrong", 401);
   if (!(Math.abs(Date.now() / 1000 - Number(timestamp)) <= TOLERANCE_S)) throw new Refusal("expired", "the request is too old, or a clock is wrong", 401);
-  return withTexts(JSON.parse(new TextDecoder().decode(bytes)) as EventBatch);
+  return JSON.parse(new TextDecoder().decode(bytes)) as T;
 }
 
 function bytesOf(body: WebhookBody): Uint8Array {

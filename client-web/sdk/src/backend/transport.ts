@@ -14,9 +14,12 @@ export interface Abortable {
 }
 
 interface CallOptions extends Abortable {
+  /** A `Blob` is sent as it is, and anything else as JSON. */
   body?: object;
+  /** Reads a successful response that is not JSON. */
+  read?: (response: Response) => Promise<unknown>;
   query?: Record<string, string | number | boolean | null | undefined>;
-  /** For how long the server may hold the request. */
+  /** For how long the server may hold the request, or a file may travel. */
   waitMs?: number;
 }
 
@@ -33,16 +36,18 @@ export class Transport {
     return retry(this.platform, this.timeoutMs, () => this.attempt(method, path, options), options.signal);
   }
 
-  async attempt<T>(method: string, path: string, { body, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
+  async attempt<T>(method: string, path: string, { body, read, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
     signal?.throwIfAborted();
     const { clock, fetch } = this.platform;
     const search = String(new URLSearchParams(Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]))));
     const url = `${this.server}/v1/backend/${path}${search && "?"}${search}`;
-    const headers = { authorization: `Bearer ${this.#key}`, ...(body && { "content-type": "application/json" }) };
+    const [type, content] = body instanceof Blob ? ["application/octet-stream", body] : ["application/json", JSON.stringify(body)];
+    const headers = { authorization: `Bearer ${this.#key}`, ...(body && { "content-type": type }) };
     // After a redirect, the request would lack the key, and fail as if that were wrong.
-    const init: RequestInit = { method, headers, redirect: "manual", ...(body && { body: JSON.stringify(body) }) };
+    const init: RequestInit = { method, headers, redirect: "manual", ...(body && { body: content }) };
+    const decode = (response: Response) => (read && response.ok ? (read(response) as Promise<T>) : readAnswer<T>(response));
     try {
-      return await within(clock, this.timeoutMs + waitMs, async (signal) => readAnswer<T>(await fetch(url, { ...init, signal })), signal);
+      return await within(clock, this.timeoutMs + waitMs, async (signal) => decode(await fetch(url, { ...init, signal })), signal);
     } catch (cause) {
       signal?.throwIfAborted();
       if (cause instanceof Refusal) {
