@@ -15,7 +15,7 @@ PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
 BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
-.PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run demo example-marketplace example-support-desk screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
 .PHONY: chart chart-check chart-test production-test
 .PHONY: help test-all test-slow test-installation test-clusters test-random test-integrations
@@ -28,6 +28,7 @@ program: rust web
 help:
 	@echo 'make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release'
 	@echo 'make demo         runs a server with a sample team in a temporary folder, and prints how to sign in'
+	@echo 'make example-X    runs a product with an embedded chat in the same way; X is marketplace or support-desk'
 	@echo 'make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database'
 	@echo 'make test         runs the quick tests; all tests of a folder with ONLY=store, or of a subject with NAME=webhook'
 	@echo 'make test-all     runs the quick and the slow tests'
@@ -45,6 +46,9 @@ run: program
 
 demo: program
 	@cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run --silent demo
+
+example-marketplace example-support-desk: example-%: program
+	@cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run --silent example -- $*
 
 screenshots: program chromium
 	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run screenshots

@@ -1,28 +1,15 @@
 /** `make demo`: runs a server with a sample team in a temporary folder, until it is interrupted. */
 import { Server, WITHOUT_LIMITS } from "../test/server.js";
+import { startUntilInterrupted } from "./interrupt.js";
 import { createTeam, DEMO_PASSWORD, SERVER_NAME } from "./team.js";
 
 // The team writes faster than people do.
 const server = new Server(WITHOUT_LIMITS);
 
-async function end(code: number): Promise<never> {
-  await server.stop();
-  process.exit(code);
-}
-
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-  // Vite's own listener would exit before the folder is removed.
-  process.removeAllListeners(signal);
-  process.on(signal, () => void end(0));
-}
-
-try {
+await startUntilInterrupted(async () => {
   await server.start();
   await createTeam(server.url, await server.setupToken());
-} catch (error) {
-  console.error(error);
-  await end(1);
-}
+}, () => server.stop());
 
 console.log(`
 ${SERVER_NAME}, a fictional team, is at ${server.url}/
