@@ -52,6 +52,12 @@ test("long code is folded, and titles of links, shortcodes and edits take no ext
   expect((await box(message)).height).toBeLessThanOrEqual(height);
 });
 
+test("a pasted shortcode is stored as its emoji", async () => {
+  await ada.say("Shipped :tada: `:tada:`");
+  await ada.hears("Shipped");
+  expect((await bob.readMessages(room)).messages.at(-1)!.text).toBe("Shipped 🎉 `:tada:`");
+});
+
 test("a phone has room for the name, and a long press opens a message's actions", async () => {
   const { page } = phone;
   expect(await overflows(page.getByRole("heading", { level: 1, name: "engineering" }))).toBe(false);

@@ -10,7 +10,7 @@
   import { wordToComplete } from "../lib/composer/completion.js";
   import { isRightToLeft } from "../lib/markup/direction.js";
   import { drafts, type Edit } from "../lib/composer/drafts.svelte.js";
-  import { likes } from "../lib/composer/emoji.svelte.js";
+  import { likes, shortcodes } from "../lib/composer/emoji.svelte.js";
   import { takesTyping } from "../lib/composer/fields.js";
   import { gist } from "../lib/messages/gist.js";
   import { isEmbedded } from "../lib/page/host.js";
@@ -69,7 +69,9 @@
   const suggester = new Suggester(() => room, people, complete);
   const commandLine = new CommandLine(() => room, () => place, () => thread);
   /** Indentation belongs to the text; empty lines around it do not. */
-  const said = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
+  const trimmed = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
+  /** A command receives its arguments as they were typed. */
+  const said = $derived(!edit && !isEmbedded && readTyped(trimmed)?.type === "command" ? trimmed : shortcodes.replaceInMarkdown(trimmed));
   /** A message that is being corrected is text, whatever it begins with. The element has no commands. */
   const typed = $derived(edit || isEmbedded ? null : readTyped(said));
   const hint = $derived(typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined);

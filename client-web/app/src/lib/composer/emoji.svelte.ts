@@ -1,4 +1,5 @@
 /** Emoji by name, and those that the user likes. */
+import { markdownWithEmoji, withEmoji } from "../markup/shortcodes.js";
 import { language } from "../settings/language.svelte.js";
 import { preferences } from "../settings/preferences.svelte.js";
 
@@ -48,19 +49,23 @@ export function findEmoji(groups: readonly Emoji[][], text: string, most: number
     .sort((a, b) => a.rank - b.rank).slice(0, most).map((one) => one.emoji);
 }
 
-/** Not within a time, a path or an identifier: `10:100:1`, `a::b::c`. */
-const SHORTCODES = /(?<![\p{L}\p{N}:/])(?::[\p{L}\p{N}_+-]{1,40}:)+(?![\p{L}\p{N}:])/gu;
-
 /** Shows `:tada:` as an emoji, however it got into a message. The names are loaded with the first such text. */
 class Shortcodes {
   #emoji = $state.raw<ReadonlyMap<string, string> | null>(null);
   #isLoading = false;
 
+  readonly #find = (code: string): string | undefined => {
+    if (!this.#emoji) void this.#load();
+    return this.#emoji?.get(code);
+  };
+
   replace(text: string): string {
-    return text.replace(SHORTCODES, (run) => {
-      if (!this.#emoji) void this.#load();
-      return run.replace(/:([^:]+):/g, (whole, code: string) => this.#emoji?.get(code) ?? whole);
-    });
+    return withEmoji(text, this.#find);
+  }
+
+  /** For a message that is about to be sent, so that notifications, e-mails and other clients have the emoji, too. */
+  replaceInMarkdown(text: string): string {
+    return markdownWithEmoji(text, this.#find);
   }
 
   async #load(): Promise<void> {
