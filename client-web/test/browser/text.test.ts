@@ -151,7 +151,9 @@ test("long code does not wrap, and scrolls with the keyboard", async () => {
   }, "the focus in the code");
   await ada.page.keyboard.press("ArrowRight");
   await until(() => code.evaluate((pre) => pre.scrollLeft > 0), "scrolled code");
-  await ada.isAccessible("code that scrolls");
+  await (await shown(`${"heading|".repeat(20)}\n${"-|".repeat(20)}\n${"incomprehensible|".repeat(20)}`)).locator("table[tabindex]").waitFor();
+  await (await shown("another message is active")).hover();
+  await ada.isAccessible("code and a table that scroll");
 });
 
 test("a link to a message of this server opens in the same tab, and others in a new one", async () => {

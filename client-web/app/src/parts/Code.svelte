@@ -15,7 +15,7 @@
     ? [...coloured.pieces, { kind: "", text: text.slice(coloured.code.length) }] : null);
   let pre: HTMLElement;
   let width = $state(0);
-  /** Only code that scrolls needs the focus, for the arrow keys. */
+  /** Only code that scrolls needs the focus, for the arrow keys. The Tab key stops there in any message, not only in the active one. */
   let scrolls = $state(false);
   /** Longer code is folded to 20 lines. Folding fewer would save no space. */
   const MOST_UNFOLDED = 24;
@@ -40,7 +40,7 @@
 
 <div class="code" dir="ltr">
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <pre class:folded={lines > MOST_UNFOLDED && !isOpen} bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{@render chars(text)}</span>{:else}{@render chars(text)}{/if}{/each}{:else}{@render chars(text)}{/if}</code></pre>
+  <pre class:folded={lines > MOST_UNFOLDED && !isOpen} bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? 0 : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{@render chars(text)}</span>{:else}{@render chars(text)}{/if}{/each}{:else}{@render chars(text)}{/if}</code></pre>
   <button class="icon-button small copy" type="button" tabindex={stop} aria-label={t.copyCode} title={t.copyCode} onclick={() => chat.copy(text)}><Icon name="copy" size={15} /></button>
   {#if lines > MOST_UNFOLDED}<button class="fold" type="button" tabindex={stop} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>{isOpen ? words.showFewerLines : words.showAllLines(lines)}</button>{/if}
 </div>

@@ -50,8 +50,7 @@
 
   /** The cells of a table are not squeezed. Only one that scrolls needs the focus, for the arrow keys. */
   function scrollable(table: HTMLElement) {
-    const wanted = stop;
-    const observer = new ResizeObserver(() => (table.scrollWidth > table.clientWidth ? (table.tabIndex = wanted) : table.removeAttribute("tabindex")));
+    const observer = new ResizeObserver(() => (table.scrollWidth > table.clientWidth ? (table.tabIndex = 0) : table.removeAttribute("tabindex")));
     observer.observe(table);
     return () => observer.disconnect();
   }
