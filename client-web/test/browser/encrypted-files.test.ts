@@ -7,6 +7,7 @@ import { enter, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.
 import { dataFiles, leaked, LOCATION } from "../secrets.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { dialog, openRoom, press, setUp } from "./encrypting.js";
+import { recordFilm } from "./film.js";
 import { Person } from "./person.js";
 
 const PHOTO = "hideout at dawn.jpg";
@@ -143,4 +144,13 @@ test("an altered file is not opened, and the page says why", async () => {
   await openRoom(ada, room);
   await ada.stored("Altered").getByText("Altered or incomplete").click();
   await dialog(ada, "Pictures").getByText("This file was altered or is incomplete").waitFor();
+});
+
+test("a video is sent with a still picture", async () => {
+  await press(dialog(ada, "Pictures"), "Close");
+  await ada.page.locator(".composer input[type=file]").setInputFiles(await recordFilm(ada.page));
+  await ada.page.getByRole("button", { name: "Remove film.webm" }).waitFor();
+  await ada.say("Our film");
+  await showsWidth(ada.stored("Our film").getByRole("button", { name: "Play film.webm" }).locator("img"), 300);
+  await ada.shot("encrypted-video");
 });

@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import type { Page, Route } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until } from "../server.js";
+import { recordFilm } from "./film.js";
 import { Person } from "./person.js";
 
 let server: Server;
@@ -211,28 +212,19 @@ test("pictures that were seen are there without a connection", async () => {
 });
 
 test("sound and video play in place, and too large files are refused before the upload", async () => {
-  const film = await ada.page.evaluate(async () => {
-    const canvas = document.createElement("canvas");
-    const brush = canvas.getContext("2d")!;
-    const recorder = new MediaRecorder(canvas.captureStream(20), { mimeType: "video/webm" });
-    const recorded = new Promise<Blob>((resolve) => (recorder.ondataavailable = ({ data }) => resolve(data)));
-    recorder.start();
-    for (let at = 0; at < 15; at++) {
-      brush.fillStyle = `hsl(${at * 20} 60% 50%)`;
-      brush.fillRect(0, 0, canvas.width, canvas.height);
-      await new Promise((resolve) => setTimeout(resolve, 40));
-    }
-    recorder.stop();
-    return btoa(String.fromCharCode(...new Uint8Array(await (await recorded).arrayBuffer())));
-  });
-  await choose(ada, { name: "tone.wav", mimeType: "audio/wav", buffer: tone() }, { name: "film.webm", mimeType: "video/webm", buffer: Buffer.from(film, "base64") }, { name: "nothing.txt", mimeType: "text/plain", buffer: Buffer.alloc(0) });
+  const film = await recordFilm(ada.page);
+  await choose(ada, { name: "tone.wav", mimeType: "audio/wav", buffer: tone() }, film, { name: "nothing.txt", mimeType: "text/plain", buffer: Buffer.alloc(0) });
   await ada.page.getByRole("alert").getByText("nothing.txt is empty.").waitFor();
   await ada.page.getByRole("list", { name: "2 files" }).waitFor();
   await ada.say("Listen");
   await grace.hears("Listen");
+  const still = ada.stored("Listen").getByRole("button", { name: "Play film.webm" }).locator("video");
+  await until(() => still.evaluate((one: HTMLVideoElement) => one.paused && one.readyState >= one.HAVE_CURRENT_DATA), "the still picture");
+  const saved = await ada.download(() => ada.page.getByRole("button", { name: "Download film.webm" }).click());
+  expect(saved.bytes.equals(film.buffer)).toBe(true);
   for (const name of ["film.webm", "tone.wav"]) {
     await grace.stored("Listen").getByRole("button", { name: `Play ${name}` }).click();
-    const player = grace.stored("Listen").locator(name === "tone.wav" ? "audio" : "video");
+    const player = grace.stored("Listen").locator(name === "tone.wav" ? "audio" : "video[controls]");
     await until(() => player.evaluate((one) => (one as HTMLMediaElement).currentTime > 0), name);
   }
   await grace.shot("files-players-phone");

@@ -19,7 +19,7 @@ const THUMBHASH_PX = 100;
 const QUALITY = 0.8;
 
 /** Undefined without a canvas. Rejects if the picture can't be decoded. */
-export async function drawCopies(picture: Blob, isAnimated: boolean): Promise<Drawn | undefined> {
+export async function drawCopies(picture: ImageBitmapSource, isAnimated: boolean): Promise<Drawn | undefined> {
   if (typeof OffscreenCanvas === "undefined") return undefined;
   const bitmap = await createImageBitmap(picture);
   try {

@@ -7,6 +7,7 @@ import { encrypt, newKey, type Ciphertext, type Plaintext } from "./ciphertext.j
 import type { Keys } from "./keys.js";
 import { cleanMovie } from "./movie.js";
 import { drawCopies } from "./thumbnail.js";
+import { drawStill } from "./videostill.js";
 
 type Prepared = Plaintext & Partial<Pick<FileInfo, "type" | "width" | "height" | "preview" | "duration_ms"> & Pick<FileEncryption, "animated">>;
 
@@ -14,7 +15,7 @@ type Prepared = Plaintext & Partial<Pick<FileInfo, "type" | "width" | "height" |
 let turn: Promise<unknown> = Promise.resolve();
 
 export async function encryptedPayload(keys: Keys, file: Blob, upload: Upload, signal: AbortSignal): Promise<Payload> {
-  const { content, thumbnail, animated, ...details } = await prepare(keys, file);
+  const { content, thumbnail, animated, ...details } = await prepare(keys, file, upload.type);
   const { ciphertext: { size, encryption, read }, serverId } = await resume({ content, thumbnail }, upload, signal);
   const { name, type } = upload;
   return {
@@ -31,9 +32,9 @@ async function resume(plaintext: Plaintext, { encrypted: earlier }: Upload, sign
   return { ciphertext: await encrypt(plaintext, newKey(), signal) };
 }
 
-/** The bytes decide what a file is, not its name or type. */
-async function prepare(keys: Keys, file: Blob): Promise<Prepared> {
-  if (!(await pictureType(file))) return (await cleanMovie(file)) ?? { content: file };
+/** The bytes decide which metadata is removed, not the name or type. */
+async function prepare(keys: Keys, file: Blob, type: string): Promise<Prepared> {
+  if (!(await pictureType(file))) return { content: file, ...(await cleanMovie(file)), ...(type.startsWith("video/") && (await drawStill(file))) };
   const prepared = turn.then(() => preparePicture(keys, file));
   turn = prepared.then(() => {}, () => {});
   return prepared;
