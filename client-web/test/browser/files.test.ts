@@ -231,6 +231,16 @@ test("sound and video play in place, and too large files are refused before the 
   await ada.shot("files-players");
 });
 
+test("a HEIC photo is sent without its location, and a raw photo with a warning", async () => {
+  const buffer = await readFile(new URL("../fixtures/located.heic", import.meta.url));
+  await choose(ada, { name: "home.heic", mimeType: "image/heic", buffer }, { name: "home.dng", mimeType: "image/tiff", buffer: Buffer.from("II*\0raw") });
+  await ada.page.getByRole("alert").getByText("The location can't be removed from home.dng.").waitFor();
+  await ada.shot("files-location");
+  await ada.say("At home");
+  const { bytes } = await grace.download(() => grace.stored("At home").getByRole("button", { name: "Download home.heic" }).click());
+  expect([bytes.length, bytes.includes("Secret Street")]).toEqual([buffer.length, false]);
+});
+
 test("a limit is named in the unit in which it was set", async () => {
   await field(ada).evaluate((area) => {
     const clipboardData = new DataTransfer();

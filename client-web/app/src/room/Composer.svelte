@@ -31,6 +31,7 @@
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
+  import { fileTexts } from "../texts/files.js";
   import AttachButton from "./AttachButton.svelte";
   import Attachments from "./Attachments.svelte";
   import CommandNotes from "./CommandNotes.svelte";
@@ -84,6 +85,7 @@
   /** Why files were not taken. */
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
+  const uncleaned = $derived(edit ? [] : attachments.of(place).filter(({ mayHaveLocation }) => mayHaveLocation).map(({ file }) => file.name));
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit);
   const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * (FILE_BYTES + (room.encrypted && !edit ? FILE_KEY_BYTES : 0)));
   const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
@@ -320,6 +322,7 @@
     {#if text || !(touch || isEmbedded)}<FormatBar field={selected.text === text ? selected : withCursor(text, text.length)} {disabled} onformat={applyFormat} />{/if}
   </div>
   {#if thread !== undefined}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
+  {#if uncleaned.length}<p class="tiny long" role="alert">{fileTexts.mayHaveLocation(uncleaned.join(", "))}</p>{/if}
   {#if complaints.length}<div class="tiny long" role="alert">{#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}</div>{/if}
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(bytes - limit)}</p>{/if}
 </form>
@@ -336,7 +339,7 @@
   .send:not(:disabled) { background: var(--accent); color: var(--accent-ink); }
   .about { display: flex; align-items: center; gap: var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); border-bottom: 1px solid var(--line); color: var(--soft); font-size: var(--text-m); }
   .also { padding: var(--s1) var(--s1) 0; }
-  .long { padding: var(--s1) var(--s3) 0; color: var(--danger); }
+  .long { padding: var(--s1) var(--s3) 0; color: var(--danger); overflow-wrap: anywhere; }
   @media (forced-colors: active) { .box:focus-within { outline: 2px solid Highlight; } }
   @media (max-width: 45em) { .composer { padding-inline: var(--s2); } }
 </style>

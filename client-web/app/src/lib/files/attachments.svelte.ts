@@ -6,14 +6,14 @@ import { chat } from "../chat.svelte.js";
 import { deleteDraftFile, keepDraftFile, readDraftFiles, type DraftFile } from "./draftfiles.js";
 import { whyNoEncryptedFiles } from "./filereasons.js";
 import { limitName, problemOf } from "./files.js";
+import { withoutLocation, type Cleaned } from "./location.js";
 import { language, t } from "../settings/language.svelte.js";
 import { previews } from "./previews.svelte.js";
 import { steadyNow } from "../time/steady.js";
 import { browser } from "../storage/storage.js";
 
-export interface Attachment {
+export interface Attachment extends Cleaned {
   id: string;
-  file: File;
 }
 
 type Described = Pick<File, "name" | "type" | "size">;
@@ -34,6 +34,8 @@ class Attachments {
   readonly #chosen = new SvelteMap<string, readonly Attachment[]>();
   readonly #limits = new Map<Id, { at: number; isEncrypted: boolean; limits: UploadLimits }>();
   #isKnown = false;
+  /** One choice after the other, so that the limits count the files that are still being cleaned. */
+  #adding: Promise<unknown> = Promise.resolve();
 
   of(place: string): readonly Attachment[] {
     return this.#chosen.get(place) ?? [];
@@ -51,7 +53,10 @@ class Attachments {
 
   async #restore(): Promise<void> {
     const isNew = ({ id, place }: DraftFile) => !this.of(place).some((one) => one.id === id);
-    for (const one of await readDraftFiles(chat.me!.id, isNew)) if (isNew(one)) this.#put(one.place, { id: one.id, file: one.file });
+    for (const one of await readDraftFiles(chat.me!.id, isNew)) {
+      const cleaned = await withoutLocation(one.file);
+      if (isNew(one)) this.#put(one.place, { id: one.id, ...cleaned });
+    }
   }
 
   /** Learns once whether the server takes files. */
@@ -62,13 +67,20 @@ class Attachments {
   }
 
   /** Adds files to the message of a writing field. Returns what to say about those that can't be sent. */
-  async add(room: Id, place: string, files: readonly File[]): Promise<string[]> {
+  add(room: Id, place: string, files: readonly File[]): Promise<string[]> {
+    const added = this.#adding.then(() => this.#add(room, place, files));
+    this.#adding = added.catch(() => {});
+    return added;
+  }
+
+  async #add(room: Id, place: string, files: readonly File[]): Promise<string[]> {
     const { allowed, complaints } = await this.check(room, files, () => this.of(place).map(({ file }) => file));
+    const cleaned = await Promise.all(allowed.map(withoutLocation));
     const now = Date.now();
-    for (const [at, file] of allowed.entries()) {
+    for (const [at, { file, mayHaveLocation }] of cleaned.entries()) {
       // Pages without encryption have no `randomUUID`.
       const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
-      this.#put(place, { id, file });
+      this.#put(place, { id, file, mayHaveLocation });
       void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file }).then(() => account.set(CHANGE, { added: id } satisfies Change));
     }
     return complaints;
