@@ -5,7 +5,8 @@
   import { needRooms } from "./lib/rooms/older.svelte.js";
   import { isolated, isRightToLeft } from "./lib/markup/direction.js";
   import { FilterChoices, type FilterChoice } from "./lib/search/filterchoices.svelte.js";
-  import { askable, openFilter } from "./lib/search/filters.js";
+  import { askable, finishedFilter, openFilter } from "./lib/search/filters.js";
+  import { worded } from "./lib/search/wording.js";
   import { shortMoment, t, wholeMoment } from "./lib/settings/language.svelte.js";
   import { layer } from "./lib/navigation/layers.js";
   import { fieldsOf, reason } from "./lib/errors/reasons.js";
@@ -32,7 +33,8 @@
 
   const text = $derived(searchPanel.text ?? "");
   const filter = $derived(text === dismissed ? null : openFilter(text, caret?.text === text ? caret.at : text.length));
-  const query = $derived(askable(text));
+  const prefix = $derived(searchPanel.filters.map((filter) => `${filter} `).join(""));
+  const query = $derived(askable(prefix + text));
   const isPrivate = $derived(isSearchPrivate(chat.rooms));
   /** Undefined until the code for encrypted rooms is loaded. The server receives nothing meanwhile. */
   const onDevice = $derived(isPrivate ? chat.encryption?.deviceSearch() : undefined);
@@ -79,22 +81,29 @@
     if (onDevice?.hits.hasMore) onDevice.more();
   }
 
-  /** Adds a filter, which the user completes. */
+  /** A filter without a value goes into the field, where the user completes it. */
   function add(filter: string) {
-    searchPanel.text = `${text.trimEnd()} ${filter}${filter.endsWith(":") ? "" : " "}`.trimStart();
+    if (filter.endsWith(":")) searchPanel.text = `${text.trimEnd()} ${filter}`.trimStart();
+    else searchPanel.filters = [...new Set([...searchPanel.filters, filter])];
     dismissed = null;
     field.focus();
   }
 
   function remove(filter: string) {
+    searchPanel.filters = searchPanel.filters.filter((one) => one !== filter);
     searchPanel.text = text.split(" ").filter((word) => word !== filter).join(" ");
     field.focus();
   }
 
   async function choose(choice: FilterChoice) {
     if (!filter) return;
-    const before = text.slice(0, filter.start) + choice.text;
+    // A filter with a minus stays in the field, as it was typed.
+    const isExcluded = text[filter.start - 1] === "-";
+    const before = text.slice(0, filter.start) + (isExcluded ? choice.text : "");
     searchPanel.text = before + text.slice(filter.end).trimStart();
+    if (!isExcluded) add(choice.text.trim());
+    // Loads the name for the filter's label.
+    if (choice.person) chat.profile(choice.person.id);
     caret = { text: searchPanel.text, at: before.length };
     await tick();
     field.focus();
@@ -102,6 +111,11 @@
   }
 
   function oninput() {
+    const finished = finishedFilter(field.value);
+    if (finished) {
+      searchPanel.text = field.value = field.value.slice(0, -finished.length - 1);
+      add(finished);
+    }
     caret = { text: field.value, at: field.selectionStart ?? field.value.length };
     dismissed = null;
   }
@@ -113,6 +127,9 @@
     if (chosen && by) choices.move(by);
     else if (chosen && event.key === "Enter") void choose(chosen);
     else if (chosen && event.key === "Escape") dismissed = text;
+    else if (event.target === field && event.key === "Enter" && onDevice?.isForEnter) onDevice.askServer();
+    // Holding the key to clear the field must not widen the search.
+    else if (event.target === field && event.key === "Backspace" && !text && !event.repeat) searchPanel.filters = searchPanel.filters.slice(0, -1);
     else if (event.key === "Escape") onclose();
     else if (by) {
       const all = [...box.querySelectorAll<HTMLElement>("li .item")];
@@ -137,13 +154,16 @@
 <aside class="search" aria-label={t.searchMessages} {onkeydown}>
   <header>
     <Icon name="search" />
-    <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength="500" autocomplete="off" autocapitalize="none" spellcheck="false" {oninput}
+    <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength={Math.max(0, 500 - prefix.length)} enterkeyhint="search" autocomplete="off" autocapitalize="none" spellcheck="false" {oninput}
       aria-autocomplete="list" aria-controls={choices.all.length ? id : undefined} aria-activedescendant={choices.all.length ? `${id}-${choices.at}` : undefined} />
     <button class="icon-button" type="button" aria-label={t.closeSearch} title={t.close} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="filters">
+    {#each searchPanel.filters.filter((filter) => !(filter in words.filters)) as filter (filter)}
+      <button class="button small chosen" type="button" aria-label={words.removeFilter(worded(filter))} onclick={() => remove(filter)}><span class="cut">{worded(filter)}</span><Icon name="close" size={14} /></button>
+    {/each}
     {#each Object.entries(words.filters) as [filter, label] (filter)}
-      {@const isOn = filter.endsWith(":") ? undefined : text.split(" ").includes(filter)}
+      {@const isOn = filter.endsWith(":") ? undefined : (prefix + text).split(" ").includes(filter)}
       <button class="button small" type="button" aria-pressed={isOn} onclick={() => (isOn ? remove(filter) : add(filter))}>{label}</button>
     {/each}
     <label class="unseen" for="search-order">{t.order}</label>
@@ -185,7 +205,7 @@
       {/each}
     </ul>
     {#if failure}<p class="note danger" role="alert">{problem(failure)}</p>
-    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.coverage ? words.nothingSoFar : t.nothingFound}</p>{/if}
+    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.isForEnter && !asked ? words.pressEnter : onDevice?.coverage ? words.nothingSoFar : t.nothingFound}</p>{/if}
     {#if hasMore}<button class="button small" type="button" onclick={more}>{t.showMore}</button>{/if}
   </div>
 </aside>
@@ -197,7 +217,8 @@
   input::-webkit-search-cancel-button { display: none; }
   .filters { display: flex; flex-wrap: wrap; gap: var(--s1); padding: var(--s2) var(--s3); }
   .filters .button, select { min-height: 1.75rem; border: 1px solid var(--line); border-radius: 1rem; font-size: var(--text-m); font-weight: 450; }
-  .filters [aria-pressed="true"] { border-color: var(--accent); background: var(--accent-wash); }
+  .filters .chosen { max-width: 100%; gap: var(--s1); padding-inline-end: var(--s2); }
+  .filters .chosen, .filters [aria-pressed="true"] { border-color: var(--accent); background: var(--accent-wash); }
   select { padding: 0 var(--s2); background: var(--raised); }
   .choices { flex: none; padding: 0 var(--s2) var(--s2); border-bottom: 1px solid var(--line); }
   .choices .item[aria-selected="false"] { background: none; }

@@ -107,7 +107,7 @@
     ...(chat.isRestricted ? [] : [{ name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") } satisfies Command]),
     { name: attention.inbox, icon: "inbox", run: () => (dialog = "inbox") },
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
-    { name: t.searchMessages, icon: "search", run: () => (searchPanel.text = "") },
+    { name: t.searchMessages, icon: "search", run: () => searchPanel.open("") },
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
     { name: words.markAllRead, icon: "check", run: markAllRead },
     { name: words.keys, icon: "keys", run: () => (dialog = "keys") },

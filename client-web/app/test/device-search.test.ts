@@ -14,11 +14,11 @@ const rooms = [
 ];
 
 /** What the gate says of each text that a field has in turn. */
-function decisions(texts: string[], isInEncryptedRoom = false): ServerUse[] {
+function decisions(texts: string[], isInEncryptedRoom = false, isAlways = false): ServerUse[] {
   const gate = new ServerGate();
   return texts.map((text) => {
     const query = parseQuery(askable(text));
-    return gate.decide(typeof query === "string" ? null : resolveNames(query, { me: "a", rooms, people: [] }), isInEncryptedRoom);
+    return gate.decide(typeof query === "string" ? null : resolveNames(query, { me: "a", rooms, people: [] }), isInEncryptedRoom, isAlways);
   });
 }
 const keyByKey = (text: string): string[] => [...text].map((_, at) => text.slice(0, at + 1));
@@ -28,6 +28,12 @@ test("no key of a query that may be meant for an encrypted room reaches the serv
     expect(decisions(keyByKey(text)), text).not.toContain("while_typing");
   }
   expect(decisions(['in:"The Yard" ', 'in:"The Yard" plan'], true)).toEqual(["on_request", "on_request"]);
+});
+
+test("the remembered choice sends general queries, but no words that were typed in or for an encrypted room", () => {
+  expect(decisions(["plan", "in:vault plan", "plan", "", "tea"], false, true)).toEqual(["while_typing", "never", "on_request", "while_typing", "while_typing"]);
+  for (const text of ["in:vault plan", "in:vualt plan", "in:twin plan"]) expect(decisions(keyByKey(text).slice(3), false, true), text).not.toContain("while_typing");
+  expect(decisions(["", "plan"], true, true)).not.toContain("while_typing");
 });
 
 test("the server is not even offered a query that names only encrypted rooms", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { askable, openFilter } from "../src/lib/search/filters.js";
+import { askable, finishedFilter, openFilter } from "../src/lib/search/filters.js";
 
 test("a filter is open until its value is complete", () => {
   const open = (query: string) => openFilter(query)?.value ?? null;
@@ -13,4 +13,9 @@ test("the server is not asked for what says nothing yet", () => {
   expect(["from:", "-in:", "from: in:", "from:@", 'in:"', "has:li", "before:2026-1", "“", "-", "?!"].map(askable)).toEqual(Array(10).fill(""));
   expect(["plan from:", "from: has:link", "plan -has:f"].map(askable)).toEqual(["plan ", "has:link", "plan "]);
   for (const query of ["⭐", "€", "🇫🇷", "from: ada", "has:nonsense", "on:2026-07-01", "-draft", "plan "]) expect(askable(query)).toBe(query);
+});
+
+test("a space finishes a filter whose value can't go on", () => {
+  expect(['plan in:"Old Mill" ', "from:me ", "on:2026-02-28 ", "has:file "].map(finishedFilter)).toEqual(['in:"Old Mill"', "from:me", "on:2026-02-28", "has:file"]);
+  expect(["in:Old ", "from:me", "-has:file ", "on:2026-02-30 ", '"it has:file '].filter(finishedFilter)).toEqual([]);
 });

@@ -170,7 +170,7 @@ test("encrypted rooms are searched on the device, and the server receives only t
   const { page } = ada;
   const panel = page.getByRole("complementary", { name: "Search messages" });
   const [field, hits] = [panel.getByRole("searchbox"), panel.getByRole("list", { name: "Found messages" }).getByRole("button")];
-  const askServer = panel.getByRole("button", { name: "Send these words to the server" });
+  const askServer = panel.getByRole("button", { name: "Search these rooms" });
   /** Timers fire in order, so this one follows those after which the page would ask the server. */
   const typeAndPause = (into: Locator, text: string) => into.fill(text).then(() => page.evaluate(() => new Promise((over) => setTimeout(over, 260))));
 
@@ -186,15 +186,29 @@ test("encrypted rooms are searched on the device, and the server receives only t
   await hits.filter({ hasText: "Hello" }).waitFor();
   expect(await panel.evaluate((all) => all.contains(document.activeElement))).toBe(true);
   await typeAndPause(field, "hello secret");
-  await panel.getByText("Nothing found in the messages").waitFor();
+  await panel.getByText("Press Enter to search the other rooms").waitFor();
+  await field.fill("hell");
+  await field.press("Enter");
+  await hits.filter({ hasText: "Hello" }).waitFor();
+  await panel.getByRole("checkbox", { name: /^Always search/ }).check();
   await press(panel, "Close the search");
 
   await press(page.getByRole("main"), /^Search/);
-  await typeAndPause(field, `${await field.inputValue()}secret -from:me -change -once`);
+  await field.fill("secret -from:me -change -once");
+  await field.press("Enter");
+  await typeAndPause(field, await field.inputValue());
   await until(async () => (await hits.count()) === 1, "one hit");
   expect(await askServer.count()).toBe(0);
+  await press(panel, /Vault.*remove this filter/);
+  await askServer.waitFor();
+  await field.fill("");
+  await page.getByRole("navigation").getByRole("link", { name: /Yard/ }).click();
+  await page.getByRole("heading", { name: "Yard", level: 1 }).waitFor();
+  await field.fill("hel");
+  await hits.filter({ hasText: "Hello" }).waitFor();
   await press(panel, "Close the search");
-  expect(sent.flatMap((text) => /\/v1\/search\?q=([^&]*)/.exec(text)?.[1] ?? [])).toEqual(["hello"]);
+  await openRoom(ada, room);
+  expect(sent.flatMap((text) => /\/v1\/search\?q=([^&]*)/.exec(text)?.[1] ?? [])).toEqual(["hello", "hell", "hel"]);
 });
 
 test("a report shows what it reveals, and the room's administrators read all versions", async () => {
@@ -454,7 +468,7 @@ longTest("a search goes back on request, and can be stopped", async () => {
   await press(page.getByRole("dialog"), "Close");
   await press(page.getByRole("main"), /^Search/);
   const panel = page.getByRole("complementary", { name: "Search messages" });
-  await panel.getByRole("searchbox").fill('in:"Attic" heirloom');
+  await panel.getByRole("searchbox").fill("heirloom");
   await panel.getByText("Nothing found in the messages").waitFor();
   await page.evaluate(() => {
     const { fetch } = window;

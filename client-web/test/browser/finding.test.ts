@@ -217,7 +217,7 @@ test("a message from long ago is found by its words, and shown in its conversati
   await panel.waitFor({ state: "detached" });
 
   await page.getByRole("button", { name: "Search in this room" }).click();
-  await until(async () => (await panel.getByRole("searchbox").inputValue()) === 'in:"Archive" ', "the room in the field");
+  await panel.getByRole("button", { name: /^In .?Archive/ }).waitFor();
   await page.keyboard.type("filler");
   await hit.nth(29).waitFor();
   await panel.getByRole("button", { name: "Show more" }).click();
@@ -240,16 +240,18 @@ test("filters offer people and rooms, and Enter takes the one that is highlighte
   const panel = page.getByRole("complementary", { name: "Search messages" });
   const field = panel.getByRole("searchbox");
   const hits = panel.getByRole("list", { name: "Found messages" }).getByRole("button");
-  await field.fill("");
+  await field.press("Backspace");
   await panel.getByRole("button", { name: "From…" }).click();
   const people = panel.getByRole("listbox", { name: "People" });
   await people.getByRole("option", { name: /Chloé Dupont/ }).waitFor();
   await person.isAccessible("the people of a filter");
   await person.shot("search-people");
   await page.keyboard.press("ArrowDown");
-  const highlighted = /@\w+/.exec((await people.getByRole("option", { selected: true }).textContent())!)![0];
+  const highlighted = (await people.getByRole("option", { selected: true }).locator(".cut").textContent())!;
   await page.keyboard.press("Enter");
-  expect(await field.inputValue()).toBe(`from:${highlighted} `);
+  const chosen = panel.getByRole("button", { name: /remove this filter/ });
+  await chosen.filter({ hasText: highlighted === "miller" ? "From me" : highlighted }).click();
+  expect([await field.inputValue(), await chosen.count()]).toEqual(["", 0]);
 
   await field.fill("in:");
   await panel.getByRole("listbox", { name: "Rooms" }).getByRole("option", { name: "Old Mill" }).click();
@@ -257,6 +259,11 @@ test("filters offer people and rooms, and Enter takes the one that is highlighte
   await page.keyboard.insertText("from:Chloé Dupont ⭐");
   await until(async () => (await hits.count()) === 1, "her message");
   expect(await hits.textContent()).toContain("the flour is here ⭐");
+
+  await field.fill("flour after:2020-03-01 ");
+  await chosen.filter({ hasText: /^After .*Mar.* 2020/ }).waitFor();
+  expect(await field.inputValue()).toBe("flour ");
+  await person.shot("search-filters");
 
   await field.fill("before:");
   await panel.getByRole("option", { name: /Yesterday/ }).waitFor();

@@ -92,7 +92,7 @@
         key: room.id, label: t.joinNamed(room.name ?? ""), text: room.name ?? t.unnamedRoom, more: [t.members(room.member_count ?? 0), room.topic].filter(Boolean).join(" · "), icon: "hash", avatar: room.avatar, run: () => chat.join(room.id),
       })) },
     ];
-    const messages: Group = { name: t.messages, choices: [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => (searchPanel.text = wanted) }] };
+    const messages: Group = { name: t.messages, choices: [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => searchPanel.open(wanted) }] };
     const lookUp: Group = { name: words.sendsWords, choices: [{ key: "look up", label: words.lookUp(wanted), text: words.lookUp(wanted), more: "", icon: "browse", keepsOpen: true, run: () => search(wanted) }] };
     const further = isPrivate && wanted ? [messages, ...(answered.length ? answered : [lookUp])] : answered.length ? [...answered, messages] : [];
     return [...here, ...further].filter((group) => group.choices.length > 0);

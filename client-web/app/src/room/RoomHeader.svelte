@@ -40,7 +40,7 @@
     return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);
   });
 
-  const search = () => (searchPanel.text = searchIn(room));
+  const search = () => searchPanel.open("", searchIn(room));
 
   /** The dialog that follows returns the focus to where it was. */
   function choose({ run }: Action) {

@@ -17,7 +17,9 @@ const en = {
   stop: "Stop",
   otherRooms: "Rooms without encryption",
   onRequest: "not searched until you ask, because the server has to see your words for that.",
-  askServer: "Send these words to the server",
+  onEnter: "searched when you press Enter, which sends your words to the server.",
+  askServer: "Search these rooms",
+  always: "Always search them as I type, unless an encrypted room is open or chosen",
   wasSent: "searched on the server, which has received these words.",
   whileTyping: "searched on the server, which receives your words as you type.",
   problems: {
@@ -45,7 +47,9 @@ const de: typeof en = {
   stop: "Anhalten",
   otherRooms: "Unverschlüsselte Räume",
   onRequest: "werden erst auf deinen Wunsch durchsucht, denn dafür muss der Server deine Wörter sehen.",
-  askServer: "Diese Wörter an den Server senden",
+  onEnter: "werden durchsucht, wenn du Enter drückst. Das sendet deine Wörter an den Server.",
+  askServer: "Diese Räume durchsuchen",
+  always: "Immer schon beim Tippen durchsuchen, außer wenn ein verschlüsselter Raum offen oder gewählt ist",
   wasSent: "werden auf dem Server durchsucht. Er hat diese Wörter erhalten.",
   whileTyping: "werden auf dem Server durchsucht. Er erhält deine Wörter, während du tippst.",
   problems: {

@@ -14,7 +14,7 @@
 
   // A button that goes away would take the focus out of the search.
   $effect.pre(() => {
-    if ((isSent || !mayGoBack) && box?.contains(document.activeElement)) box.focus();
+    if ((isSent || !mayGoBack) && box?.querySelector("button:focus")) box.focus();
   });
 </script>
 
@@ -44,8 +44,9 @@
   {/if}
   {#if serverUse !== "never"}
     <section aria-label={words.otherRooms}>
-      <p><strong>{words.otherRooms}:</strong> {serverUse === "while_typing" ? words.whileTyping : isSent ? words.wasSent : words.onRequest}</p>
+      <p><strong>{words.otherRooms}:</strong> {serverUse === "while_typing" ? words.whileTyping : isSent ? words.wasSent : search.isForEnter ? words.onEnter : words.onRequest}</p>
       {#if text && !isSent}<div class="line"><button class="button small" type="button" onclick={() => search.askServer()}>{words.askServer}</button></div>{/if}
+      <label class="line soft"><input type="checkbox" bind:checked={() => search.isAlways, (isOn) => search.setAlways(isOn)} />{words.always}</label>
     </section>
   {/if}
   {#if search.problem}<p class="note danger" role="alert">{words.problems[search.problem]}</p>{/if}
@@ -56,6 +57,7 @@
   section { display: grid; gap: var(--s1); }
   section :global(svg) { display: inline; color: var(--accent); vertical-align: -1px; }
   button { max-width: 100%; white-space: normal; }
+  input { flex: none; }
   progress { flex: 1; min-width: 0; accent-color: var(--accent); }
   .failure { color: var(--danger); }
 </style>

@@ -6,14 +6,17 @@ import type { FoundMessage, Id } from "@rookery/sdk";
 import { chat } from "../../lib/chat.svelte.js";
 import { router } from "../../lib/navigation/route.svelte.js";
 import { FOUND_AT_ONCE, type FoundOrder } from "../../lib/search/search.svelte.js";
+import { account } from "../../lib/storage/account.js";
 import { keys } from "../keys.svelte.js";
 import { DeviceIndex, type Coverage } from "./deviceindex.js";
 import { BEST_OF, bestFirst, findMessages, newestFirst, type Hits } from "./hits.js";
 import { resolveNames, type ResolvedQuery } from "./names.js";
 import { parseQuery, type Query, type QueryProblem } from "./query.js";
-import { ServerGate, type ServerUse } from "./servergate.js";
+import { mayNameEncryptedRoom, ServerGate, type ServerUse } from "./servergate.js";
 
 const NOTHING: Hits = { found: [], hasMore: false };
+/** Stored in the browser, because the server could switch on a preference by itself. */
+const ALWAYS = "search-while-typing";
 
 export class DeviceSearch {
   hits = $state.raw(NOTHING);
@@ -26,6 +29,10 @@ export class DeviceSearch {
   /** Why messages could not be loaded. */
   failure = $state.raw<unknown>(null);
   serverUse = $state<ServerUse>("on_request");
+  /** Whether Enter sends the query. If it may name an encrypted room, only the button does. */
+  isForEnter = $state(false);
+  /** Whether the user lets the server receive general queries while they are typed. */
+  isAlways = $state(false);
   /** The query, and the one that the server may receive: the same, or empty. */
   text = $state("");
   sendable = $state("");
@@ -53,7 +60,10 @@ export class DeviceSearch {
     const parsed = parseQuery(text);
     [this.#query, this.problem] = typeof parsed === "string" ? [null, parsed] : [parsed, null];
     const route = router.current;
-    this.serverUse = this.#gate.decide(this.#resolve(), route.page === "room" && !!chat.room(route.room)?.encrypted);
+    const query = this.#resolve();
+    this.isAlways = account.get(ALWAYS) === true;
+    this.serverUse = this.#gate.decide(query, route.page === "room" && !!chat.room(route.room)?.encrypted, this.isAlways);
+    this.isForEnter = this.serverUse === "on_request" && !!query && !mayNameEncryptedRoom(query);
     if (text !== this.sendable) this.sendable = this.serverUse === "while_typing" ? text : "";
     [this.text, this.#order, this.#limit] = [text, order, FOUND_AT_ONCE];
     this.#refresh();
@@ -69,6 +79,11 @@ export class DeviceSearch {
   /** The user wants the server to receive the present query. */
   askServer(): void {
     this.sendable = this.text;
+  }
+
+  setAlways(isAlways: boolean): void {
+    account.set(ALWAYS, isAlways || null);
+    this.begin(this.text, this.#order);
   }
 
   more(): void {

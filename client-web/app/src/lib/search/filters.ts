@@ -49,3 +49,12 @@ function isUnfinished({ name, value }: OpenFilter): boolean {
 
 /** A day as filters take it, by the user's clock. */
 export const dayOf = (date: Date): string => [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
+
+/** The filter that the user has completed with a space at the end of a query. A name without quotation marks may still go on. */
+export function finishedFilter(query: string): string | undefined {
+  const found = /(?<=^|\s)((?:from|in):"[^"]+"|(?:from|mentions):me|has:(?:file|link)|(?:before|after|on):(\d{4}-\d\d-\d\d)) $/.exec(query);
+  if (!found) return undefined;
+  const [, filter, day] = found;
+  const isInPhrase = [...query.slice(0, found.index)].filter((char) => QUOTES.includes(char)).length % 2 === 1;
+  return isInPhrase || (day && dayOf(new Date(`${day}T12:00`)) !== day) ? undefined : filter;
+}

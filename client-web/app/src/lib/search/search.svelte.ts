@@ -1,9 +1,16 @@
 /** The search in messages: what is looked for, and what was found so far. */
 import type { FoundMessage, ListedRoom, Rest } from "@rookery/sdk";
 
-/** The panel beside the rooms: what is looked for; null while it is closed. */
+/** The panel beside the rooms. */
 class SearchPanel {
+  /** What is in its field; null while it is closed. */
   text = $state<string | null>(null);
+  /** The complete filters, such as `in:"Lobby"`. They are shown in words, outside the field. */
+  filters = $state.raw<readonly string[]>([]);
+
+  open(text: string, ...filters: string[]): void {
+    [this.text, this.filters] = [text, filters.map((filter) => filter.trim())];
+  }
 }
 export const searchPanel = new SearchPanel();
 
