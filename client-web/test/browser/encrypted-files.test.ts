@@ -154,3 +154,18 @@ test("a video is sent with a still picture", async () => {
   await showsWidth(ada.stored("Our film").getByRole("button", { name: "Play film.webm" }).locator("img"), 300);
   await ada.shot("encrypted-video");
 });
+
+test("an iPhone gets an icon for its Home Screen, and a warning that Safari deletes keys", async () => {
+  const { page } = ada;
+  const warning = page.getByText(/seven days.*Home Screen/);
+  expect(await warning.count()).toBe(0);
+  await page.addInitScript(() => Object.defineProperty(navigator, "userAgent", { value: "iPhone" }));
+  await page.setViewportSize({ width: 390, height: 780 });
+  await page.reload();
+  await warning.waitFor();
+  await ada.shot("iphone-warning");
+  await press(page, "Got it");
+  await warning.waitFor({ state: "detached" });
+  const icon = page.locator("link[rel=apple-touch-icon]");
+  expect(await icon.evaluate(async ({ href }: HTMLLinkElement) => (await createImageBitmap(await (await fetch(href)).blob())).width)).toBe(180);
+});

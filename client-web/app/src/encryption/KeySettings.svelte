@@ -3,6 +3,7 @@
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
+  import EvictionNote from "./EvictionNote.svelte";
   import { keys } from "./keys.svelte.js";
 
   const POLL_MS = 10_000;
@@ -14,6 +15,7 @@
   <section class="form part" aria-label={words.title}>
     <h3>{words.title}</h3>
     <p class="soft tiny">{keys.isReady ? words.hasKeys : words.locked}</p>
+    <EvictionNote isPermanent />
     <div class="line">
       {#each keys.requests as device (device)}<button class="button primary" type="button" onclick={() => (keys.approving = device)}>{words.confirmDevice}</button>{/each}
       {#if !keys.isReady}<button class="button" type="button" onclick={() => (keys.dialog = "unlock")}>{words.unlock}</button>

@@ -9,6 +9,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import EncryptDialog from "./EncryptDialog.svelte";
+  import EvictionNote from "./EvictionNote.svelte";
   import { keys } from "./keys.svelte.js";
   import LockedRoom from "./LockedRoom.svelte";
   import { isUnlisted, loadMembers, type Members } from "./members.js";
@@ -73,6 +74,7 @@
 
 <div class="notices" role="status">
   {#if keys.recoveryCode && keys.dialog !== "code"}{@render notice(words.codeUnsaved, words.showCode, () => (keys.dialog = "code"))}{/if}
+  <EvictionNote />
   {#if keys.failure && !keys.account}<p class="note danger">{words.cantStart} {reason(keys.failure)}</p>
   {:else if !keys.isLocked(room)}
     {#if strangers.length && room.role === "member" && room.visibility === "private" && !room.people}{@render notice(words.notJoined(names(strangers)))}
