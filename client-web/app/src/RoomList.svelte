@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
+  import { MediaQuery } from "svelte/reactivity";
   import { chat } from "./lib/chat.svelte.js";
   import { isolated } from "./lib/markup/direction.js";
   import { t } from "./lib/settings/language.svelte.js";
@@ -18,9 +19,11 @@
   import { directoryTexts } from "./texts/directory.js";
 
   let { current, onopen }: {
-    current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "people" | "profile" | "inbox" | "threads" | "keys" | "invite") => void;
+    current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "people" | "profile" | "keys" | "invite") => void;
   } = $props();
 
+  /** On a phone, the list is the whole page. */
+  const narrow = new MediaQuery("max-width: 45em");
   let sections: Sections;
   let statusMenu = $state<HTMLElement | null>(null);
   const doing = $derived(chat.statusText(chat.me?.id ?? ""));
@@ -29,9 +32,9 @@
   export const step = (by: 1 | -1, toUnread: boolean): void => (toUnread ? void sections.stepToUnread(by).catch(chat.tellError) : sections.step(by));
 </script>
 
-<div class="sidebar">
-  <header>
-    <p class="server"><Logo size={26} /><span class="cut" dir="auto">{chat.serverName}</span></p>
+<div class="sidebar" role={narrow.current ? "main" : undefined}>
+  <header role={narrow.current ? "none" : undefined}>
+    <p class="server" role={narrow.current ? "heading" : undefined} aria-level={narrow.current ? 1 : undefined}><Logo size={26} /><span class="cut" dir="auto">{chat.serverName}</span></p>
     {#if chat.permissions.invite}<button class="icon-button" type="button" aria-label={t.inviteColleagues} title={t.inviteColleagues} onclick={() => onopen("invite")}><Icon name="invite" /></button>{/if}
     {#if !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>{/if}
   </header>
@@ -49,7 +52,7 @@
       <button class="button small" type="button" onclick={() => notifications.enable(false)}>{t.notNow}</button>
     </section>
   {/if}
-  <footer>
+  <footer role={narrow.current ? "none" : undefined}>
     <button class="me" type="button" aria-haspopup="menu" aria-expanded={!!statusMenu} onclick={(event) => (statusMenu = statusMenu ? null : event.currentTarget)}>
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.looksConnected ? chat.status : "offline"} />
       <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>

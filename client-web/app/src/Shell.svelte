@@ -49,8 +49,10 @@
   import { words as attention } from "./texts/attention.js";
   import { directoryTexts } from "./texts/directory.js";
   import { words } from "./texts/list.js";
+  import { views } from "./views/views.svelte.js";
 
   resumeLastRoom();
+  views.followRoute();
   onMount(() => {
     void update.begin();
     notifier.begin();
@@ -60,7 +62,7 @@
     void attachments.begin();
   });
 
-  type DialogName = "find" | "browse" | "new" | "direct" | "people" | "profile" | "inbox" | "saved" | "threads" | "keys" | "invite";
+  type DialogName = "find" | "browse" | "new" | "direct" | "people" | "profile" | "keys" | "invite";
   let dialog = $state<DialogName | null>(null);
   const route = $derived(router.current);
   const close = () => (dialog = null);
@@ -77,7 +79,7 @@
   /** Where the page for administrators returns to. */
   let lastHref = "#/";
   $effect(() => {
-    if (route.page !== "admin") lastHref = route.page === "room" ? roomHref(route.room) : "#/";
+    if (route.page !== "admin") lastHref = route.page === "room" ? roomHref(route.room) : views.backHref;
     else if (!isAdministering && chat.started) {
       chat.tell(t.onlyAdministrators);
       router.replace(lastHref);
@@ -105,10 +107,10 @@
     ] satisfies Command[]),
     { name: directoryTexts.notes, icon: "edit", run: () => chat.writeTo(chat.me!).catch(chat.tellError) },
     ...(chat.isRestricted ? [] : [{ name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") } satisfies Command]),
-    { name: attention.inbox, icon: "inbox", run: () => (dialog = "inbox") },
-    ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
+    { name: attention.inbox, icon: "inbox", run: () => views.open("inbox") },
+    ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => views.open("threads") } satisfies Command] : []),
     { name: t.searchMessages, icon: "search", run: () => searchPanel.open("") },
-    { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
+    { name: t.savedMessages, icon: "bookmark", run: () => views.open("saved") },
     { name: words.markAllRead, icon: "check", run: markAllRead },
     { name: words.keys, icon: "keys", run: () => (dialog = "keys") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
@@ -119,14 +121,20 @@
 
   const toggle = (name: DialogName) => (dialog = dialog === name ? null : name);
 
+  function toggleInbox() {
+    close();
+    if (views.current === "inbox" && document.activeElement?.closest(".list-view")) views.close();
+    else views.open("inbox");
+  }
+
   function onkeydown(event: KeyboardEvent) {
     const { key, altKey, shiftKey, ctrlKey, metaKey } = event;
     const isFree = !document.querySelector("dialog[open]");
     if (isShortcut(event, "k")) toggle("find");
-    else if (isShortcut(event, "j")) toggle("inbox");
+    else if (isShortcut(event, "j")) toggleInbox();
     // Many layouts have the slash only with Shift.
     else if (isShortcut(event, "/") || (key === "/" && (ctrlKey || metaKey) && !altKey)) toggle("keys");
-    else if (isFree && !event.defaultPrevented && altKey && (key === "ArrowDown" || key === "ArrowUp")) sidebar?.step(key === "ArrowDown" ? 1 : -1, shiftKey);
+    else if (isFree && !event.defaultPrevented && altKey && (key === "ArrowDown" || key === "ArrowUp")) (views.list ?? sidebar)?.step(key === "ArrowDown" ? 1 : -1, shiftKey);
     else if (isFree && shiftKey && key === "Escape") markAllRead();
     else return;
     event.preventDefault();
@@ -155,12 +163,21 @@
     </main>
   {/await}
 {:else}
-<div class="shell" class:inside={route.page !== "rooms"} class:searching={searchPanel.text !== null}>
+<div class="shell" class:inside={route.page !== "rooms"} class:viewing={!!views.current} class:listing={route.page === "view"} class:searching={searchPanel.text !== null}>
   <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
+  {#if views.current === "inbox"}<Inbox title={attention.inbox} />{/if}
+  {#if views.current === "threads"}<Inbox title={t.threads} only="thread" />{/if}
+  {#if views.current === "saved"}<Inbox title={t.savedMessages} only="saved" />{/if}
   {#if route.page === "room"}
     {#key route.room}<RoomView room={route.room} thread={route.thread ?? null} target={route.seq} />{/key}
   {:else if route.page === "invite"}
     {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
+  {:else if route.page === "view"}
+    <main class="nothing soft">
+      <Icon name="message" size={40} />
+      <p>{attention.chooseItem}</p>
+      <p class="tiny"><kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {words.does.openItem}</p>
+    </main>
   {:else}
     <main class="nothing">
       <WelcomeSlot />
@@ -195,15 +212,13 @@
 {#if dialog === "direct"}<NewMessageDialog onclose={close} />{/if}
 {#if dialog === "people"}<DirectoryDialog onclose={close} />{/if}
 {#if dialog === "profile"}<SettingsDialog onclose={close} />{/if}
-{#if dialog === "inbox"}<Inbox filter="all" onclose={close} />{/if}
-{#if dialog === "threads"}<Inbox filter="thread" onclose={close} />{/if}
-{#if dialog === "saved"}<Inbox filter="saved" onclose={close} />{/if}
 {#if dialog === "keys"}<KeysDialog onclose={close} />{/if}
 {#if dialog === "invite"}{#await loadInvitation() then loaded}{#if loaded}<loaded.default onclose={close} />{/if}{/await}{/if}
 
 <style>
-  .shell { display: grid; grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); height: 100dvh; }
-  .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr) minmax(300px, 26%); }
+  .shell { --lists: min(17rem, 34vw); display: grid; grid-template-columns: var(--lists) minmax(0, 1fr); height: 100dvh; }
+  .viewing { --lists: min(17rem, 34vw) min(25rem, 30vw); }
+  .shell.searching { grid-template-columns: var(--lists) minmax(0, 1fr) minmax(300px, 26%); }
   .nothing { display: flex; flex-direction: column; align-items: center; justify-content: center; gap: var(--s3); padding: var(--s4); text-align: center; }
   .whole { height: 100dvh; }
   .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
@@ -213,10 +228,21 @@
   .offer { pointer-events: auto; }
   .offer .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
   @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
-  @media (max-width: 62.5em) { .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); } }
+  /* Where the conversation would become too narrow, a view takes the place of the sidebar. */
+  @media (max-width: 100em) {
+    .viewing.searching { --lists: min(25rem, 34vw); }
+    .viewing.searching :global(.sidebar) { display: none; }
+  }
+  @media (max-width: 70em) {
+    .viewing { --lists: min(25rem, 42vw); }
+    .viewing :global(.sidebar) { display: none; }
+  }
+  @media (max-width: 62.5em) { .shell.searching { grid-template-columns: var(--lists) minmax(0, 1fr); } }
   @media (max-width: 45em) {
     .shell, .shell.searching { grid-template-columns: minmax(0, 1fr); }
-    .shell:not(.inside) :global(main) { display: none; }
+    .shell:not(.inside) :global(main), .listing main { display: none; }
+    /* It keeps its layout, and with that its scroll position. */
+    .shell:not(.listing) :global(.list-view) { position: fixed; inset: 0; visibility: hidden; }
     .shell.inside :global(.sidebar) { display: none; }
     .keys { display: none; }
   }

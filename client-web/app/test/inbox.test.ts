@@ -1,6 +1,7 @@
 import type { Entry, FollowedThread, InboxItem, ListedRoom } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { itemsOf, type Filter, type Sources } from "../src/inbox/items.js";
+import { itemsOf, type Filter, type Item, type Sources } from "../src/inbox/items.js";
+import { InboxOrder } from "../src/inbox/order.js";
 
 const room = (id: string, more: Partial<ListedRoom> = {}) => ({ id, role: "member", head: 20, read_seq: 10, unread: 0, mentions: 0, last: null, ...more }) as ListedRoom;
 const entry = (seq: number, more: Partial<Entry> = {}): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text: "x" }, ...more });
@@ -10,7 +11,7 @@ const thread = (last: number, read_seq: number): FollowedThread => ({ room: "yar
 
 /** The keys of the items; those of new ones end with a star. */
 const shown = (filter: Filter, sources: Partial<Sources>): string[] =>
-  itemsOf(filter, { me: "ada", listed: [], rooms: [room("yard")], threads: [], saved: [], reactionsSeen: 0, countFor: ({ mentions }) => mentions, ...sources })
+  itemsOf(filter, { me: "ada", listed: [], rooms: [room("yard")], threads: [], drafts: [], opened: new Set(), saved: [], reactionsSeen: 0, countFor: ({ mentions }) => mentions, ...sources })
     .map(({ key, isNew }) => `${key}${isNew ? "*" : ""}`);
 
 test("a mention is new until the read mark of its room or its thread has passed it", () => {
@@ -40,4 +41,25 @@ test("reactions are new until they were seen, and rooms that the user has left h
 test("the new mentions of one room stay together, the oldest first", () => {
   const listed = [mention(entry(15)), mention(entry(13), "shed"), mention(entry(11))];
   expect(shown("mention", { rooms: [room("yard"), room("shed")], listed })).toEqual(["mention yard 11*", "mention yard 15*", "mention shed 13*"]);
+});
+
+test("an item that was opened stays when it is read or answered", () => {
+  const threads = [{ ...thread(5, 5), last: { ...inThread(5), from: "ada" } }];
+  expect(shown("all", { threads })).toEqual([]);
+  expect(shown("all", { threads, opened: new Set(["room yard", "thread yard 1"]) })).toEqual(["room yard", "thread yard 1"]);
+});
+
+test("a thread with a draft is listed once, whether the user follows it or not", () => {
+  const drafts = [{ room: "yard", root: 1 }, { room: "yard", root: 7 }, { room: "left", root: 2 }];
+  expect(shown("thread", { threads: [thread(5, 5)], drafts })).toEqual(["thread yard 7", "thread yard 1"]);
+});
+
+test("reading moves no item, arrivals come first, and older pages come last", () => {
+  const order = new InboxOrder();
+  const item = (name: string): Item => ({ key: name[0]!, kind: "thread", room: room("yard"), entry: entry(Number(name[0])), isNew: name.endsWith("*") });
+  const ordered = (names: string, current?: string): string => order.of(names.split(" ").map(item), current).map(({ key }) => key).join(" ");
+  expect(ordered("3* 5 4")).toBe("3 5 4");
+  expect(ordered("5 4 3")).toBe("3 5 4");
+  expect(ordered("6* 7 5 4 3 1")).toBe("6 7 3 5 4 1");
+  expect(ordered("6* 5* 4* 7 3 1", "5"), "unread again, and 5 is open").toBe("4 6 7 3 5 1");
 });

@@ -169,7 +169,7 @@ test("who follows a thread is notified of replies in it, until they are read", a
   await grace.rest.post(id, { kind: "reply", target: root.seq, body: inThread({ text: "in the thread" }) });
   await until(() => page.evaluate(() => localStorage.getItem("shown")!.includes("Rear Admiral in Harbour: in the thread")), "the notification");
   await page.getByRole("button", { name: /^Threads.*1 unread/ }).click();
-  await page.getByRole("dialog", { name: "Inbox" }).getByRole("button", { name: /in the thread/ }).click();
+  await page.getByRole("region", { name: "Threads" }).getByRole("button", { name: /in the thread/ }).click();
   await page.getByRole("complementary", { name: "Thread" }).getByText("in the thread").waitFor();
   await until(async () => (await notifications()) === 0, "the end of the notification");
 });

@@ -240,7 +240,7 @@ describe("the present", () => {
     await ada.hears(/at ten\s*\(edited\)/, page);
     await page.keyboard.press("Control+k");
     await page.getByRole("option", { name: "Saved messages" }).click();
-    await page.getByRole("dialog").getByText("at ten").waitFor();
+    await page.getByRole("region", { name: "Saved messages" }).getByText("at ten").waitFor();
     await page.close();
     await ada.page.bringToFront();
   });

@@ -36,7 +36,7 @@ afterAll(async () => {
 const counts = (count: number) => until(async () => Number(/^\((\d+)\)/.exec(await ada.page.title())?.[1] ?? 0) === count, `${count} in the title`);
 const announces = (text: string) => ada.page.locator("[data-announcer]", { hasText: text }).waitFor({ state: "attached" });
 const hasDot = async () => (await ada.page.locator('link[rel="icon"]').getAttribute("href"))!.startsWith("data:image/png");
-const inbox = () => ada.page.getByRole("dialog", { name: "Inbox" });
+const inbox = () => ada.page.getByRole("region", { name: "Inbox" });
 
 test("a reply, a mention in a thread, an invitation and a direct message all count, and are announced", async () => {
   const { seq } = (await linus.rest.room(yard)).last!;
@@ -83,7 +83,6 @@ test("the inbox is worked through by keyboard, and all devices agree on what is 
 
   await page.reload();
   await ada.ready();
-  await page.getByRole("button", { name: "Inbox" }).click();
   await inbox().getByRole("button", { name: /reacted with/ }).waitFor();
   expect(await inbox().getByRole("button", { name: /^New:/ }).count()).toBe(0);
   await inbox().getByRole("button", { name: /are you in/ }).click();

@@ -189,9 +189,10 @@ test("a thread is read beside the room, and its followers hear of replies", asyn
   await threads.click();
   await accessible(grace, "the list of threads");
   await grace.shot("threads");
-  await page.getByRole("dialog", { name: "Inbox" }).getByRole("button", { name: /Who brings the sails/ }).click();
+  await page.getByRole("region", { name: "Threads" }).getByRole("button", { name: /Who brings the sails/ }).click();
   await panel(grace).getByText("I do").waitFor();
   await page.getByRole("button", { name: /^Threads$/ }).waitFor();
+  await page.getByRole("button", { name: "Close “Threads”" }).click();
   await panel(grace).getByLabel("Show it in the room, too").check();
   await reply(grace, "Thank you");
   await panel(ada).getByText("Thank you", { exact: true }).waitFor();

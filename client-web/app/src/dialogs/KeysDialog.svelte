@@ -16,7 +16,10 @@
         [does.find, control, "K"], [does.inbox, control, "J"], [does.step, alt, "↑ ↓"], [does.unread, alt, shift, "↑ ↓"],
         [words.markAllRead, shift, "Esc"], [does.keys, control, "/"], [does.close, "Esc"],
       ]],
-      [keyGroups.inbox, [[does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"]]],
+      [keyGroups.inbox, [
+        [does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"],
+        [does.openItem, alt, "↑ ↓"], [does.openNew, alt, shift, "↑ ↓"], [does.toList, "Esc"],
+      ]],
       [keyGroups.list, [[does.step, "↑ ↓"], [does.menu, "Tab", "Enter"], [does.favourite, alt, shift, "↑ ↓"]]],
       [keyGroups.writing, [
         [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ # : /"], [does.messages, shift, "Tab"],

@@ -1,11 +1,13 @@
 <script lang="ts">
-  import { bodyOf, type Entry } from "@rookery/sdk";
+  import { bodyOf, mentionsOf, threadOf, type Entry } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { gist, gistOf } from "../lib/messages/gist.js";
   import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
   import Count from "../list/Count.svelte";
   import Avatar from "../parts/Avatar.svelte";
+  import DraftMark from "../parts/DraftMark.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/attention.js";
   import type { Item } from "./items.js";
@@ -13,49 +15,50 @@
   /** The content of an item's button. */
   let { item }: { item: Item } = $props();
   const { kind, room, entry, target, count = 0, isNew } = $derived(item);
-  const saved = $derived(kind === "saved" ? chat.log(room.id).quotation(item.seq!) : undefined);
+  const saved = $derived(kind === "saved" || kind === "draft" ? chat.log(room.id).quotation(item.seq!) : undefined);
   const from = $derived(kind === "invitation" ? room.invited_by?.id : (entry ?? saved)?.from);
   const profile = $derived(kind === "invitation" ? room.invited_by : from ? chat.profile(from) : undefined);
   const textOf = (message: Entry): string => (message.masked ? t.messageDeleted : gistOf(message));
 
   const [did, text] = $derived.by((): [string, string] => {
     switch (kind) {
-      case "mention": return [words.mentioned, textOf(entry!)];
+      case "mention": return [mentionsOf(entry!).room && !mentionsOf(entry!).users.includes(chat.me?.id ?? "") ? words.mentionedEverybody : words.mentioned, textOf(entry!)];
       case "reply": return [words.replied, textOf(entry!)];
       case "thread": return [words.repliedInThread, textOf(entry!)];
       case "reaction": return [words.reacted(bodyOf(entry!, "reaction")?.emoji ?? "…"), ""];
       case "invitation": return [from ? words.invites : "", words.invitationTo(isolated(chat.title(room)))];
-      case "room": return ["", count === room.unread && room.last && !room.last.sealed ? textOf(room.last) : words.newMessages(count)];
+      case "room": return ["", (!count || count === room.unread) && room.last && !room.last.sealed ? textOf(room.last) : count ? words.newMessages(count) : ""];
+      case "draft":
       case "saved": return ["", saved === undefined ? t.moment : !saved ? t.messageGone : saved.masked ? t.messageDeleted : gist(saved.text, saved.files)];
     }
   });
   const at = $derived(kind === "room" ? room.last?.at : entry?.at);
+  const root = $derived(kind === "thread" ? item.seq : entry && threadOf(entry));
 </script>
 
 {#if isNew}<span class="unseen">{words.isNew}</span>{/if}
 <span class="face">
   {#if from}<Avatar name={profile?.display_name ?? ""} colour={profile?.colour ?? chat.colour(from)} avatar={profile?.avatar} />{:else}<RoomSign {room} size={room.peer || room.people ? "normal" : "small"} />{/if}
 </span>
-<span class="grow">
-  <span class="soft about">
-    <bdi class="who">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</bdi>
-    {did}
-    {#if from && kind !== "invitation" && !room.peer}{words.inRoom(isolated(chat.title(room)))}{/if}
-  </span>
+<span class="grow body">
+  <span class="who cut" dir="auto">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</span>
+  <span class="soft about">{did} {#if from && kind !== "invitation" && !room.peer}{words.inRoom(isolated(chat.title(room)))}{/if}</span>
   {#if target}<span class="target soft cut" dir="auto">{textOf(target)}</span>{/if}
-  {#if text}<span class="text" dir="auto">{text}</span>{/if}
-</span>
-<span class="end">
-  {#if at}<span class="soft tiny">{shortMoment(at)}</span>{/if}
-  {#if count}<Count {count} label={t.unread} isForMe />{:else if isNew}<span class="dot"></span>{/if}
+  {#if text}<span class="text" dir="auto">{kind === "room" && !count && room.last?.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text}</span>{/if}
+  <span class="end soft">
+    {#if kind === "draft" || (root && threadDrafts.has(room.id, root))}<DraftMark />{/if}
+    {#if at}<span class="tiny">{shortMoment(at)}</span>{/if}
+    {#if count}<Count {count} label={t.unread} isForMe />{:else if isNew}<span class="dot"></span>{/if}
+  </span>
 </span>
 
 <style>
   .face { display: grid; place-items: center; flex: none; width: 36px; height: 36px; }
-  .about { display: block; overflow-wrap: anywhere; }
-  .who { color: var(--ink); font-weight: 650; }
+  .body { display: grid; grid-template-columns: minmax(0, 1fr) auto; column-gap: var(--s2); }
+  .about, .target, .text { grid-column: 1 / -1; overflow-wrap: anywhere; }
+  .who { font-size: 0.875rem; font-weight: 650; }
   .target { margin-block: 2px; padding-inline-start: var(--s2); border-inline-start: 2px solid var(--line); }
-  .text { display: -webkit-box; overflow: hidden; font-size: var(--text-l); overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 2; line-clamp: 2; }
-  .end { display: grid; gap: var(--s1); justify-items: end; flex: none; }
+  .text { display: -webkit-box; overflow: hidden; font-size: var(--text-l); -webkit-box-orient: vertical; -webkit-line-clamp: 2; line-clamp: 2; }
+  .end { display: flex; grid-area: 1 / 2; align-items: center; gap: var(--s2); }
   .dot { width: 0.625rem; height: 0.625rem; margin: 0.3125rem; border-radius: 50%; background: var(--accent); forced-color-adjust: none; }
 </style>

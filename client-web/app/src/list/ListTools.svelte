@@ -3,37 +3,43 @@
   import { t } from "../lib/settings/language.svelte.js";
   import { layout } from "../lib/rooms/layout.svelte.js";
   import { markAllRead } from "../lib/rooms/unread.js";
-  import Icon from "../parts/Icon.svelte";
+  import type { View } from "../lib/navigation/route.svelte.js";
+  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
+  import DraftMark from "../parts/DraftMark.svelte";
+  import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words as attention } from "../texts/attention.js";
   import { words } from "../texts/list.js";
+  import { views } from "../views/views.svelte.js";
   import ArchivedDialog from "./ArchivedDialog.svelte";
   import Count from "./Count.svelte";
   import MenuItem from "./MenuItem.svelte";
   import SectionDialog from "./SectionDialog.svelte";
 
   /** What stays in sight above the rooms: the inbox, the filter and the list's menu. */
-  let { onopen }: { onopen: (what: "inbox" | "threads" | "keys") => void } = $props();
+  let { onopen }: { onopen: (what: "keys") => void } = $props();
   let anchor = $state<HTMLElement | null>(null);
   let isCreating = $state(false);
   let showsArchived = $state(false);
   const onclose = () => (anchor = null);
+  const hasDrafts = $derived(threadDrafts.hidden.some(({ room }) => chat.room(room)?.role));
 </script>
 
-{#snippet entry(what: "inbox" | "threads", name: string, count: number)}
-  <button class="entry" class:unread={count > 0} type="button" onclick={() => onopen(what)}>
-    <span class="sign"><Icon name={what === "inbox" ? "inbox" : "thread"} size={16} /></span><span class="grow cut">{name}</span>
+{#snippet entry(view: View, icon: IconName, name: string, count: number)}
+  <button class="entry" class:unread={count > 0} type="button" aria-current={views.current === view ? "page" : undefined} onclick={() => views.open(view)}>
+    <span class="sign"><Icon name={icon} size={16} /></span><span class="grow cut">{name}</span>
+    {#if view === "threads" && hasDrafts}<DraftMark />{/if}
     {#if count}<Count {count} label={t.unread} isForMe />{/if}
   </button>
 {/snippet}
 
 <div class="tools">
-  {@render entry("inbox", attention.inbox, chat.badge)}
+  {@render entry("inbox", "inbox", attention.inbox, chat.badge)}
   <button class="icon-button small" type="button" aria-label={words.onlyUnread} title={words.onlyUnread} aria-pressed={layout.isUnreadOnly} onclick={() => layout.toggleFilter()}><Icon name="filter" size={16} /></button>
   <button class="icon-button small" type="button" aria-label={words.listOptions} title={words.listOptions} aria-haspopup="menu" aria-expanded={!!anchor}
     onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>
 </div>
-{#if chat.threads.hasAny}<div class="tools">{@render entry("threads", t.threads, chat.unreadThreads.length)}</div>{/if}
+{#if chat.threads.hasAny || hasDrafts}<div class="tools">{@render entry("threads", "thread", t.threads, chat.unreadThreads.length)}</div>{/if}
 
 {#if anchor}
   <Popover {anchor} label={words.listOptions} {onclose}>
@@ -52,6 +58,7 @@
   .tools { display: flex; align-items: center; flex: none; margin: 0 var(--s2); padding-inline-end: 2px; }
   .entry { display: flex; align-items: center; gap: var(--s2); flex: 1; min-width: 0; min-height: var(--row); padding: 0 var(--s2); border: 0; border-radius: var(--radius); background: none; color: var(--soft); font-size: 0.875rem; text-align: start; }
   .entry:hover { background: var(--press); }
+  .entry[aria-current] { background: var(--accent-wash); color: var(--ink); }
   .unread .cut { color: var(--ink); font-weight: 650; }
   .sign { display: grid; place-items: center; width: 22px; flex: none; }
   [aria-pressed="true"] { background: var(--accent-wash); }

@@ -13,9 +13,12 @@
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import { isUnread } from "../lib/rooms/unread.js";
   import { archivedLabel } from "../lib/rooms/archived.js";
+  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
+  import DraftMark from "../parts/DraftMark.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/list.js";
+  import { views } from "../views/views.svelte.js";
   import Count from "./Count.svelte";
 
   let { room, isCurrent, hasMenu, onmenu, onkeydown }: {
@@ -40,6 +43,10 @@
     return last.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text;
   });
 
+  function onclick({ ctrlKey, metaKey, shiftKey, defaultPrevented }: MouseEvent) {
+    if (views.current && !ctrlKey && !metaKey && !shiftKey && !defaultPrevented) views.closeAt(roomHref(room.id));
+  }
+
   function oncontextmenu(event: MouseEvent & { currentTarget: HTMLElement }) {
     event.preventDefault();
     onmenu(event.currentTarget);
@@ -47,14 +54,14 @@
 </script>
 
 <div class="row" class:open={hasMenu}>
-  <a href={roomHref(room.id)} class="room" class:unread={isUnread(room)} aria-current={isCurrent ? "page" : undefined} data-for-me={forMe + threads || undefined} draggable="false"
-    {onkeydown} {oncontextmenu} {@attach longPress((link) => onmenu(link))}>
+  <a href={roomHref(room.id)} class="room" class:unread={isUnread(room)} aria-current={isCurrent && !views.current ? "page" : undefined} data-for-me={forMe + threads || undefined} draggable="false"
+    {onclick} {onkeydown} {oncontextmenu} {@attach longPress((link) => onmenu(link))}>
     <RoomSign {room} />
     <span class="grow">
       <span class="name cut" dir="auto">{title}{#if doing}<span class="doing">{` · ${doing.text}`}</span>{/if}</span>
       <span class="last cut" class:remark dir="auto">{remark || preview}</span>
     </span>
-    {#if !isCurrent && (drafts.has(room.id) || attachments.of(room.id).length)}<span title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
+    {#if (!isCurrent && (drafts.has(room.id) || attachments.of(room.id).length)) || threadDrafts.has(room.id)}<DraftMark />{/if}
     {@render chat.encryption?.listMark(room)}
     {#if isMuted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
     {#if threads}<span title={words.unreadInThreads}><Icon name="thread" size={13} /><span class="unseen">{words.unreadInThreads}</span></span>{/if}

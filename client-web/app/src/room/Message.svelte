@@ -25,6 +25,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { mayEdit } from "../lib/messages/editing.js";
   import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
+  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
   import { claimsOf } from "../lib/messages/claims.js";
   import { continuesInCode, cutOffNote } from "../lib/messages/cutoff.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
@@ -59,6 +60,7 @@
     /** In a room that the user has not joined, no message is active, and the Tab key stops at all links. */
     isPreview?: boolean;
   } = $props();
+  const hasDraft = $derived(threads && threadDrafts.has(room, line.seq));
 
   let article: HTMLElement;
   const me = $derived(chat.me?.id ?? "");
@@ -157,8 +159,8 @@
         {/each}
       </ul>
     {/if}
-    {#if threads && line.thread}
-      <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{t.replies(line.thread.replies)}</strong>{#if line.thread.at}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
+    {#if threads && (line.thread || hasDraft)}
+      <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{[line.thread && t.replies(line.thread.replies), hasDraft && t.hasDraft].filter(Boolean).join(" · ")}</strong>{#if line.thread?.at}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
     {/if}
     {#if wasUnfinished && !progress}{@render footer()}{/if}
   </div>

@@ -524,6 +524,8 @@
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
         {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
         {:else if thread && (line.beginning || thread.failed)}<div class="start"></div>
+        {:else if shown.blank && timeline.incarnation === null}
+          <p class="mark soft" role="status">{words.notLoaded}{#if source.failed}{" "}<button class="link" type="button" onclick={retry}>{t.tryAgain}</button>{/if}</p>
         {:else if line.beginning && isEmbedded}<p class="mark soft">{t.beginningOfChat}</p>
         {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />
         {:else if source.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>

@@ -10,6 +10,7 @@
   import Popover from "../parts/Popover.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { directoryTexts as words } from "../texts/directory.js";
+  import BackLink from "./BackLink.svelte";
 
   let { room, showsMembers, onopen }: {
     room: ListedRoom; showsMembers: boolean; onopen: (what: "pins" | "files" | "invite" | "members" | "room") => void;
@@ -51,7 +52,7 @@
 </script>
 
 <header>
-  <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
+  <BackLink />
   {#if conversation || (room.avatar && !room.archived)}<span class="sign"><RoomSign {room} size="normal" /></span>{/if}
   <div class="grow">
     <h1 class="cut" dir="auto">{chat.title(room)}</h1>
@@ -78,12 +79,12 @@
   h1 { font-size: var(--text-xl); letter-spacing: 0; }
   p { font-size: var(--text-m); line-height: 1.3; }
   .archived { margin-inline-end: var(--s2); padding: 0 6px; border-radius: 4px; background: var(--warn-wash); color: var(--warn); font-size: var(--text-s); font-weight: 600; }
-  .back, .menu { display: none; }
+  .menu { display: none; }
   @container (max-width: 30rem) { .action { display: none; } .menu { display: inline-grid; } }
   @container (max-width: 16rem) { .sign { display: none; } }
   @media (max-width: 45em) {
     header { gap: 0; padding: 0 var(--s1); }
     .action { display: none; }
-    .back, .menu { display: inline-grid; }
+    .menu { display: inline-grid; }
   }
 </style>

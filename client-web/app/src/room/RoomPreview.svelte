@@ -9,9 +9,9 @@
   import type { Shown } from "../lib/timeline/past.js";
   import { ThreadPages } from "../lib/threads/threadpages.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
-  import Icon from "../parts/Icon.svelte";
   import { directoryTexts as words } from "../texts/directory.js";
   import Events from "./Events.svelte";
+  import BackLink from "./BackLink.svelte";
   import Message, { type MessageActions } from "./Message.svelte";
 
   /** A public room that the user has not joined, as it was when they opened it. `target`: the message that the URL names. */
@@ -65,7 +65,7 @@
 
 <section aria-label={chat.title(room)}>
   <header>
-    <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
+    <BackLink />
     <div class="grow">
       <h1 class="cut" dir="auto">{chat.title(room)}</h1>
       <p class="soft cut" dir="auto">{[room.member_count && t.members(room.member_count), room.topic].filter(Boolean).join(" · ")}</p>
@@ -111,6 +111,5 @@
   .more { display: block; width: fit-content; margin: var(--s3) auto; }
   .replies { margin-inline-start: calc(var(--gutter) + var(--s3)); border-inline-start: 2px solid var(--line); }
   .offer { display: flex; flex-wrap: wrap; align-items: center; justify-content: center; gap: var(--s2) var(--s4); margin: var(--s3) var(--s4) var(--s4); padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); text-align: center; overflow-wrap: anywhere; }
-  .back { display: none; }
-  @media (max-width: 45em) { header { padding-inline-start: var(--s1); } .back { display: inline-grid; } }
+  @media (max-width: 45em) { header { padding-inline-start: var(--s1); } }
 </style>

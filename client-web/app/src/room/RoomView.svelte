@@ -1,6 +1,6 @@
 <script lang="ts">
   import { Refusal, type Id, type MyRoom, type Seq } from "@rookery/sdk";
-  import { untrack } from "svelte";
+  import { tick, untrack } from "svelte";
   import { MediaQuery } from "svelte/reactivity";
   import FilesDialog from "../dialogs/FilesDialog.svelte";
   import GroupDialog from "../dialogs/GroupDialog.svelte";
@@ -10,16 +10,18 @@
   import { chat } from "../lib/chat.svelte.js";
   import { absenceOf } from "../lib/people/profiles.js";
   import { invitedIn, isConversation, isReadable, isReadOnly } from "../lib/rooms/conversations.js";
+  import { focusField } from "../lib/composer/fields.js";
   import { isolated } from "../lib/markup/direction.js";
   import { dropZone } from "../lib/files/drop.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { fieldsOf, reason } from "../lib/errors/reasons.js";
-  import { roomHref, router } from "../lib/navigation/route.svelte.js";
+  import { roomHref, router, threadHref } from "../lib/navigation/route.svelte.js";
   import { typingIn } from "../lib/people/typing.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import WelcomeSlot from "../parts/WelcomeSlot.svelte";
+  import { views } from "../views/views.svelte.js";
   import Composer from "./Composer.svelte";
   import Members from "./Members.svelte";
   import MessageList from "./MessageList.svelte";
@@ -101,24 +103,41 @@
   });
   const isLocked = $derived(!!listed && !!chat.encryption?.hidesMessages(listed));
   const narrow = new MediaQuery("max-width: 45em");
-  /** On a phone, a thread fills the screen. */
-  const isCovered = $derived(thread !== null && !isLocked && narrow.current);
+  /** On a phone and beside a view, a thread takes the place of its room. */
+  const isCovered = $derived(thread !== null && !isLocked && (narrow.current || !!views.current));
 
   /** The entry of the history before this one is the room without a thread. */
   let isAboveRoom = false;
+  let isClosing = false;
   let threadBefore = untrack(() => thread);
   $effect.pre(() => {
     void router.current;
     // An entry that has a state was reached with Back or Forward.
     isAboveRoom = threadBefore === null && thread !== null && target === undefined && history.state === null;
-    threadBefore = thread;
+    if (thread === null && threadBefore !== null && isClosing) void tick().then(focusField);
+    [threadBefore, isClosing] = [thread, false];
   });
 
   function closeThread() {
+    isClosing = true;
+    // The user came for the thread, and the room's messages stay unread.
+    if (`${views.opened?.href}/`.startsWith(`${threadHref(id, thread!)}/`)) router.go(views.backHref);
     // On a phone, Back would otherwise open the thread again.
-    if (isCovered && isAboveRoom) router.back();
+    else if (isCovered && isAboveRoom) router.back();
     else router.go(roomHref(id));
-    if (!matchMedia("(pointer: coarse)").matches) composer?.focus();
+  }
+
+  /** Escape leaves what is open, unless something inside has used the key, for example to cancel a reply. */
+  function onkeydown(event: KeyboardEvent) {
+    if (event.key !== "Escape" || event.shiftKey || event.defaultPrevented || document.querySelector("dialog[open], [popover]")) return;
+    if (event.target !== document.body && !(event.target as Element).closest("main, .sidebar")) return;
+    if (thread !== null) closeThread();
+    else if (panel) {
+      panel = false;
+      focusField();
+    } else if (views.current) views.open(views.current);
+    else return;
+    event.preventDefault();
   }
 
   /** The title of a group names them, but they read only what is written after they have joined. */
@@ -127,7 +146,9 @@
   const absence = $derived(listed && absenceOf(chat.peerOf(listed)));
 </script>
 
-<main class="room" class:wide={panel && !conversation} class:reading={thread !== null && !isLocked}>
+<svelte:window {onkeydown} />
+
+<main class="room" class:wide={panel && !conversation && !isCovered} class:reading={thread !== null && !isLocked && !isCovered}>
   {#if listed && isMember}
     <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
       {#if dropping && !readOnly}<DropNote />{/if}
@@ -151,7 +172,7 @@
       {/if}
       <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>
-    {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} onclose={closeThread} />{/key}
+    {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} coversRoom={isCovered} onclose={closeThread} />{/key}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}
     {#if dialog === "invite"}<InviteDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "files"}<FilesDialog room={listed} onclose={() => (dialog = null)} />{/if}
@@ -184,7 +205,7 @@
 </main>
 
 <style>
-  .room { --gutter: calc(var(--author) + var(--s4)); display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
+  .room { --gutter: calc(var(--author) + var(--s4)); position: relative; display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
   .room.wide { grid-template-columns: minmax(0, 1fr) min(18rem, 30vw); }
   .room.reading { grid-template-columns: minmax(0, 1fr) minmax(20rem, 32%); }
   .talk { position: relative; display: flex; flex-direction: column; min-height: 0; min-width: 0; }

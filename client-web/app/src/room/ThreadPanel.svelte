@@ -3,20 +3,24 @@
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
+  import { isolated } from "../lib/markup/direction.js";
   import { dropZone } from "../lib/files/drop.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { Intent } from "../lib/timeline/lines.js";
   import { ThreadSource } from "../lib/threads/threadsource.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import Icon from "../parts/Icon.svelte";
+  import NewsCount from "../parts/NewsCount.svelte";
+  import { words } from "../texts/attention.js";
   import Composer from "./Composer.svelte";
   import MessageList from "./MessageList.svelte";
   import ReadOnlyNote from "./ReadOnlyNote.svelte";
 
   /** `root`: the first message of the thread. Another thread needs another component. `target`: the reply that the URL names. */
-  let { room, root, target, timeline, pending, onclose }: {
-    room: ListedRoom; root: Seq; target: Seq | undefined; timeline: Timeline; pending: PendingMessage[]; onclose: () => void;
+  let { room, root, target, timeline, pending, coversRoom, onclose }: {
+    room: ListedRoom; root: Seq; target: Seq | undefined; timeline: Timeline; pending: PendingMessage[]; coversRoom: boolean; onclose: () => void;
   } = $props();
 
   const thread = untrack(() => new ThreadSource(room.id, root, () => timeline));
@@ -50,15 +54,16 @@
   const begin = (intent: Intent) => composer?.begin(intent.type === "edit" ? intent : { ...intent, type: "new" });
 </script>
 
-<aside aria-label={t.thread} data-pane {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
+<aside class:covers={coversRoom} aria-label={t.thread} data-pane {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
   {#if dropping && composer}<DropNote />{/if}
   <header>
     <div class="grow">
-      <h2>{t.thread}</h2>
-      <p class="soft cut"><bdi>{chat.title(room)}</bdi></p>
+      <h2 aria-level={coversRoom ? 1 : undefined}>{t.thread}</h2>
+      <p class="soft cut">{#if coversRoom}<a href={roomHref(room.id, root)} title={words.showInRoom}>{words.inRoom(isolated(chat.title(room)))}</a>{:else}<bdi>{chat.title(room)}</bdi>{/if}</p>
     </div>
     <button class="button small" type="button" title={t.followHelp} disabled={thread.following === null} onclick={follow}><span class="cut">{thread.following ? t.unfollow : t.follow}</span></button>
     <button class="icon-button" type="button" aria-label={t.closeThread} title={t.close} onclick={onclose}><Icon name="close" /></button>
+    <NewsCount />
   </header>
   <div class="phone-note"><ConnectionNote /></div>
   <MessageList bind:this={messages} {room} {thread} {timeline} {pending} {target} onbegin={begin} onwrite={() => composer?.focus()} />
@@ -73,8 +78,6 @@
   header p { font-size: var(--text-m); line-height: 1.3; }
   .phone-note { display: none; }
   @media (max-width: 62.5em) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(26.25rem, 100vw); box-shadow: var(--shadow); } }
-  @media (max-width: 45em) {
-    aside { width: 100vw; border: 0; }
-    .phone-note { display: block; }
-  }
+  .covers { position: absolute; inset: 0; z-index: 5; width: auto; border: 0; box-shadow: none; }
+  @media (max-width: 45em) { .phone-note { display: block; } }
 </style>

@@ -63,6 +63,11 @@ class Drafts {
     return !!text.trim() || !!edit;
   }
 
+  /** The places for which `has` is true. */
+  get places(): string[] {
+    return [...this.#drafts.keys()].filter((place) => this.has(place));
+  }
+
   change(place: string, change: Partial<Draft>): void {
     const draft = { ...this.get(place), ...change };
     this.#put(place, draft);

@@ -21,6 +21,13 @@ export function takesTyping(field: HTMLTextAreaElement): () => void {
   return () => void (fields = fields.filter((one) => one !== field));
 }
 
+const currentField = (): HTMLTextAreaElement | undefined => fields.findLast((one) => !one.disabled && !one.closest("[inert]"));
+
+/** Focuses the field that typed keys would go to, except on a touch screen, whose keyboard would cover the messages. */
+export function focusField(): void {
+  if (!matchMedia("(pointer: coarse)").matches) currentField()?.focus({ preventScroll: true });
+}
+
 function used({ target }: Event): void {
   const field = fields.find((one) => one.closest(PANE)?.contains(target as Node));
   if (field) fields = [...fields.filter((one) => one !== field), field];
@@ -41,7 +48,7 @@ function onkeydown(event: KeyboardEvent): void {
   if (NAVIGATION.test(event.key)) isFocusIncidental = false;
   const { target } = event;
   if (event.defaultPrevented || !(target instanceof Element) || target.closest(TAKES_KEYS) || !isWriting(event) || document.querySelector(ON_TOP)) return;
-  const field = fields.findLast((one) => !one.disabled && !one.closest("[inert]"));
+  const field = currentField();
   if (!field) return;
   // The browser gives the character to the element that has the focus after this event.
   field.focus({ preventScroll: true });

@@ -37,6 +37,11 @@ class Attachments {
   /** One choice after the other, so that the limits count the files that are still being cleaned. */
   #adding: Promise<unknown> = Promise.resolve();
 
+  /** The places that have files. */
+  get places(): string[] {
+    return [...this.#chosen.keys()].filter((place) => this.of(place).length > 0);
+  }
+
   of(place: string): readonly Attachment[] {
     return this.#chosen.get(place) ?? [];
   }

@@ -1,5 +1,6 @@
 /** Opens the page in the room in which the user was last. */
 import { chat } from "../chat.svelte.js";
+import { isNarrow } from "../page/platform.js";
 import { account, INTERRUPTED_AT } from "../storage/account.js";
 import { keepLastRoom, lastRoom } from "./places.js";
 import { roomHref, router, threadHref } from "./route.svelte.js";
@@ -15,6 +16,8 @@ export function resumeLastRoom(): void {
   const mayResume = router.current.page === "rooms" && !chat.permissions.needs_setup;
   if (mayResume && typeof interrupted === "string") router.replace(interrupted);
   else if (mayResume && exists && !location.hash) router.replace(last.thread ? threadHref(last.room, last.thread) : roomHref(last.room));
+  // A link or a notification opens a window without a history.
+  if (isNarrow() && (mayResume || history.length === 1)) addWayBack();
 
   const route = $derived(router.current);
   const isMember = $derived(route.page === "room" && !!chat.room(route.room)?.role);
@@ -33,4 +36,13 @@ export function resumeLastRoom(): void {
     if (rooms.some(({ id, role }) => id === kept.room && role)) listed = kept.room;
     else if (!chat.rookery.hasMoreRooms || listed === kept.room) keepLastRoom(null);
   }));
+}
+
+/** Puts the room list, and the room of a thread, into the history before the current page. Back would otherwise leave the application. */
+function addWayBack(): void {
+  const [route, { hash }] = [router.current, location];
+  if (route.page !== "room" && route.page !== "view") return;
+  history.replaceState(null, "", "#/");
+  if (route.page === "room" && route.thread) history.pushState(null, "", roomHref(route.room));
+  history.pushState(null, "", hash);
 }

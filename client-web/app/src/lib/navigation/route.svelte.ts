@@ -33,6 +33,10 @@ export interface RoomRoute {
   seq?: Seq;
 }
 
+/** The lists that stay beside a conversation: see `views/views.svelte.ts`. */
+export const VIEWS = ["inbox", "threads", "saved"] as const;
+export type View = (typeof VIEWS)[number];
+
 export type Route =
   | AdminRoute
   | MailLinkRoute
@@ -41,6 +45,8 @@ export type Route =
   /** Approves the sign-in of another device. */
   | { page: "device"; code?: string }
   | { page: "rooms" }
+  /** A view without a conversation. */
+  | { page: "view"; view: View }
   /** With the token of the setup link until the administrator's account exists. */
   | { page: "setup"; token?: string }
   | RoomRoute
@@ -63,7 +69,8 @@ export function parseRoute(hash: string): Route {
   if (page === "sign-in" && room) return { page, token: decoded(room) };
   if (page === "device") return room ? { page, code: decoded(room) } : { page };
   if (page === "admin") return adminRoute(room, rest);
-  return { page: "rooms" };
+  const view = VIEWS.find((one) => one === page);
+  return view ? { page: "view", view } : { page: "rooms" };
 }
 
 function roomRoute(room: Id, seq = "", thread = ""): RoomRoute {
@@ -94,6 +101,8 @@ export const roomHref = (room: Id, seq?: Seq): string => (seq === undefined ? `#
 
 /** The address of the thread that begins with the message `root`, or of a reply in it. */
 export const threadHref = (room: Id, root: Seq, reply?: Seq): string => [roomHref(room), "thread", root, reply].filter(Boolean).join("/");
+
+export const viewHref = (view: View): string => `#/${view}`;
 
 /** The address of the page for administrators, of one of its sections, or of a user or room there. */
 export const adminHref = (section?: AdminSection, id?: Id): string => ["#/admin", section, id].filter(Boolean).join("/");

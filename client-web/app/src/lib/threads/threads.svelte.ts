@@ -1,5 +1,5 @@
 /** The threads that the user follows: always those with unread replies, and the others when the user looks at them. */
-import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
+import { threadOf, type Entry, type FollowedThread, type Id, type Rookery, type Seq } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { isEmbedded } from "../page/host.js";
 import { preferences } from "../settings/preferences.svelte.js";
@@ -42,6 +42,8 @@ export class Threads {
       this.#timers.clear();
       if (state === "ready") this.#soon("unread", () => this.#loadUnread());
     });
+    rookery.on("news", ({ room, entries }) => this.#heard(room, entries));
+    rookery.timelines.on("entries", ({ room, entries }) => this.#heard(room, entries.filter(({ from }) => from === rookery.me)));
     rookery.on("threads", (heads) => {
       for (const { room, root, head, read } of heads) {
         if (read !== undefined) this.#readUpto(room, root, read);
@@ -122,10 +124,21 @@ export class Threads {
     return this.#followed?.find((thread) => thread.room === room && thread.root.seq === root);
   }
 
+  /** The event `threads` has only the position of a reply. As on the server, whoever replies has read the thread. */
+  #heard(room: Id, entries: readonly Entry[]): void {
+    for (const last of entries) {
+      const known = this.find(room, threadOf(last) ?? 0);
+      if (!known) continue;
+      // A reply that was loaded with the list may have been edited since.
+      if (last.seq >= known.last.seq && last.at > known.last.at) this.#replace(known, { last });
+      if (last.from === this.rookery.me) this.#readUpto(room, known.root.seq, last.seq);
+    }
+  }
+
   #replied(room: Id, root: Seq, head: Seq): void {
     const known = this.find(room, root);
     // One that has unread replies stays in the list as it is, so that a busy thread costs no requests.
-    if (known?.unread) this.#replace(known, { unread: known.unread + 1, last: { ...known.last, seq: head } });
+    if (known?.unread) this.#replace(known, { unread: known.unread + 1, last: { ...known.last, seq: Math.max(head, known.last.seq) } });
     else if (head > (known?.read_seq ?? 0)) this.#loadSoon(room, root);
   }
 

@@ -1,0 +1,117 @@
+/** Loads the mentions, replies and reactions of the inbox page by page, and keeps them current from the connection's events. */
+import { isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type Rookery, type Seq } from "@rookery/sdk";
+import { isRoomMention, readRoomMentions, searchRoomMentions } from "./roommentions.js";
+
+/** Pages that one call requests while all of them are empty. */
+const MOST_EMPTY_PAGES = 5;
+/** Rooms whose unread messages are read for mentions of everybody. The inbox shows each further room with its count. */
+const MOST_READ_ROOMS = 10;
+
+/** Undefined before the first page, and null after the last. */
+type Cursor = string | null | undefined;
+
+const keyOf = ({ room, entry }: InboxItem): string => `${room} ${entry.seq}`;
+
+/** See the top of this file. */
+export class InboxFeed {
+  /** The newest first. */
+  items = $state.raw<readonly InboxItem[]>([]);
+  failure = $state.raw<unknown>(null);
+  /** The search has failed or is incomplete, so mentions of everybody that were read may be missing. */
+  lacksRoomMentions = $state(false);
+  #next = $state<Cursor>();
+  #nextHits = $state<Cursor>();
+  /** Loads run one at a time, because they share the cursors. */
+  #queue: Promise<void> = Promise.resolve();
+
+  constructor(private readonly rookery: Rookery) {}
+
+  get hasMore(): boolean {
+    return !!(this.#next || this.#nextHits || this.failure);
+  }
+
+  /** Replaces the items by the first page. Those that arrive meanwhile stay. */
+  load(): Promise<void> {
+    return this.#run(async () => {
+      const outdated = new Set(this.items);
+      this.#next = this.#nextHits = undefined;
+      const page = await this.#nextPage();
+      const unread = await this.#unreadRoomMentions(page);
+      this.items = this.items.filter((item) => !outdated.has(item));
+      this.#put([...unread, ...page]);
+    });
+  }
+
+  loadMore(): Promise<void> {
+    return this.#next === undefined ? this.load() : this.#run(async () => this.#put(await this.#nextPage()));
+  }
+
+  /** Adds new mentions, and follows edits and deletions, until the returned function is called. */
+  follow(): () => void {
+    const { rookery } = this;
+    const stops = [
+      rookery.on("news", ({ room, entries }) => void this.#add(room, entries)),
+      rookery.timelines.on("entries", ({ room, entries }) => void this.#change(room, entries)),
+      rookery.connection.on("frame", (frame) => void (frame.type === "latest" && this.#change(frame.room, frame.entries))),
+    ];
+    return () => stops.forEach((stop) => stop());
+  }
+
+  #run(load: () => Promise<void>): Promise<void> {
+    return (this.#queue = this.#queue.then(load).then(() => void (this.failure = null), (error: unknown) => void (this.failure = error)));
+  }
+
+  async #nextPage(): Promise<InboxItem[]> {
+    let listed: InboxItem[] = [];
+    for (let pages = 0; pages < MOST_EMPTY_PAGES && this.#next !== null && !listed.length; pages++) {
+      const { items, next = null } = await this.rookery.rest.inbox(this.#next);
+      [listed, this.#next] = [items, next];
+    }
+    if (this.#nextHits === null) return listed;
+    const known = this.#nextHits ? [...this.items, ...listed] : listed;
+    const found = await searchRoomMentions(this.rookery, known, this.#nextHits).catch(() => null);
+    [this.#nextHits, this.lacksRoomMentions] = [found?.next ?? null, !found?.complete];
+    return [...(found?.items ?? []), ...listed];
+  }
+
+  /** Reads the rooms that count more mentions than `known` has. */
+  async #unreadRoomMentions(known: readonly InboxItem[]): Promise<InboxItem[]> {
+    const { rooms, me } = this.rookery;
+    const lacking = rooms.filter(({ id, durability, mentions, read_seq }) => durability === "durable"
+      && mentions > known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length);
+    return (await Promise.all(lacking.slice(0, MOST_READ_ROOMS).map((room) => readRoomMentions(this.rookery, room).catch(() => [])))).flat();
+  }
+
+  async #add(room: Id, entries: readonly Entry[]): Promise<void> {
+    const { me } = this.rookery;
+    const mentions = entries.filter((entry) => mentionsOf(entry).users.includes(me) || isRoomMention(entry, me));
+    if (!mentions.length || this.rookery.room(room)?.durability !== "durable") return;
+    this.#put(mentions.map((entry) => ({ kind: "mention", room, entry })));
+    const replies = mentions.filter((entry) => entry.target !== undefined && threadOf(entry) === null);
+    const targets = await this.#messages(room, replies.map(({ target }) => target!));
+    this.#put(this.items.flatMap((item) => {
+      const target = replies.includes(item.entry) && targets.find(({ seq, from }) => seq === item.entry.target && from === me);
+      return target ? { ...item, kind: "reply" as const, target } : [];
+    }));
+  }
+
+  /** The messages are requested, because an edit may be encrypted, or older than the item. */
+  async #change(room: Id, entries: readonly Entry[]): Promise<void> {
+    const shown = new Set(this.items.flatMap((item) => (item.room === room ? [item.entry.seq, item.target?.seq] : [])));
+    const changed = await this.#messages(room, entries.flatMap(({ kind, target }) => ((kind === "edit" || kind === "deletion") && target && shown.has(target) ? target : [])));
+    if (!changed.length) return;
+    const current = (message: Entry): Entry => changed.find(({ seq }) => seq === message.seq) ?? message;
+    this.items = this.items
+      .map((item) => (item.room === room ? { ...item, entry: current(item.entry), ...(item.target && { target: current(item.target) }) } : item))
+      .filter(({ entry }) => !entry.masked);
+  }
+
+  /** After a failure, the next `load` corrects the items. */
+  async #messages(room: Id, seqs: readonly Seq[]): Promise<Entry[]> {
+    return seqs.length ? this.rookery.rest.messages(room, [...new Set(seqs)]).then(({ items }) => items, () => []) : [];
+  }
+
+  #put(items: readonly InboxItem[]): void {
+    this.items = [...new Map([...this.items, ...items].map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
+  }
+}
