@@ -75,6 +75,9 @@ pub(crate) fn with_emoji(text: &str) -> String {
     // The parser tells no positions: each name is numbered, and the numbers are looked for in what it has found.
     let mark = |index: usize| format!("\u{e000}{index}\u{e000}");
     let numbered = replace_names(text, |index, _| Some(mark(index)));
+    if numbered == text {
+        return numbered;
+    }
     let verbatim = [markup::code(&numbered), markup::links(&numbered)].concat().join(" ");
     replace_names(text, |index, emoji| (!verbatim.contains(&mark(index))).then(|| emoji.to_owned()))
 }
@@ -84,14 +87,19 @@ fn replace_names(text: &str, replace: impl Fn(usize, &str) -> Option<String>) ->
     let mut parts = text.split(':').peekable();
     let mut all = parts.next().unwrap_or_default().to_owned();
     let mut index = 0;
+    let mut named_until = 0;
     while let Some(part) = parts.next() {
-        // Within a word, colons are part of something else.
-        let may_begin = all.chars().next_back().is_none_or(|char| !char.is_alphanumeric());
-        let emoji = parts.peek().filter(|_| may_begin).and_then(|_| emojis::get_by_shortcode(part));
+        // Within a word, a path or an identifier, colons are part of something else.
+        let may_begin = named_until == all.len()
+            || !all.ends_with(|char: char| char.is_alphanumeric() || ":/".contains(char));
+        let may_end =
+            parts.peek().is_some_and(|next| !next.starts_with(|char: char| char.is_ascii_alphanumeric()));
+        let emoji = emojis::get_by_shortcode(part).filter(|_| may_begin && may_end);
         match emoji {
             Some(emoji) => {
                 index += 1;
                 all.push_str(&replace(index, emoji.as_str()).unwrap_or_else(|| format!(":{part}:")));
+                named_until = all.len();
                 all.push_str(parts.next().unwrap_or_default());
             }
             None => {

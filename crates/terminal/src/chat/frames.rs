@@ -11,7 +11,10 @@ use protocol::{
 };
 use serde_json::Value;
 
-use super::state::{ChatState, Output, Request};
+use super::{
+    completion::with_emoji,
+    state::{ChatState, Output, Request},
+};
 use crate::{log::text_of, rooms};
 
 /// Somebody who is typing is shown for so long.
@@ -169,7 +172,7 @@ impl ChatState {
         // Old messages that a reconnect brings are no news.
         let is_recent = now.wrapping_add(self.server_offset).saturating_sub(entry.at) < 60_000;
         if (is_mentioned || room.is_conversation()) && !has_focus && is_recent {
-            let text = markup::plain(&text_of(&body.parse::<Value>().unwrap_or_default()));
+            let text = markup::plain(&with_emoji(&text_of(&body.parse::<Value>().unwrap_or_default())));
             let (title, name) = (room.title(), self.name_of(entry.from).to_owned());
             self.tell(if title == name {
                 format!("{name}: {text}")

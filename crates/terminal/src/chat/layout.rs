@@ -18,6 +18,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
 use super::{
+    completion::with_emoji,
     paragraphs::{Paragraph, paragraphs, wrap},
     state::{ChatState, reason},
     streamed::end_note,
@@ -358,7 +359,7 @@ fn gist(message: &ShownMessage) -> String {
     message
         .body
         .as_ref()
-        .map_or_else(String::new, |body| text_with_files(&markup::plain(&message.text), body))
+        .map_or_else(String::new, |body| text_with_files(&markup::plain(&with_emoji(&message.text)), body))
 }
 
 /// The same person always has the same colour.

@@ -8,6 +8,7 @@ use ratatui::{
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
+use super::completion::with_emoji;
 use crate::text::lines;
 
 /// Chinese and Japanese punctuation that never begins a line.
@@ -31,7 +32,7 @@ impl Paragraph {
 
 /// The paragraphs of a message. The first one stands behind the name of the author.
 pub(super) fn paragraphs(text: &str) -> Vec<Paragraph> {
-    let blocks = markup::parse(text);
+    let blocks = markup::parse(&with_emoji(text));
     let mut all = of_blocks(&blocks);
     // Lines that are aligned with each other begin below the name.
     if all.len() > 1
@@ -193,6 +194,12 @@ mod tests {
         assert_eq!(wrapped("24. one two\n31. *x*", 8, 4), ["", "24. one ", "    two", "31. x"]);
         assert_eq!(wrapped("```\nif a:\n\t*b*\n```", 20, 4), ["", "if a:", "    *b*"]);
         assert_eq!(wrapped("a|b\n-|-\n1|2", 20, 4), ["", "a | b", "1 | 2"]);
+    }
+
+    #[test]
+    fn names_of_emoji_are_shown_as_emoji_outside_code() {
+        assert_eq!(wrapped("**done :tada:** `:tada:` 10:100:1", 40, 0), ["done 🎉 :tada: 10:100:1"]);
+        assert_eq!(wrapped("a::b::c /:a:/ :a:b :tada::tada:", 40, 0), ["a::b::c /:a:/ :a:b 🎉🎉"]);
     }
 
     #[test]
