@@ -21,6 +21,8 @@ export class InboxFeed {
   lacksRoomMentions = $state(false);
   #next = $state<Cursor>();
   #nextHits = $state<Cursor>();
+  /** The server's inbox leaves these users out, but the other sources don't. */
+  #blocked = new Set<Id>();
   /** Loads run one at a time, because they share the cursors. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -35,6 +37,7 @@ export class InboxFeed {
     return this.#run(async () => {
       const outdated = new Set(this.items);
       this.#next = this.#nextHits = undefined;
+      this.#blocked = new Set((await this.rookery.rest.blocks()).items.map(({ id }) => id));
       const page = await this.#nextPage();
       const unread = await this.#unreadRoomMentions(page);
       this.items = this.items.filter((item) => !outdated.has(item));
@@ -112,6 +115,7 @@ export class InboxFeed {
   }
 
   #put(items: readonly InboxItem[]): void {
-    this.items = [...new Map([...this.items, ...items].map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
+    const all = [...this.items, ...items].filter(({ entry }) => !this.#blocked.has(entry.from));
+    this.items = [...new Map(all.map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
   }
 }

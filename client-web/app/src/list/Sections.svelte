@@ -13,6 +13,7 @@
   import { settings } from "../lib/settings/settings.svelte.js";
   import { hasUnreadMessages, isUnread } from "../lib/rooms/unread.js";
   import { words } from "../texts/list.js";
+  import { views } from "../views/views.svelte.js";
   import MoreRooms from "./MoreRooms.svelte";
   import OffScreen from "./OffScreen.svelte";
   import OlderUnread from "./OlderUnread.svelte";
@@ -21,7 +22,7 @@
   import SectionDialog from "./SectionDialog.svelte";
   import SectionHeading from "./SectionHeading.svelte";
 
-  let { current, onopen }: { current: Id | null; onopen: (what: "browse" | "new" | "direct" | "threads") => void } = $props();
+  let { current, onopen }: { current: Id | null; onopen: (what: "browse" | "new" | "direct") => void } = $props();
 
   /** After a key or a touch, the list stands still this long. */
   const HOLD_MS = 3_000;
@@ -96,7 +97,7 @@
     if (lacksUnread()) await loadUnread(() => !!find());
     const next = find();
     if (next) router.go(roomHref(next.id));
-    else if (chat.unreadThreads.length) onopen("threads");
+    else if (chat.unreadThreads.length) views.open("threads");
     else chat.tell(words.allRead);
   }
 
