@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
+import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -46,10 +47,12 @@ function withServer(mode: string): ViteUserConfig {
   };
 }
 
-/** Four kinds of tests: `unit` needs only Python, `integration` a server, `services` also code generators, `browser` a server and Chromium or Firefox. */
+/** `unit` tests need only Python, and all others a server: `services` also code generators, `browser` Chromium or Firefox, and `webkit` WebKitGTK. */
 export default defineConfig(({ mode }) => {
-  if (["integration", "services", "browser"].includes(mode)) return withServer(mode);
+  if (["integration", "services", "browser", "webkit"].includes(mode)) return withServer(mode);
   return {
+    // For tests that render components to text.
+    plugins: [svelte({ configFile: here("svelte.config.js") })],
     resolve: { alias },
     // For `npm run echo-bot`.
     server: { fs: { allow: [".", "../examples"] } },

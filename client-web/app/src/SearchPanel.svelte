@@ -14,6 +14,7 @@
   import { isSearchPrivate, MessageSearch, searchPanel, type FoundOrder } from "./lib/search/search.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
+  import NewsCount from "./parts/NewsCount.svelte";
   import RoomSign from "./parts/RoomSign.svelte";
   import { searchTexts as words } from "./texts/search.js";
 
@@ -157,6 +158,7 @@
     <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength={Math.max(0, 500 - prefix.length)} enterkeyhint="search" autocomplete="off" autocapitalize="none" spellcheck="false" {oninput}
       aria-autocomplete="list" aria-controls={choices.all.length ? id : undefined} aria-activedescendant={choices.all.length ? `${id}-${choices.at}` : undefined} />
     <button class="icon-button" type="button" aria-label={t.closeSearch} title={t.close} onclick={onclose}><Icon name="close" /></button>
+    <NewsCount />
   </header>
   <div class="filters">
     {#each searchPanel.filters.filter((filter) => !(filter in words.filters)) as filter (filter)}

@@ -117,6 +117,22 @@ test("Escape closes a thread, and its draft is marked", async () => {
   await hasFocus(item(ada, /Nice weather/));
 });
 
+test("a screen reader hears a repeated message, and a mention while a dialog is open", async () => {
+  const { page } = ada;
+  await page.getByRole("link", { name: /^Hall/ }).click();
+  await answer("Message to Hall", "How is the build?");
+  const spoken = page.locator("main [aria-live=polite] > :not([data-heard])", { hasText: "build failed" });
+  for (let times = 0; times < 2; times++) {
+    await post(asGrace, hall, "build failed", {});
+    await spoken.evaluate((element) => element.setAttribute("data-heard", ""));
+  }
+  await page.keyboard.press("Control+/");
+  await post(asGrace, hall, "@ada fixed", { users: [asAda.me] });
+  await page.locator("dialog [aria-live=polite]", { hasText: "grace in Hall: @ada fixed" }).waitFor();
+  await page.keyboard.press("Escape");
+  await page.locator(":not(dialog) > [data-announcer]").waitFor({ state: "attached" });
+});
+
 test("on a phone, Back leads from the last room to the room list, and from an item to the inbox", async () => {
   const { page } = grace;
   await page.goto("about:blank");

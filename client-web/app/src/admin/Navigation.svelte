@@ -4,6 +4,7 @@
   import { adminHref, type AdminSection } from "../lib/navigation/route.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import Icon from "../parts/Icon.svelte";
+  import NewsCount from "../parts/NewsCount.svelte";
   import { admin } from "./admin.svelte.js";
   import AdminIcon from "./parts/AdminIcon.svelte";
   import { byMessage } from "./reports/grouping.js";
@@ -19,6 +20,7 @@
 <div class="side">
   <header>
     <button class="icon-button" type="button" onclick={onclose} aria-label={t.backToRooms} title={t.backToRooms}><Icon name="back" /></button>
+    <NewsCount always />
     <p class="grow"><strong class="cut">{t.administration}</strong><span class="cut soft tiny" dir="auto">{chat.server.name ?? "Rookery"}</span></p>
   </header>
   <ConnectionNote />

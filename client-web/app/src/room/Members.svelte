@@ -14,6 +14,7 @@
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
+  import NewsCount from "../parts/NewsCount.svelte";
   import Popover from "../parts/Popover.svelte";
   import WithoutOwner from "../parts/WithoutOwner.svelte";
 
@@ -124,6 +125,7 @@
     <h2 class="grow">{t.memberList} <span class="soft">{(complete ? members.length : (room.member_count ?? members.length)).toLocaleString(language.locale)}</span></h2>
     {#if admin && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
     <button class="icon-button" type="button" aria-label={t.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
+    <NewsCount />
   </header>
   <div class="search"><input class="input" type="search" aria-label={t.searchMembers} placeholder={t.searchMembers} bind:value={text} autocomplete="off" spellcheck="false" /></div>
   {#if failure}<p class="note danger">{reason(failure)}</p>{/if}

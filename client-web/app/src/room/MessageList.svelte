@@ -6,6 +6,8 @@
   import { unfurlerOf } from "../lib/messages/unfurlers.js";
   import { cutOffNote } from "../lib/messages/cutoff.js";
   import { gist } from "../lib/messages/gist.js";
+  import { modals } from "../lib/navigation/layers.js";
+  import { announcingLists, Arrivals, isAnnouncing } from "../lib/timeline/arrivals.js";
   import { estimateHeight } from "../lib/timeline/estimates.js";
   import { focusedElement, isEmbedded } from "../lib/page/host.js";
   import { dayName, t } from "../lib/settings/language.svelte.js";
@@ -78,7 +80,9 @@
   let found = $state<Seq | null>(null);
   let hasFocus = $state(document.hasFocus());
   const focused = $derived(hasFocus && !isCovered);
-  let spoken = $state("");
+  /** Each object gets a new element, so that the same words are spoken again. */
+  let spoken = $state.raw({ text: "" });
+  const arrivals = new Arrivals();
 
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => source.takeUnread()));
@@ -153,9 +157,9 @@
     if (!placed) return;
     const [known, end, grown] = [lines.list.length, lines.end, growing];
     const from = lines.update(shown, options());
-    if (known > 0 && from >= known) announce(known);
     // Such as a message that was deleted.
-    else if (from < known) spoken = "";
+    if (from < known) spoken = { text: "" };
+    announce(arrivals.take(lines.list, from, shown, live));
     growing = lines.unfinished(unfinished ?? []);
     // A new message stands above the unfinished ones, which may fill the screen.
     if (!place && known > 0 && scroller.atEnd && (grown.length || growing.length)) {
@@ -176,14 +180,22 @@
   }
 
   /** Tells screen readers what others have just said. The list itself is silent: it renders old messages, too. */
-  function announce(from: number) {
-    const news = lines.list.slice(from).filter((line): line is MessageLine => line.type === "message" && line.from !== me);
+  function announce(arrived: MessageLine[]) {
+    // A reply that the room shows, too, is left to its open thread.
+    const news = arrived.filter((line) => line.from !== me && (thread || !line.root || !isAnnouncing(room.id, line.root)));
     const newest = news.slice(-3).map((line) => {
       const note = cutOffNote(line.body);
       return `${chat.author(line.from)}: ${gist(line.text, line.files)}${note && ` (${note})`}`;
     });
-    if (news.length) spoken = newest.concat(news.length > newest.length ? t.andMore(news.length - newest.length) : []).join("\n");
+    if (news.length) spoken = { text: newest.concat(news.length > newest.length ? t.andMore(news.length - newest.length) : []).join("\n") };
   }
+
+  // Screen readers ignore a list below a thread or a dialog, and a list of old messages gets no new ones.
+  $effect(() => {
+    if (isEmbedded || isCovered || modals.size > 0 || shown.hasNewer) return;
+    announcingLists.add(source.key);
+    return () => void announcingLists.delete(source.key);
+  });
 
   // Opens the list where the history, the address, the last visit or the unread messages say, and follows the address later.
   let route: Route | undefined;
@@ -537,7 +549,7 @@
   {#if !scroller.atEnd && scroller.rendered.length}
     <button class="button end" type="button" onclick={toNews}><Icon name="down" size={16} />{source.unreadCount > 0 ? t.newCount(source.unreadCount) : t.jumpToNewest}</button>
   {/if}
-  <div class="unseen" aria-live="polite">{spoken}</div>
+  <div class="unseen" aria-live="polite">{#key spoken}<div>{spoken.text}</div>{/key}</div>
 </div>
 
 {#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.pages.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}

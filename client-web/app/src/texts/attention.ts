@@ -20,6 +20,7 @@ const en = {
   chooseItem: "Choose an item to read and answer it here.",
   showInRoom: "Show this thread's first message in the room",
   newForYou: (count: number) => `${count} new for you`,
+  moreForYou: (count: number) => `${count} more in your inbox`,
   onlyUnreadRoomMentions: {
     search: "The server's search is unavailable or incomplete, so mentions of everybody that you have read may be missing.",
     encrypted: "In encrypted rooms, mentions of everybody are listed only until you have read them.",
@@ -73,6 +74,7 @@ const de: typeof en = {
   chooseItem: "Wähle einen Eintrag, um ihn hier zu lesen und zu beantworten.",
   showInRoom: "Die erste Nachricht dieses Threads im Raum zeigen",
   newForYou: (count) => `${count} neu für dich`,
+  moreForYou: (count) => `Noch ${count} in deinem Eingang`,
   onlyUnreadRoomMentions: {
     search: "Die Suche des Servers ist nicht verfügbar oder unvollständig. Deshalb können gelesene Nachrichten an alle fehlen.",
     encrypted: "In verschlüsselten Räumen stehen Nachrichten an alle nur hier, bis du sie gelesen hast.",

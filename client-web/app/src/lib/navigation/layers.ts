@@ -1,4 +1,5 @@
 /** On a phone, Back closes what is open on top: each layer is an entry of the browser's history. What fills the window does so everywhere. */
+import { SvelteSet } from "svelte/reactivity";
 import { focusedElement, isEmbedded } from "../page/host.js";
 import { isNarrow } from "../page/platform.js";
 import { router } from "./route.svelte.js";
@@ -37,13 +38,18 @@ export function layer(onback: () => void, always = false): () => void {
   };
 }
 
+/** The open dialogs, the topmost last. */
+export const modals = new SvelteSet<HTMLDialogElement>();
+
 /** Opens a dialog as a layer. Returns what has to be called when it has closed, which gives the keyboard back. */
 export function modal(dialog: HTMLDialogElement, onback: () => void, always = false): () => void {
   const before = focusedElement();
   dialog.showModal();
+  modals.add(dialog);
   const closed = layer(onback, always);
   return () => {
     closed();
+    modals.delete(dialog);
     if (before instanceof HTMLElement && before.isConnected) before.focus({ preventScroll: true });
   };
 }

@@ -4,6 +4,7 @@
  */
 import { isMentioned, isOnlyInThread, threadOf, type Entry, type Id, type Millis, type MyRoom, type Seq } from "@rookery/sdk";
 import { words } from "../../texts/attention.js";
+import { announcements } from "./announcements.svelte.js";
 import { isQuiet, isWanted } from "./attention.js";
 import { authorName } from "../messages/author.js";
 import { chat } from "../chat.svelte.js";
@@ -13,6 +14,7 @@ import { closeNotifications, notifications } from "./notifications.svelte.js";
 import { ownName } from "../page/place.js";
 import { roomHref, router, threadHref } from "../navigation/route.svelte.js";
 import { playSound, wantsSound } from "./sound.js";
+import { isAnnouncing } from "../timeline/arrivals.js";
 import { steadyNow } from "../time/steady.js";
 import { browser, serviceWorker, workerRegistration } from "../storage/storage.js";
 
@@ -23,8 +25,6 @@ const GRACE_MS = 1_500;
 const MAX_LETTERS = 200;
 /** Messages in quick succession sound once. */
 const SOUND_EVERY_MS = 2_000;
-/** An announcement stays in the page this long, which is enough for screen readers to queue it. */
-const ANNOUNCED_MS = 7_000;
 
 /** What the service worker needs after a click, and the next tab to close the notification. */
 interface NotificationData {
@@ -51,11 +51,8 @@ class Notifier {
   #shown = new Map<Id, { seq: Seq; thread?: Seq }>();
   /** There was a message to show, but the user has not been asked yet: a good moment for that. */
   missed = $state(false);
-  /** For screen readers. Without an entry, it is an invitation or a reply in a thread. */
-  announced = $state.raw<{ room: Id; entry?: Entry } | null>(null);
-  #announcedTimer: ReturnType<typeof setTimeout> | undefined;
-  /** The last entry of each room that `news` has reported. */
-  #reported = new Map<Id, Seq>();
+  /** The last reply of each thread that `news` has reported. */
+  #reported = new Map<string, Seq>();
   #invitations = new Set<Id>();
   #soundedAt = -Infinity;
 
@@ -81,9 +78,8 @@ class Notifier {
     });
     notifications.begin(chat.rookery);
     serviceWorker()?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
-      const { current } = router;
       if (data.open) router.go(data.open);
-      if (data.shows) ports[0]?.postMessage(current.page === "room" && current.room === data.shows);
+      if (data.shows) ports[0]?.postMessage(isOpen(data.shows));
       if (data.pushed) this.#shown.set(data.pushed.room, { seq: data.pushed.seq });
       if (data.expired) notifications.subscribe();
     });
@@ -101,15 +97,18 @@ class Notifier {
     const room = chat.rookery.room(id);
     const now = Date.now();
     const isFollowed = (one: Entry) => !!chat.threads.find(id, threadOf(one) ?? 0);
-    const entry = room && entries.findLast((one) => isWanted(one, room, notifications.of(id), chat.rookery.me, now, isFollowed(one)));
-    if (!entry || isSilent(now)) return;
-    const thread = isOnlyInThread(entry) ? threadOf(entry)! : undefined;
-    this.#reported.set(id, entry.seq);
-    if (!isOpen(id, thread)) this.#announce({ room: id, entry });
+    const wanted = room ? entries.filter((one) => isWanted(one, room, notifications.of(id), chat.rookery.me, now, isFollowed(one))) : [];
+    if (!room || !wanted.length || isSilent(now)) return;
+    for (const entry of wanted) {
+      const root = threadOf(entry);
+      if (root) this.#reported.set(`${id} ${root}`, entry.seq);
+      if (!(root && isAnnouncing(id, root)) && (isOnlyInThread(entry) || !isAnnouncing(id))) announcements.add({ room: id, entry });
+    }
     await grace();
     // A thread that the user does not follow has no read mark. A mention makes the user follow it.
-    const followed = isFollowed(entry) || isMentioned(chat.rookery.me, entry) ? thread : undefined;
-    if (isUnread(id, entry.seq, followed) && this.#alert()) await this.#show(room, entry, followed);
+    const followed = (one: Entry) => (isOnlyInThread(one) && (isFollowed(one) || isMentioned(chat.rookery.me, one)) ? threadOf(one)! : undefined);
+    const entry = wanted.findLast((one) => isUnread(id, one.seq, followed(one)));
+    if (entry && this.#alert()) await this.#show(room, entry, followed(entry));
   }
 
   /** For the replies that `news` has not reported, such as the first one to a message of the user. */
@@ -118,8 +117,8 @@ class Notifier {
     const room = chat.rookery.room(id);
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await grace();
-    if ((this.#reported.get(id) ?? 0) >= seq || !isUnread(id, seq, root)) return;
-    if (!isOpen(id, root)) this.#announce({ room: id });
+    if ((this.#reported.get(`${id} ${root}`) ?? 0) >= seq || !isUnread(id, seq, root)) return;
+    if (!isAnnouncing(id, root)) announcements.add({ room: id });
     if (!this.#alert()) return;
     const page = await chat.rookery.rest.entries(id, { after: seq - 1 }, 1).catch(() => null);
     const entry = page?.entries[0];
@@ -136,18 +135,12 @@ class Notifier {
   async #notifyInvited(room: MyRoom): Promise<void> {
     const { id, invited_by } = room;
     if (isSilent(Date.now()) || isOpen(id)) return;
-    this.#announce({ room: id });
+    announcements.add({ room: id });
     await grace();
     if (!this.#invitations.has(id) || !this.#alert()) return;
     const data: NotificationData = { open: roomHref(id), seq: 0 };
     this.#shown.set(id, data);
     await showNotification(words.invitationTo(chat.title(room)), { body: invited_by ? t.invitedBy(invited_by.display_name) : "", tag: id, data });
-  }
-
-  #announce(news: { room: Id; entry?: Entry }): void {
-    clearTimeout(this.#announcedTimer);
-    this.announced = news;
-    this.#announcedTimer = setTimeout(() => (this.announced = null), ANNOUNCED_MS);
   }
 
   /** Plays the sound. Returns whether this tab also shows a notification. */
@@ -191,11 +184,7 @@ const grace = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 
 
 const invitations = (): MyRoom[] => chat.rookery.rooms.filter(({ role }) => !role);
 
-/** Whether this tab shows a room or its thread, whose message list announces new messages itself. */
-function isOpen(room: Id, thread?: Seq): boolean {
-  const { current } = router;
-  return current.page === "room" && current.room === room && (thread === undefined || current.thread === thread);
-}
+const isOpen = (room: Id): boolean => router.current.page === "room" && router.current.room === room;
 
 /** Whether the user wants no notifications now. */
 const isSilent = (now: Millis): boolean => chat.status === "dnd" || isQuiet(notifications.quiet, new Date(now));

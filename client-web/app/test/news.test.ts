@@ -1,0 +1,215 @@
+/**
+ * Every kind of event against every place that shows it. The application's state, notifier and components are real, and are rendered to
+ * text. The test takes the part of the server and of the SDK's counting.
+ */
+import { inThread, isMentioned, isOnlyInThread, threadOf, withMentions, type Entry, type FollowedThread, type ListedRoom, type OwnProfile, type RookeryEvents } from "@rookery/sdk";
+import { render } from "svelte/server";
+import { beforeEach, describe, expect, test, vi } from "vitest";
+import { InboxFeed } from "../src/inbox/feed.svelte.js";
+import { itemsOf } from "../src/inbox/items.js";
+import { chat } from "../src/lib/chat.svelte.js";
+import { notifications } from "../src/lib/notifications/notifications.svelte.js";
+import { notifier } from "../src/lib/notifications/notifier.svelte.js";
+import { playSound } from "../src/lib/notifications/sound.js";
+import { announcingLists } from "../src/lib/timeline/arrivals.js";
+import ListTools from "../src/list/ListTools.svelte";
+import RoomRow from "../src/list/RoomRow.svelte";
+import Announcer from "../src/parts/Announcer.svelte";
+import BackLink from "../src/room/BackLink.svelte";
+
+const notify = vi.hoisted(() => {
+  vi.useFakeTimers();
+  const Notification = Object.assign(vi.fn(), { permission: "granted" });
+  const addEventListener = () => {};
+  const page = { Notification, localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
+  return Notification;
+});
+vi.mock("../src/lib/notifications/sound.js", () => ({ wantsSound: () => true, playSound: vi.fn() }));
+// Only the build has the list of emoji.
+vi.mock("../src/lib/composer/emoji.svelte.js", () => ({ shortcodes: { replace: (text: string) => text } }));
+
+const { rookery } = chat;
+const BOB = { id: "bob", name: "bob", display_name: "Bob", colour: "" };
+/** Ada's message, whose thread she follows, and two of Bob. */
+const [HERS, HIS, ANOTHER] = [1, 2, 3];
+let rooms: ListedRoom[] = [];
+let threads: FollowedThread[] = [];
+let feed: InboxFeed;
+const log: Entry[] = ["ada", "bob", "bob"].map((from, at) => ({ seq: at + 1, at, from, kind: "message", body: { text: "Earlier" } }));
+
+const emit = <Name extends keyof RookeryEvents>(name: Name, event: RookeryEvents[Name]): void => rookery["emit"](name, event);
+const newRoom = (id: string, more: object = {}) =>
+  ({ id, name: id, role: "member", visibility: "public", durability: "durable", head: log.length, read_seq: log.length, unread: 0, mentions: 0, last: null, ...more }) as ListedRoom;
+const setRooms = (all: ListedRoom[]): void => emit("rooms", (rooms = all));
+
+/** Bob's messages, which arrive in one frame. */
+function arrive(room: string, ...messages: Partial<Entry>[]): void {
+  const entries = messages.map((more): Entry => (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: more.target ? "reply" : "message", ...more }));
+  const inRoom = entries.filter((entry) => !isOnlyInThread(entry));
+  const mentions = inRoom.filter((entry) => isMentioned("ada", entry)).length;
+  setRooms(rooms.map((one) => (one.id === room ? { ...one, head: log.length, unread: one.unread + inRoom.length, mentions: one.mentions + mentions } : one)));
+  emit("news", { room, entries });
+  for (const last of entries) {
+    const root = threadOf(last);
+    if (!root || (root !== HERS && !isMentioned("ada", last))) continue;
+    const known = threads.find((one) => one.room === room && one.root.seq === root);
+    const unread = (known?.unread ?? 0) + 1;
+    threads = [...threads.filter((one) => one !== known), { room, root: log[root - 1]!, last, replies: unread, unread, read_seq: root }];
+    emit("threads", [{ room, root, head: last.seq }]);
+  }
+}
+
+Object.defineProperties(rookery, { me: { value: "ada" }, rooms: { get: () => rooms } });
+Object.assign(rookery, { room: (id: string) => rooms.find((room) => room.id === id), includeRooms: async () => {} });
+Object.assign(rookery.people, { profile: () => BOB });
+Object.assign(rookery.rest, {
+  findFollowedThreads: async () => ({ items: threads }),
+  messages: async (_: string, seqs: number[]) => ({ items: seqs.map((seq) => log[seq - 1]) }),
+  entries: async (_: string, { after }: { after: number }) => ({ entries: [log[after]] }),
+});
+Object.assign(chat, { started: true, me: { id: "ada", name: "ada" } as OwnProfile });
+chat.profiles.set("bob", BOB);
+vi.spyOn(notifications, "on", "get").mockReturnValue(true);
+notifications.choose("Alerts", { level: "all" });
+notifications.choose("Muted", { level: "nothing" });
+notifier.begin();
+
+beforeEach(async () => {
+  threads = [];
+  await chat.threads.load();
+  setRooms([newRoom("Yard"), newRoom("Alerts"), newRoom("Muted"), newRoom("Bob", { visibility: "direct", peer: BOB }), newRoom("Group", { visibility: "private", people: [BOB] })]);
+  await vi.advanceTimersByTimeAsync(10_000);
+  announcingLists.clear();
+  chat.status = "online";
+  vi.clearAllMocks();
+  feed = new InboxFeed(rookery);
+  return feed.follow();
+});
+
+const textOf = (html: string): string => html.replace(/<[^>]*>|[\u2066-\u2069]/g, "").replace(/\s+/g, " ").trim();
+const numberIn = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? 0);
+const spoken = (): string[] => render(Announcer).body.match(/<p>.*?<\/p>/g)?.map(textOf) ?? [];
+
+/** What each place shows when the notifications are due. */
+async function places(room: string) {
+  await vi.advanceTimersByTimeAsync(1_900);
+  const tools = textOf(render(ListTools, { props: { onopen() {} } }).body);
+  const items = itemsOf("all", {
+    me: "ada", listed: feed.items, rooms: chat.rooms, threads: chat.threads.followed!, drafts: [], saved: [], opened: new Set(), reactionsSeen: 0, countFor: (one) => chat.highlightsOf(one),
+  });
+  return {
+    row: textOf(render(RoomRow, { props: { room: chat.room(room)!, isCurrent: false, hasMenu: false, onmenu() {}, onkeydown() {} } }).body).split(room).at(-1)!.trim(),
+    inboxCount: numberIn(tools, /Inbox (\d+)/),
+    threadsCount: numberIn(tools, /Threads (\d+)/),
+    phone: numberIn(render(BackLink).body, /(\d+) new for you/),
+    inbox: items.filter(({ isNew }) => isNew).map(({ kind }) => kind).sort(),
+    spoken: spoken(),
+    sounds: vi.mocked(playSound).mock.calls.length,
+    notified: [...new Set(notify.mock.calls.map(([, { tag }]) => tag as string))].sort(),
+  };
+}
+
+const PLAIN = { body: { text: "Hi" } };
+const MENTION = { body: withMentions("Hi", { users: ["ada"] }) };
+const replyTo = (target: number, { body }: Pick<Entry, "body"> = PLAIN): Partial<Entry> => ({ target, body: inThread(body!) });
+const IN_THREAD = "Unread replies in a thread";
+
+/** `row`: N stands for the number of messages. `counts`: how they add to the total. */
+const TABLE: [event: string, room: string, message: Partial<Entry>, row: string, counts: "each" | "thread" | "not", inbox: string, words: string][] = [
+  ["a direct message", "Bob", PLAIN, "N unread", "each", "room", "Bob: Hi"],
+  ["a message in a group", "Group", PLAIN, "N unread", "each", "room", "Bob in Group: Hi"],
+  ["a message in a room with all notifications", "Alerts", PLAIN, "N unread", "each", "room", "Bob in Alerts: Hi"],
+  ["a mention", "Yard", MENTION, "@N mentions", "each", "mention", "Bob in Yard: Hi"],
+  ["a mention of everybody", "Yard", { body: withMentions("Hi", { room: true }) }, "@N mentions", "each", "mention", "Bob in Yard: Hi"],
+  ["a reply", "Yard", { ...MENTION, target: HERS }, "@N mentions", "each", "reply", "Bob in Yard: Hi"],
+  ["a reply in a followed thread", "Yard", replyTo(HERS), IN_THREAD, "thread", "thread", "New reply in a thread in Yard"],
+  ["a mention in a thread", "Yard", replyTo(HIS, MENTION), IN_THREAD, "thread", "mention", "Bob in Yard: Hi"],
+  ["another message", "Yard", PLAIN, "N unread", "not", "", ""],
+  ["a reply in another thread", "Yard", replyTo(ANOTHER), "", "not", "", ""],
+  ["a mention in a muted room", "Muted", MENTION, "No notifications N unread", "not", "mention", ""],
+  ["a reply in a followed thread of a muted room", "Muted", replyTo(HERS), "No notifications", "not", "thread", ""],
+];
+const repeated = <T>(value: T, times: number): T[] => (value ? Array<T>(times).fill(value) : []);
+
+describe.each(TABLE)("%s", (_, room, message, row, counts, inbox, words) => {
+  function expected(times: number) {
+    const total = { each: times, thread: 1, not: 0 }[counts];
+    return {
+      row: row.replace(/\bN\b/, String(times)), inboxCount: total, threadsCount: Number(counts === "thread"), phone: total,
+      inbox: repeated(inbox, inbox === "room" || inbox === "thread" ? 1 : times), spoken: repeated(words, times), sounds: Math.sign(total), notified: total ? [room] : [],
+    };
+  }
+
+  test.each([["alone", 1, 1], ["three times in one frame", 1, 3], ["in three frames", 3, 1]])("%s", async (_, frames, each) => {
+    for (let frame = 0; frame < frames; frame++) arrive(room, ...repeated(message, each));
+    expect(await places(room)).toEqual(expected(frames * each));
+  });
+
+  test("is not announced a second time where its own list announces it", async () => {
+    announcingLists.add(message.body!["thread"] ? `${room}.${message.target}` : room);
+    arrive(room, message);
+    expect((await places(room)).spoken).toEqual([]);
+  });
+
+  test("is announced while another list of its room is open", async () => {
+    announcingLists.add(message.body!["thread"] ? room : `${room}.${HERS}`);
+    arrive(room, message);
+    expect(await places(room)).toEqual(expected(1));
+  });
+
+  test("is visible but silent with “do not disturb”", async () => {
+    chat.status = "dnd";
+    arrive(room, message);
+    expect(await places(room)).toEqual({ ...expected(1), spoken: [], sounds: 0, notified: [] });
+  });
+});
+
+test.each([[["Cellar"]], [["Attic", "Cellar"]]])("invitations to %j", async (names) => {
+  setRooms([...rooms, ...names.map((name) => newRoom(name, { role: null, invited_by: BOB }))]);
+  const { length } = names;
+  expect(await places("Cellar")).toEqual({
+    row: expect.stringContaining("Bob"), inboxCount: length, threadsCount: 0, phone: length, inbox: repeated("invitation", length),
+    spoken: names.map((name) => `Invitation to ${name}`), sounds: 1, notified: names,
+  });
+});
+
+test("a mention does not hide the reply in a thread that came just before it", async () => {
+  arrive("Yard", replyTo(HERS), MENTION);
+  expect(await places("Yard")).toMatchObject({ phone: 2, inbox: ["mention", "thread"], spoken: ["Bob in Yard: Hi", "New reply in a thread in Yard"] });
+});
+
+test("of all events at once, each is counted, five are spoken, and then the number of the others", async () => {
+  for (const [, room, message] of TABLE) arrive(room, message);
+  expect(await places("Yard")).toMatchObject({
+    inboxCount: 8, threadsCount: 2, phone: 8, spoken: TABLE.slice(0, 5).map((line) => line[6]), sounds: 1, notified: ["Alerts", "Bob", "Group", "Yard"],
+  });
+  await vi.advanceTimersByTimeAsync(200);
+  expect(spoken()).toEqual(["3 more in your inbox"]);
+});
+
+test("an open inbox follows the edit and the deletion of a mention in a room that is not open", async () => {
+  arrive("Yard", MENTION);
+  const message = log.at(-1)!;
+  async function change(kind: Entry["kind"], result: Partial<Entry>): Promise<unknown[]> {
+    log[message.seq - 1] = { ...message, ...result };
+    rookery.connection["emit"]("frame", { type: "latest", room: "Yard", entries: [{ ...message, seq: message.seq + 1, kind, target: message.seq }] });
+    await vi.advanceTimersByTimeAsync(0);
+    return feed.items.map(({ entry }) => entry.body?.["text"]);
+  }
+  expect(await change("edit", { body: { text: "Hello" } })).toEqual(["Hello"]);
+  expect(await change("deletion", { masked: "deleted" })).toEqual([]);
+});
+
+test("without a search, the inbox has the unread mentions of everybody, and knows that it lacks the others", async () => {
+  arrive("Yard", { body: withMentions("Closed on Friday", { room: true }) }, { from: "eve", body: withMentions("Blocked", { room: true }) }, PLAIN);
+  Object.assign(rookery.rest, {
+    blocks: async () => ({ items: [{ id: "eve" }] }),
+    inbox: async () => ({ items: [] }),
+    searchMessages: () => Promise.reject(new Error("unsupported")),
+    timeline: async (_: string, { after }: { after: number }) => ({ items: log.slice(after), newer: null }),
+  });
+  const opened = new InboxFeed(rookery);
+  await opened.load();
+  expect([opened.items.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([["Closed on Friday"], true, null]);
+});
