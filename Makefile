@@ -15,12 +15,12 @@ PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
 BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
-.PHONY: program run demo example-marketplace example-support-desk screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run demo example-marketplace example-support-desk screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test webkit-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
 .PHONY: chart chart-check chart-test production-test
 .PHONY: help test-all test-slow test-installation test-clusters test-random test-integrations
 .PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
-.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
+.PHONY: tools rust node chromium shell-tools firefox webkit prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
 program: rust web
 	$(BUILD_PROGRAM) --bin rookery
@@ -116,7 +116,7 @@ test-programs: rust web
 # A part that fails does not stop the others, and can be repeated alone.
 test-long:
 	$(MAKE) --keep-going test-clusters test-random test-installation test-integrations simulation-bugs test-encryption test-keycloak test-return \
-		firefox-test image-test package-test install-test readme-test
+		firefox-test webkit-test image-test package-test install-test readme-test
 
 test-clusters: rust web chromium cassandra s3 shell-tools
 	cargo test --workspace --locked --no-fail-fast --test store --test cluster --test black_box -- --ignored --test-threads 1 \
@@ -209,6 +209,9 @@ proxy-test: rust
 firefox-test: rust web firefox python-tools
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" npm run test:firefox
+
+webkit-test: program webkit
+	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run test:webkit
 
 NODES := 18.20.5 20.20.2 22.22.3
 
@@ -331,6 +334,11 @@ shell-tools:
 
 firefox:
 	@scripts/need firefox-esr firefox-esr
+
+webkit:
+	@scripts/need WebKitWebDriver webkit2gtk-driver
+	@scripts/need xvfb-run xvfb
+	@scripts/need xauth xauth
 
 prometheus:
 	@scripts/prometheus >/dev/null
