@@ -13,7 +13,7 @@
  * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing.
  * - `runtime/`: what the SDK needs from a browser or from Node (`platform`), events and deadlines.
  * - `client` and `rookery` put the parts together, and `node` is the entry in Node.
- * - `bot`, `backend/`, `encryption/`, `react/`, `signin/` and `streamed/` are the other entries, such as `@rookery/sdk/bot`.
+ * - `bot`, `backend/`, `encryption/`, `react/`, `receipts/`, `signin/` and `streamed/` are the other entries, such as `@rookery/sdk/bot`.
  */
 export * from "./protocol/wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./protocol/decode.js";
@@ -27,7 +27,7 @@ export type {
 export type { TokenSource } from "./auth/tokens.js";
 export { Connection, type ConnectionState } from "./connection/connection.js";
 export { People } from "./people.js";
-export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./protocol/bodies.js";
+export { bodyOf, editedBody, isMessage, keepsReadMark, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./protocol/bodies.js";
 export type { EntriesOptions, EntriesGap } from "./messages/entries.js";
 export { Files } from "./files/files.js";
 export {
@@ -36,6 +36,7 @@ export {
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions } from "./protocol/mentions.js";
 export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./protocol/notices.js";
+export { replacementOf, type Verdict } from "./protocol/verdicts.js";
 export { inThread, isOnlyInThread, threadOf } from "./protocol/threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./messages/fold.js";
 export { changesOf, outdatesPage, type TimelineItem, type TimelinePage, type TimelineQuery } from "./messages/pages.js";

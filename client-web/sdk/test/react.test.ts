@@ -6,7 +6,7 @@ import { renderToString } from "react-dom/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import {
   RookeryProvider, useConnection, useMe, useMessages, usePresence, useProfile, useRookery, useRoom, useRooms, useSend, useStreamedMessages,
-  useTyping, type StreamedRoomMessages,
+  useReceipts, useTyping, type StreamedRoomMessages,
 } from "@rookery/sdk/react";
 import { id, type FakeRoom } from "./fake.js";
 import { problem, Shop } from "./shop.js";
@@ -174,4 +174,18 @@ test("a server renders the empty state without a request, and hooks without a pr
   await shop.clock.advance(1_000);
   expect([now().state, now().messages, shop.tokens]).toEqual(["offline", [], 0]);
   expect(() => renderToString(chats(["order-17"]))).toThrow("need a RookeryProvider");
+});
+
+test("`useReceipts` follows the read marks of the others", async () => {
+  let seqs: number[] = [];
+  function Ticks(): null {
+    seqs = useReceipts("order-17").map(({ seq }) => seq);
+    return null;
+  }
+  shop.intercept = (path) => (path.endsWith("/receipts") ? new Response(JSON.stringify({ items: [{ user: id("bob"), seq: 1 }] })) : undefined);
+  render(createElement(RookeryProvider, { server: "http://test", token: shop.token, platform: shop.browser() }, createElement(Ticks)));
+  await shop.clock.until(() => seqs[0] === 1, "the stored mark");
+  shop.server.tellAll({ type: "receipt", room: order.id, user: id("bob"), seq: 2 });
+  await shop.clock.until(() => seqs[0] === 2, "the new mark");
+  expect(shop.server.of("identify")).toHaveLength(1);
 });

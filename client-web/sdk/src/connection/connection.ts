@@ -73,7 +73,7 @@ function write(socket: Socket | null, frame: ClientFrame): void {
 
 /** See the top of this file. */
 export class Connection extends Emitter<ConnectionEvents> {
-  /** Returns further fields for each `identify`. `@rookery/sdk/streamed` sets it. */
+  /** Returns further fields for each `identify`. `features.ts` sets it. */
   declare features?: () => Record<string, boolean>;
   #state: ConnectionState = "offline";
   #socket: Socket | null = null;

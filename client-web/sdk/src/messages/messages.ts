@@ -13,6 +13,7 @@ import { isFailed } from "../sending/pending.js";
 import type { PendingMessage } from "../sending/pendinglist.js";
 import { isEqual } from "../runtime/snapshots.js";
 import { threadOf } from "../protocol/threads.js";
+import { replacementOf, type Verdict } from "../protocol/verdicts.js";
 import type { Timeline } from "./timeline.js";
 import type { Body, Entry, EntryEncryption, Id, Millis, Seq } from "../protocol/wire.js";
 
@@ -74,6 +75,8 @@ export interface Message extends WithOwnData<"message"> {
   local: string | null;
   /** It is neither on the server nor in local storage, so it is lost if this page or process stops now. Missing otherwise. */
   unsaved?: boolean;
+  /** Only for its author: the backend's hook has rejected it, or has replaced its present content. */
+  verdict?: Verdict;
   /** The user's edits of it, reactions to it and deletions of it that have failed, also for `retry` and `discard`. */
   failed: PendingMessage[];
 }
@@ -120,9 +123,10 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
     const { data } = content.body;
     // Without unsent changes, which the server has not checked yet.
     const trusted = system && said.seq && !content.masked && fold.of(said).body["trusted"];
+    const verdict = system && said.from === me && replacementOf(content.body);
     return {
       ...({ ...(isObject(data) && { data }), ...(isObject(trusted) && { trusted }) } as WithOwnData<"message">),
-      ...(said.from === system && { system: true }),
+      ...(said.from === system && { system: true }), ...(verdict && { verdict }),
       key, seq: said.seq ?? null, state, local, at: said.at, from: person(said.from), ...content, mentions: mentionsOf(said),
       reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
@@ -134,6 +138,7 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
   const stored = [...older, ...timeline.entries].filter(isMessage).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
   const sending = pending.filter(isMessage).map((item) => ({
     ...message(asSaid(item), item.local, item.state, item.local), ...(item.unsaved && { unsaved: true }),
+    ...(item.code === "rejected" && { verdict: { action: "rejected" as const, reason: item.reason ?? "" } }),
   }));
   return { messages: [...stored, ...sending], missing: [...missing] };
 }

@@ -40,6 +40,9 @@ export interface Bodies {
 /** Whether people see an entry as a message of its own, unlike an edit or a reaction. */
 export const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
 
+/** Whether a message leaves its author's read mark in place, as an automatic reply does. It is then unread for its author, too. */
+export const keepsReadMark = ({ body }: Pick<Entry, "body">): boolean => body?.["mark_read"] === false;
+
 /** The text of a body; other bodies have none. */
 export function textOf({ body }: Pick<Entry, "body">): string {
   const text = body?.["text"];

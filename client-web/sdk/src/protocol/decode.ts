@@ -115,6 +115,7 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   page: { id: maybe(count), ...page },
   read_mark: { room: id, seq: count, unread: count, mentions: maybe(count) },
   typing: { room: id, user: id },
+  receipt: { room: id, user: id, seq: count },
   presence: { users: listOf(fields({ user: id, status, last_seen: maybe(count) })) },
   status: { status },
   changed: { profiles: maybe(listOf(id)), preferences: maybe(flag) },

@@ -61,6 +61,8 @@ export interface MembershipChange {
   invite?: Id;
   /** An administrator of the server has done this, who needs no rights in the room. */
   by_administrator?: boolean;
+  /** The earlier messages that the new member has not read count as unread. */
+  unread?: boolean;
 }
 
 /** The body of a `room` entry: the settings that have changed. */
@@ -81,7 +83,7 @@ export interface RoomChange {
 export const ERROR_CODES = [
   "invalid", "unsupported", "unauthenticated", "expired", "forbidden", "not_found", "not_a_member", "banned", "muted",
   "blocked", "disabled", "taken", "conflict", "out_of_order", "stored", "unknown", "rate_limited", "overloaded",
-  "too_large", "too_many", "invite_invalid", "unavailable", "internal", "encrypted", "stale_keys",
+  "too_large", "too_many", "invite_invalid", "unavailable", "internal", "encrypted", "stale_keys", "rejected",
 ] as const;
 /** Later versions may add codes. */
 export type ErrorCode = (typeof ERROR_CODES)[number] | (string & {});
@@ -239,6 +241,8 @@ export interface PageOfLog {
 }
 export interface Page extends PageOfLog { type: "page"; id?: number }
 export interface ReadMark { type: "read_mark"; room: Id; seq: Seq; unread: number; mentions?: number }
+/** Another member has read a room up to `seq`. */
+export interface Receipt { user: Id; seq: Seq }
 export interface UserPresence { user: Id; status: PresenceStatus; last_seen?: Millis }
 /** What has to be loaded again: the profiles of watched users or the user's own, and the user's preferences. */
 export interface Changed { type: "changed"; profiles?: Id[]; preferences?: boolean }
@@ -278,6 +282,8 @@ export type ServerFrame =
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
   | { type: "typing"; room: Id; user: Id }
+  /** Only for clients that use `@rookery/sdk/receipts`. */
+  | { type: "receipt"; room: Id; user: Id; seq: Seq }
   | { type: "presence"; users: UserPresence[] }
   | { type: "status"; status: PresenceStatus }
   | { type: "refreshed"; id: number; expires_at: Millis }

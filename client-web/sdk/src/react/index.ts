@@ -2,9 +2,10 @@
 /**
  * The entry `@rookery/sdk/react`, for React 18 or later.
  *
- * In reading order: `provider` (owns the client) · `snapshot` (subscribes to it) · `rooms`, `people` and `streamed` (the hooks).
+ * In reading order: `provider` (owns the client) · `snapshot` (subscribes to it) · `rooms`, `people`, `receipts` and `streamed` (the hooks).
  */
 export { useMe, usePresence, useProfile, useTyping } from "./people.js";
 export { RookeryProvider, useConnection, useRookery, type RookeryProviderProps } from "./provider.js";
+export { useReceipts } from "./receipts.js";
 export { useMessages, useRoom, useRooms, useSend, type RoomMessages, type RoomSender } from "./rooms.js";
 export { useStreamedMessages, type StreamedRoomMessages } from "./streamed.js";

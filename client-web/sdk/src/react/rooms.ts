@@ -51,7 +51,7 @@ function hold(rookery: Rookery, room: Id): () => void {
 }
 
 /** The server's id of a room that the user has joined, and the user. Unlike the room, they don't change with each message. */
-function useMembership(rookery: Rookery, room: string): { id: Id | undefined; me: Id } {
+export function useMembership(rookery: Rookery, room: string): { id: Id | undefined; me: Id } {
   const joined = (listed?: ListedRoom) => (listed?.role ? listed.id : undefined);
   return { id: useSnapshot(rookery, [], () => joined(find(rookery, room)), undefined), me: useSnapshot(rookery, [], () => rookery.me, "") };
 }

@@ -10,7 +10,7 @@ import type {
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
   ThreadSummary, RoomFilter, RoomPage,
 } from "./resources.js";
-import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Role, Seq } from "../protocol/wire.js";
+import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, Seq } from "../protocol/wire.js";
 
 type Query = Record<string, string | number | boolean | readonly string[] | undefined | null>;
 
@@ -100,6 +100,10 @@ export class Rest {
   room = (room: Id) => this.ask<MyRoom>("GET", `/v1/rooms/${room}`);
   /** A room by the id that the product's backend has given it. Refused with `not_found` unless the user is a member. */
   externalRoom = (id: string) => this.ask<MyRoom>("GET", `/v1/external-rooms/${encodeURIComponent(id)}`);
+  /** Up to 4 of the other people in each of at most 50 joined rooms. */
+  peopleIn = (rooms: Id[]) => this.ask<{ items: { room: Id; users: Profile[] }[] }>("POST", "/v1/rooms/people", { rooms });
+  /** The read marks of the other members. `@rookery/sdk/receipts` keeps them current. */
+  receipts = (room: Id) => this.ask<{ enabled: boolean; items: Receipt[] }>("GET", `/v1/rooms/${room}/receipts`);
   createRoom = (room: {
     name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
   }) => this.ask<Room>("POST", "/v1/rooms", room);

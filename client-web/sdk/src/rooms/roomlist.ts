@@ -1,5 +1,5 @@
 /** The user's rooms with their heads, unread counts and last messages. Functions without side effects. */
-import { bodyOf, isMessage } from "../protocol/bodies.js";
+import { bodyOf, isMessage, keepsReadMark } from "../protocol/bodies.js";
 import { defined } from "../runtime/defined.js";
 import { applyChange } from "../messages/fold.js";
 import { isMentioned } from "../protocol/mentions.js";
@@ -108,9 +108,9 @@ export function unreadIn({ live, base, hole, entries }: Timeline, read: Seq, me:
   return countUnread(entries.slice(read - base), read, me);
 }
 
-/** Counts the messages of others behind `read`. */
+/** Counts the unread messages after `read`. */
 function countUnread(entries: readonly Entry[], read: Seq, me: Id): Required<Unread> {
-  const unread = entries.filter((entry) => entry.seq > read && entry.from !== me && !entry.masked && isSaid(entry));
+  const unread = entries.filter((entry) => entry.seq > read && (entry.from !== me || keepsReadMark(entry)) && !entry.masked && isSaid(entry));
   return { unread: unread.length, mentions: unread.filter((entry) => isMentioned(me, entry)).length };
 }
 

@@ -1,5 +1,5 @@
 /** Keeps the list of rooms up to date: loads it, follows frames and entries, requests last messages, and sends read marks. */
-import { bodyOf } from "../protocol/bodies.js";
+import { bodyOf, keepsReadMark } from "../protocol/bodies.js";
 import type { Client, RookeryEvents } from "../client.js";
 import { defined } from "../runtime/defined.js";
 import { LATEST_ENTRIES, LatestEntries } from "./latest.js";
@@ -253,7 +253,7 @@ export class Rooms {
   /** The server has stored an entry of the user. A message in a durable room moves the read mark, so no `read` up to it is needed. */
   acked(pending: Pending, seq: Seq): void {
     const { room } = pending;
-    if (this.#rooms.get(room)?.durability !== "durable" || !isSaid(pending)) return;
+    if (this.#rooms.get(room)?.durability !== "durable" || !isSaid(pending) || keepsReadMark(pending)) return;
     this.#written.set(room, Math.max(seq, this.#written.get(room) ?? 0));
     for (const marks of [this.#reads, this.#unconfirmed]) if ((marks.get(room) ?? Infinity) <= seq) marks.delete(room);
   }

@@ -6,6 +6,7 @@
  * definitely that nothing was or will be stored under it.
  */
 import { completeEdit, isMessage } from "../protocol/bodies.js";
+import { replacementOf } from "../protocol/verdicts.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
 import { Buckets, ratesOf } from "../connection/pacer.js";
@@ -198,7 +199,8 @@ export class Outbox {
   seen(room: Id, entries: readonly Entry[], now: number): OutboxOutput[] {
     for (const entry of entries) {
       const item = entry.writer && this.all().find((other) => other.room === room && other.writer === entry.writer && other.n === entry.n);
-      if (item && isEntryOf(item, entry)) this.#done(item, entry.seq);
+      // Only the server can compare a replaced message with its original, and does so when the message is repeated.
+      if (item && isEntryOf(item, entry) && (isFailed(item) || !replacementOf(entry.body))) this.#done(item, entry.seq);
     }
     return this.pump(now);
   }
@@ -310,6 +312,7 @@ export class Outbox {
     // The server does not know of attempts on earlier connections, which may have stored the message.
     const definite = frame.definite && item.wires === 1;
     item.code = frame.code;
+    if (frame.code === "rejected") item.reason = frame.message;
     // Other content than the sealed one may be the same message, from before the room was encrypted.
     if (frame.code === "stored" || (frame.code === "conflict" && item.sealed)) {
       this.#set(item, "locating");

@@ -4,6 +4,7 @@ import { byteLength, wellFormed } from "./sendable.js";
 import { isEqual } from "../runtime/snapshots.js";
 import type { Upload } from "../files/fileinfo.js";
 import type { StoredSend } from "../storage/store.js";
+import { replacementOf } from "../protocol/verdicts.js";
 import type { Body, Entry, Id, Kind, Millis, SendFrame, Seq } from "../protocol/wire.js";
 
 /**
@@ -45,6 +46,8 @@ export interface Pending {
   sentAt: number;
   /** The error code, if it failed. */
   code?: string;
+  /** With the code `rejected`: why the backend's hook has rejected it. */
+  reason?: string;
   /** The message, or one of its files, could not be written to local storage. It is lost if this page or process stops before it is sent. */
   unsaved?: boolean;
 }
@@ -104,9 +107,9 @@ export function copyOf(pending: Pending): Pending {
 export const isFailed = <T extends { state: string }>(message: T): message is T & { state: "failed" | "unknown" } =>
   message.state === "failed" || message.state === "unknown";
 
-/** Whether an entry with the writer and number of a message is that message, and not an older one. Unreadable content counts as equal. */
+/** Whether an entry with the writer and number of a message is that message, and not an older one. Unreadable or replaced content counts as equal. */
 export const isEntryOf = (pending: Pending, { seq, kind, body, sealed }: Entry): boolean =>
-  pending.wires > 0 && seq > (pending.after ?? 0) && kind === pending.kind && (!body || !!sealed || isEqual(body, pending.body));
+  pending.wires > 0 && seq > (pending.after ?? 0) && kind === pending.kind && (!body || !!sealed || !!replacementOf(body) || isEqual(body, pending.body));
 
 /** Whether the server has responded that it has an entry with this message's writer and number. */
 export const isNumberUsed = ({ code }: Pending): boolean => code === "stored" || code === "conflict";
@@ -127,10 +130,11 @@ export function fromStored(stored: StoredSend): Pending {
 
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
-  const { local, room, kind, body, partial, sealed, createdAt, target, writer, n, uploads, code } = pending;
+  const { local, room, kind, body, partial, sealed, createdAt, target, writer, n, uploads, code, reason } = pending;
   const state = isFailed(pending) ? pending.state : "queued";
   return defined({
-    local, user, room, kind, body, partial, sealed, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
+    local, user, room, kind, body, partial, sealed, createdAt, state, target, writer, n, uploads, code, reason,
+    owner: (pending.state === "waiting" && owner) || undefined,
   });
 }
 

@@ -2,6 +2,7 @@
 import { copyOf, type Pending } from "./pending.js";
 import { isEqual, snapshots } from "../runtime/snapshots.js";
 import { lastSeq, type Timeline } from "../messages/timeline.js";
+import { replacementOf } from "../protocol/verdicts.js";
 import type { Entry, Id, Seq } from "../protocol/wire.js";
 
 /** A message that is not in the timeline yet. `delivered`: acknowledged, and about to appear there. */
@@ -23,9 +24,10 @@ export class PendingList {
     return this.#snapshot(room, [...this.#delivered.filter((item) => item.room === room), ...this.#queued(room).map(copyOf)]);
   }
 
-  /** New entries of the user arrive without their number, so they are matched by their content. Returns the `local` id. */
-  recognise(room: Id, { writer, kind, body }: Entry): string | undefined {
-    const item = this.#queued(room).find((one) => !writer && one.state === "sent" && one.kind === kind && isEqual(one.body, body));
+  /** New entries of the user arrive without their number, so they are matched by their content, or by their order if a hook has replaced it. Returns the `local` id. */
+  recognise(room: Id, { writer, kind, target, body }: Entry): string | undefined {
+    const fits = (one: Pending) => (replacementOf(body) ? one.target === target : isEqual(one.body, body));
+    const item = this.#queued(room).find((one) => !writer && one.state === "sent" && one.kind === kind && fits(one));
     if (item) this.#shown.add(item.local);
     return item?.local;
   }

@@ -25,6 +25,8 @@ export interface StoredSend {
   state: "queued" | "failed" | "unknown";
   /** The error code, if it failed. */
   code?: string;
+  /** With the code `rejected`: why. */
+  reason?: string;
 }
 
 /** The counter of one writer in one room. Storage calls these `lanes`. */

@@ -1,5 +1,6 @@
 /** Receives the unfinished messages of a client's open rooms, and stops them. They are only in memory. */
 import type { Client } from "../client.js";
+import { askFor } from "../connection/features.js";
 import { lastSeq } from "../messages/timeline.js";
 import type { Body, Id, Millis, Seq, ServerFrame } from "../protocol/wire.js";
 import { Emitter } from "../runtime/emitter.js";
@@ -44,21 +45,17 @@ interface OpenRoom {
 /** See the top of this file. `streamsOf` creates it. */
 export class Streams extends Emitter<StreamsEvents> {
   #rooms = new Map<Id, OpenRoom>();
-  /** An `identify` has asked for the frames. */
-  #hasAsked = false;
 
   constructor(private readonly client: Client) {
     super();
     const { connection, timelines } = client;
-    connection.features = () => ({ streamed: (this.#hasAsked = true) });
-    connection.on("ready", () => this.#reconnectIfNeeded());
+    askFor(connection, "streamed");
     connection.on("frame", (frame) => this.#heard(frame));
     connection.on("down", () => this.#rooms.forEach((open) => this.#stopTimer(open)));
     timelines.on("entries", ({ room, entries }) => this.#change(room, ({ streams }) => streams.entries(entries)));
     timelines.on("timeline", ({ room }) => this.#publish(room));
     timelines.on("reset", ({ room }) => this.#change(room, (open) => (open.streams = new RoomStreams())));
     for (const event of ["rooms", "session", "signed_out", "state"] as const) client.on(event, () => this.#rooms.forEach((_, room) => this.#publish(room)));
-    this.#reconnectIfNeeded();
   }
 
   /** The unfinished messages of an open room and its threads. The same array until the event `unfinished`. */
@@ -70,16 +67,6 @@ export class Streams extends Emitter<StreamsEvents> {
   /** Ends a message with its text so far. Also resolves if it has ended already; rejects unless `canStop`. */
   stop(room: Id, id: Id): Promise<void> {
     return this.client.auth.request("POST", `/v1/rooms/${room}/streams/${id}/stop`);
-  }
-
-  /** Only `identify` can ask for the frames. Not at once, because the caller may be rendering. */
-  #reconnectIfNeeded(): void {
-    const { connection } = this.client;
-    queueMicrotask(() => {
-      if (this.#hasAsked || connection.state !== "ready") return;
-      connection.stop();
-      connection.start();
-    });
   }
 
   #heard(frame: ServerFrame): void {
