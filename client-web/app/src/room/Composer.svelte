@@ -72,7 +72,7 @@
   /** Indentation belongs to the text; empty lines around it do not. */
   const trimmed = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
   /** A command receives its arguments as they were typed. */
-  const said = $derived(!edit && !isEmbedded && readTyped(trimmed)?.type === "command" ? trimmed : shortcodes.replaceInMarkdown(trimmed));
+  const said = $derived(!edit && !isEmbedded && readTyped(trimmed)?.type === "command" ? trimmed : people.fromField(shortcodes.replaceInMarkdown(trimmed), edit?.before.mentions));
   /** A message that is being corrected is text, whatever it begins with. The element has no commands. */
   const typed = $derived(edit || isEmbedded ? null : readTyped(said));
   const hint = $derived(typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined);
@@ -124,12 +124,12 @@
     if (intent.type === "edit") {
       const { seq, body, text, files, mentions } = intent.line;
       const before = { text, files: files.length, mentions };
-      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, hidesPreviews: hidesPreviews(body), data: body["data"], before } });
+      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: people.toField(intent.text ?? text, mentions), files, hidesPreviews: hidesPreviews(body), data: body["data"], before } });
     } else {
       const written = drafts.get(place).text;
       answered = intent.type === "reply" ? intent.line : null;
       drafts.change(place, {
-        text: [isEmbedded ? intent.text : escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
+        text: [isEmbedded ? people.toField(intent.text ?? "") : escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
       });
     }
     if (intent.files?.length) void attach(intent.files);

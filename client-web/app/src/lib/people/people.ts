@@ -1,6 +1,7 @@
 /** The people of a room whom a message can mention. They are loaded when somebody first writes `@` there. */
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
+import { labelOf, withLabels, withoutLabels } from "../composer/labels.js";
 import { fold } from "../search/fold.js";
 import { aliasOf, byMentionName, isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
 import { hasUserName, isActive } from "./profiles.js";
@@ -9,6 +10,8 @@ import { hasUserName, isActive } from "./profiles.js";
 const RECENT_ENTRIES = 200;
 /** After these changes, somebody is no member. */
 const OUTSIDE = ["left", "kicked", "banned", "unbanned", "invited"];
+
+const profilesOf = (mentions: Mentions | undefined): Profile[] => mentions?.users.flatMap((user) => chat.profiles.get(user) ?? []) ?? [];
 
 export class RoomPeople {
   #members: Profile[] = [];
@@ -39,14 +42,24 @@ export class RoomPeople {
   }
 
   /** What is written after `@` to mention this person. */
-  mentionName({ id, name }: Profile): string {
-    return [...byMentionName(this.#all())].find(([, person]) => person.id === id)?.[0] ?? name;
+  mentionName(person: Profile): string {
+    const all = this.#all();
+    return [...byMentionName(all)].find(([name, { id }]) => id === person.id && name !== person.name)?.[0] ?? labelOf(person, all);
+  }
+
+  /** A message's text, for the field. `mentions`: as in `fromField`. */
+  toField(text: string, mentions?: Mentions): string {
+    return withLabels(text, mentions ? profilesOf(mentions) : this.#all());
+  }
+
+  /** The field's text, for storing. `mentions`: those of the message that is edited. */
+  fromField(text: string, mentions?: Mentions): string {
+    return text.includes("@") ? withoutLabels(withoutLabels(text, profilesOf(mentions)), this.#known()) : text;
   }
 
   /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
   namedIn(text: string, repliedTo?: Id): Mentions {
-    // Before the members are loaded, such as without a connection, all people whom this page knows count.
-    const known = !text.includes("@") ? [] : this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
+    const known = text.includes("@") ? this.#known() : [];
     const isPerson = repliedTo !== chat.me?.id && !chat.profiles.get(repliedTo ?? "")?.bot;
     return namedIn(text, new Map([...byMentionName(known)].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
   }
@@ -73,6 +86,11 @@ export class RoomPeople {
     chat.rookery.people.learn(profiles);
     this.#members = [...this.#members, ...profiles];
     this.#next = page.next ? this.#page(page.next).catch(() => void (this.#next = null)) : null;
+  }
+
+  /** Before the members are loaded, such as without a connection, all people whom this page knows count. */
+  #known(): Profile[] {
+    return this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
   }
 
   /** Everybody but the user, each once. */
