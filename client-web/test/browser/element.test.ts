@@ -1,13 +1,13 @@
-/** `<rookery-chat>` in the page of another product. The tests share a server and a browser, and each has its own rooms. */
+/** `<rookery-chat>` and `<rookery-inbox>` in the page of another product. The tests share a server and a browser, and each has its own rooms. */
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import type { Options } from "../../app/src/embed/contract.js";
 import { releasedStorage } from "../released.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { HostPage } from "./hostpage.js";
 import { isFirefox, Person } from "./person.js";
 
-interface Chat extends HTMLElement {
-  room: string;
+interface Chat extends HTMLElement, Options {
   unread: number;
   token: () => string;
   restart(): void;
@@ -31,7 +31,7 @@ beforeAll(async () => {
   await page.addInitScript(() => {
     const heard: object[] = [];
     Object.assign(window, { heard });
-    for (const type of ["rookery-message", "rookery-unread", "rookery-error", "keydown"]) {
+    for (const type of ["rookery-message", "rookery-unread", "rookery-error", "rookery-edit", "rookery-room", "rookery-user", "rookery-open", "keydown"]) {
       addEventListener(type, (event) => heard.push({ type, ...(event instanceof CustomEvent && event.detail) }));
     }
   });
@@ -87,9 +87,11 @@ test("a customer mentions others by their display names", async () => {
     await field().pressSequentially(typed);
     await chat().getByRole("option", { name }).click();
   }
-  expect(await field().inputValue()).toMatch(/^@samira\.tutor @/);
+  expect(await field().inputValue()).toBe("@samira.tutor @李明 ");
   await field().press("Enter");
   await person.stored("@Samira Tutor @李明").waitFor();
+  await field().press("ArrowUp");
+  expect(await field().inputValue()).toBe("@samira.tutor @李明");
   for (const user of ["tutor", "li"]) {
     await expect.poll(() => shop.call("GET", `users/${user}/unread`), { timeout: 20_000 }).toMatchObject({ items: [{ mentions: 1 }] });
   }
@@ -258,3 +260,103 @@ test("a draft that 0.2.0 has stored is in the field", async () => {
   await page.reload();
   expect(await field().inputValue()).toBe("a draft of 0.2.0");
 });
+
+const hearsLast = (type: string, detail: object) => expect.poll(async () => (await heard(type)).at(-1), { timeout: 20_000 }).toMatchObject(detail);
+
+test("the page has its own texts, draws messages, and hears of each change of its data", async () => {
+  await shop.call("PUT", "users/eva", { name: "Eva", trusted: { stars: 4 } });
+  await createRoom("own", ["ada", "eva"]);
+  await shop.say("own", "", { data: { hidden: true } });
+  const seq = await shop.say("own", "", { from: "eva", data: { item: "lamp" }, trusted: { price: 10 } });
+  await shop.say("own", "Bonjour", { from: "eva" });
+  await visit("own");
+  await chat().evaluate((element: Chat) => {
+    element.lang = "fr";
+    element.style.setProperty("--accent", "rgb(1, 2, 3)");
+    element.texts = { writeMessage: "Écrire", conversationClosed: "Terminé", happened: { closed: "{0} a fermé" } };
+    element.renderMessage = ({ data, trusted, from }, { signal }) => {
+      if (!trusted) return null;
+      const button = Object.assign(document.createElement("button"), { textContent: [data, trusted, from.trusted].flatMap((one) => Object.values(one ?? {})).join(" ") });
+      button.style.backgroundColor = "var(--accent)";
+      signal.addEventListener("abort", () => (element.dataset["dropped"] = button.textContent));
+      return button;
+    };
+  });
+  const drawn = (name: string) => chat().getByRole("button", { name, exact: true });
+  await chat().getByRole("textbox", { name: "Écrire" }).waitFor();
+  expect(await drawn("lamp 10 4").evaluate((one) => [getComputedStyle(one).color, getComputedStyle(one).backgroundColor])).toEqual(["rgb(255, 0, 0)", "rgb(1, 2, 3)"]);
+  expect(await chat().locator("article").count()).toBe(2);
+  expect(await chat().locator(".head time").first().innerText()).toMatch(/^\d+:\d\d$/);
+
+  await shop.call("PATCH", `rooms/own/entries/${seq}`, { trusted: { price: 8 } });
+  await shop.call("PATCH", `rooms/own/entries/${seq}`, { data: { item: "desk" } });
+  await drawn("desk 8 4").waitFor();
+  await hearsLast("rookery-edit", { room: "own", seq, data: { item: "desk" }, trusted: { price: 8 } });
+  for (const user of ["eva", "ada"]) {
+    await shop.call("PUT", `users/${user}`, { trusted: { stars: 5 } });
+    await hearsLast("rookery-user", { own: user === "ada", trusted: { stars: 5 } });
+  }
+  await drawn("desk 8 5").waitFor();
+  expect(await chat().evaluate((element) => [element.children.length, element.dataset["dropped"]])).toEqual([1, "desk 8 4"]);
+
+  await field().fill("a draft");
+  await shop.call("PUT", "rooms/own", { archived: true });
+  for (const text of ["Terminé", "The Shop a fermé"]) await chat().getByText(text).waitFor();
+  await shop.call("PUT", "rooms/own", { trusted: { refunded: true } });
+  await hearsLast("rookery-room", { room: "own", closed: true, trusted: { refunded: true } });
+  expect(await field().count()).toBe(0);
+  await shop.call("PUT", "rooms/own", { archived: false });
+  expect(await field().inputValue()).toBe("a draft");
+});
+
+test("an inbox loads its conversations in pages, finds and follows the others, and fits a phone", async () => {
+  const count = process.env["ROOKERY_TEST_LONG"] ? 2_000 : 104;
+  shop.user = "kim";
+  for (const room of ["oldest", "older", "old"]) await createRoom(room, ["kim", "sam"]);
+  for (let at = 3; at < count; at += 10) await Promise.all(Array.from({ length: Math.min(10, count - at) }, (_, more) => createRoom(`k${at + more}`, ["kim", "bob"])));
+  await page.goto(`${shop.url}/`);
+  const inbox = page.locator("rookery-inbox");
+  const rows = inbox.locator("[part=list] li button:visible");
+  await rows.first().getByText("Bob").waitFor();
+  expect(await rows.count()).toBe(100);
+
+  await shop.say("old", "Still there?", { from: "sam" });
+  await rows.first().filter({ hasText: /Sam.*Order old.*Still there\?.*1 unread/ }).locator('img[src$="/picture.svg"]').waitFor();
+  await hearsLast("rookery-message", { room: "old", text: "Still there?" });
+  await hearsLast("rookery-unread", { count: 1 });
+  await inbox.getByRole("button", { name: "Unread", exact: true }).click();
+  await rows.click();
+  await hearsLast("rookery-unread", { count: 0 });
+  await say("Yes", inbox);
+  await shop.call("PUT", "rooms/old/members/bob", {});
+  await rows.filter({ hasText: /Bob.*You: Yes/ }).waitFor();
+  await inbox.getByRole("button", { name: "Unread", exact: true }).click();
+  await person.shot("inbox-element");
+
+  await inbox.evaluate((element: Chat) => (element.room = "older"));
+  await inbox.locator("[part=header]").getByText("Order older").waitFor();
+  await shop.call("PUT", "rooms/oldest", { archived: true });
+  await inbox.evaluate((element) => (element.style.width = "360px"));
+  await inbox.getByRole("button", { name: "Back to the conversations" }).click();
+  await inbox.getByRole("searchbox").fill("OLDEST");
+  await rows.filter({ hasText: "Closed" }).press("Enter");
+  await inbox.getByText("This conversation is closed.").waitFor();
+  expect([await inbox.getAttribute("room"), await rows.count()]).toEqual(["oldest", 0]);
+  await person.isAccessible("the narrow inbox");
+  await page.keyboard.press("Enter");
+  await rows.and(page.locator(":focus")).waitFor();
+  expect((await heard("rookery-open")).map(({ room }) => room)).toEqual(["old", "", "oldest", ""]);
+
+  await inbox.getByRole("searchbox").fill("");
+  for (let shown = 100; shown < count; shown = await rows.count()) {
+    await rows.first().press("End");
+    await rows.nth(shown).waitFor();
+  }
+  await rows.last().click();
+  shop.user = "newcomer";
+  await inbox.evaluate((element: Chat) => element.restart());
+  await inbox.getByText("No conversations yet").waitFor();
+  await shop.say("older", "Can anybody help?", { from: "sam" });
+  await shop.call("PUT", "rooms/older/members/newcomer", { unread: true });
+  await rows.filter({ hasText: /Can anybody help\?.*1 unread/ }).waitFor();
+}, 600_000);

@@ -1,4 +1,4 @@
-/** Another product on its own origin, which has `<rookery-chat>` in a page with a strict policy, and a backend for it. */
+/** Another product on its own origin, which has `<rookery-chat>` (without `?room=`, `<rookery-inbox>`) in a page with a strict policy, and a backend for it. */
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -67,6 +67,8 @@ export class HostPage {
     if (pathname === "/styles.css") return send("text/css", STYLES);
     if (pathname === "/picture.svg") return send("image/svg+xml", PICTURE);
     const chat = this.#server.page;
+    const room = searchParams.get("room");
+    const element = room ? `<rookery-chat room="${room}" token-url="/token"></rookery-chat>` : '<rookery-inbox token-url="/token"></rookery-inbox>';
     const policy = [
       "default-src 'none'", `script-src ${chat}`, "style-src 'self'", `connect-src 'self' ${chat} ${chat.replace("http", "ws")}`,
       `img-src 'self' ${chat} blob: data:`, `media-src ${chat}`, "require-trusted-types-for 'script'", "trusted-types 'none'",
@@ -74,6 +76,6 @@ export class HostPage {
     response.setHeader("content-security-policy", policy.join("; "));
     send("text/html", `<!doctype html><html lang="en"><title>Shop</title><meta name="viewport" content="width=device-width"><link rel="icon" href="/picture.svg">
       <link rel="stylesheet" href="/styles.css"><script type="module" src="${chat}/embed/chat.js"></script>
-      <main><h1>Your order</h1><input aria-label="Search"><rookery-chat room="${searchParams.get("room")}" token-url="/token"></rookery-chat><div id="aside"></div></main>`);
+      <main><h1>Your order</h1><input aria-label="Search">${element}<div id="aside"></div></main>`);
   }
 }

@@ -1,6 +1,7 @@
-/** What people in a room do for and to each other: pins, bans, invitations, shared rooms, and marking messages unread. */
-import { afterEach, beforeAll, afterAll, expect, test } from "vitest";
+/** What people in a room do for and to each other: pins, bans, invitations, shared rooms, receipts, and marking messages unread. */
+import { afterEach, beforeAll, afterAll, expect, onTestFinished, test } from "vitest";
 import { Server, WITHOUT_LIMITS } from "../server.js";
+import { connectUser } from "../users.js";
 import { Person } from "./person.js";
 
 let server: Server;
@@ -118,4 +119,32 @@ test("messages that were marked unread are unread after a reload, until the room
   await ada.hears("two");
   await ada.page.goto(`${server.page}/#/`);
   await link.waitFor({ state: "detached" });
+});
+
+test("a direct message has a receipt while both have switched receipts on", async () => {
+  const rita = await arrive("rita");
+  const reader = await connectUser(server, "rolf");
+  onTestFinished(() => reader.close());
+  await reader.rest.changePreferences({ "read-receipts": true });
+  const receipt = rita.page.getByText("Read by rolf");
+  const toggle = async () => {
+    await rita.openSettings();
+    await rita.page.getByLabel("Send and see read receipts").click();
+    await rita.page.keyboard.press("Escape");
+  };
+  await rita.writeTo("rolf");
+  const { id: room } = await reader.rest.direct((await reader.rest.findUsers("rita")).items[0]!.id);
+  const sayAndRead = async (text: string) => {
+    await rita.say(text);
+    await reader.rest.markRead(room, Number(await rita.stored(text).getAttribute("data-seq")));
+  };
+  await sayAndRead("Lunch?");
+  await toggle();
+  await rita.stored("Lunch?").locator(receipt).waitFor();
+  await sayAndRead("At noon");
+  await rita.stored("At noon").locator(receipt).waitFor();
+  expect(await receipt.count()).toBe(1);
+  await rita.shot("receipts");
+  await toggle();
+  await receipt.waitFor({ state: "detached" });
 });

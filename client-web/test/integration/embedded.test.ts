@@ -177,3 +177,22 @@ test("a webhook's requests pass `verifyWebhook`, and report an unread message", 
   expect(await backend.getWebhook()).toMatchObject({ secret, failures: 0 });
   await backend.deleteWebhook();
 });
+
+test("a client counts a waiting question and its own automatic reply as the server does", async () => {
+  await backend.putRoom("waiting", { members: ["asker"] });
+  const question = await backend.send("waiting", "Anybody there?", { from: "asker" });
+  const rookery = await page(() => backend.token("late"));
+  const counts = (unread: number) => until(async () => {
+    return rookery.externalRoom("waiting")?.unread === unread && ((await backend.unread("late"))[0]?.unread ?? 0) === unread;
+  }, `${unread} unread messages`);
+  await backend.putMember("waiting", "late", { unread: true });
+  await counts(1);
+  const { id: room } = await rookery.openExternal("waiting");
+  await until(() => texts(rookery, room).length === 1, "the question");
+  const reply = await backend.send("waiting", "I am away", { from: "late", markRead: false });
+  await counts(2);
+  rookery.markRead(room, question);
+  await counts(1);
+  rookery.markRead(room, reply);
+  await counts(0);
+});

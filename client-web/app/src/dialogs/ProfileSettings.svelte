@@ -6,6 +6,7 @@
   import Avatar from "../parts/Avatar.svelte";
   import Failure from "../parts/Failure.svelte";
   import AvatarField from "./AvatarField.svelte";
+  import ReceiptSettings from "./ReceiptSettings.svelte";
 
   const { rest, auth } = chat.rookery;
   let name = $state(untrack(() => chat.me?.display_name ?? ""));
@@ -35,6 +36,7 @@
   <Failure error={attempt.failure} />
   <div class="line"><p role="status" class="grow tiny">{attempt.told}</p><button class="button primary" disabled={!name.trim()}>{t.save}</button></div>
 </form>
+<ReceiptSettings />
 
 <style>
   .who { gap: var(--s4); }

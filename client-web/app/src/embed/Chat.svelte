@@ -1,27 +1,37 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { isInbox } from "../lib/page/host.js";
   import { isColour } from "../lib/people/colour.js";
-  import { language, t } from "../lib/settings/language.svelte.js";
-  import Icon from "../parts/Icon.svelte";
+  import { language } from "../lib/settings/language.svelte.js";
   import { words } from "../texts/embed.js";
-  import { awaitRoom } from "./awaitroom.js";
-  import type { Owner, Problem } from "./contract.js";
+  import type { Owner } from "./contract.js";
+  import Conversation from "./Conversation.svelte";
+  import { emitUsers } from "./events.svelte.js";
   import { guarded } from "./guards.js";
+  import Inbox from "./Inbox.svelte";
+  import { options } from "./options.svelte.js";
   import { watchPage, type PageLook } from "./page.js";
+  import { pageText } from "./pagetexts.js";
   import { paletteOf } from "./palette.js";
-  import { problemOf } from "./problems.js";
-  import Room from "./Room.svelte";
   import { session } from "./session.svelte.js";
+  import Waiting from "./Waiting.svelte";
 
-  /** The room with the backend's id `name` in the look of the page, or why it can't be shown. The properties must not change. */
-  let { name, owner }: { name: string; owner: Owner } = $props();
+  /** The content of either element, in the look and language of the page. */
+  let { owner }: { owner: Owner } = $props();
 
   let look = $state.raw<PageLook>();
   const wantedLanguage = $derived(look?.language);
   const serverColour = $derived(isColour(chat.server.colour ?? "") ? chat.server.colour : undefined);
   const palette = $derived(look && paletteOf(look.text, look.background, look.accent ?? serverColour));
-  $effect(() => void (wantedLanguage !== undefined && language.choose(wantedLanguage)));
+  const isHidden = $derived(look?.isHidden ?? true);
+  /** With its own texts, the page decides the language of dates and numbers, too. */
+  const pageLocale = $derived((options.texts && wantedLanguage) || undefined);
+  $effect(() => void (wantedLanguage !== undefined && language.choose(wantedLanguage.split("-")[0]!, pageLocale)));
+  $effect.pre(() => {
+    const { texts } = options;
+    language.replace = texts && ((name, builtIn) => pageText(texts, name, builtIn, language.locale));
+  });
 
   /** Through the object model: the page's policy may allow no style attributes. */
   function paint({ style }: HTMLElement) {
@@ -29,35 +39,26 @@
     if (look) style.setProperty("--page-font-size", look.fontSize);
   }
 
-  const room = $derived(chat.started ? chat.rooms.find(({ external_id, role }) => external_id === name && role) : undefined);
-  const isMissing = $derived(chat.started && !room);
-  let roomProblem = $state.raw<Problem | null>(null);
-  const problem = $derived(chat.started ? roomProblem : session.problem);
-
-  // Also after the user was removed from the room.
-  $effect(() => {
-    roomProblem = null;
-    if (!isMissing) return;
-    return untrack(() => awaitRoom(chat.rookery, name, (error, isAbsent) => {
-      const problem: Problem = isAbsent ? { code: "no_room", message: `the backend has no room "${name}" with this user as a member` } : problemOf(error);
-      if (problem.code !== roomProblem?.code) owner.emit("rookery-error", (roomProblem = problem));
-    }));
-  });
+  const label = $derived((!isInbox && chat.started && chat.rooms.find(({ external_id }) => external_id === options.room)?.name) || words.chat);
+  emitUsers(untrack(() => owner));
 </script>
 
 <span class="probe" {@attach (probe) => watchPage(probe, (seen) => (look = seen))}><span></span></span>
-<div class="chat" role="group" aria-label={room?.name || words.chat} lang={language.code} data-theme={palette?.theme} {@attach paint} {@attach guarded}>
-  {#if room}{#key room.id}<Room {room} {name} {owner} isHidden={look?.isHidden ?? true} />{/key}
-  {:else if problem}
-    <div class="instead">
-      <span class="sign"><Icon name="message" size={24} /></span>
-      <div role="alert">
-        <p>{words.problems[problem.code]}</p>
-        {#if problem.code !== "signed_out" && problem.code !== "disabled"}<p class="soft tiny" lang="en" dir="ltr">{problem.message}</p>{/if}
-      </div>
-      <button class="button" type="button" onclick={() => owner.restart()}>{t.tryAgain}</button>
-    </div>
-  {:else}<p class="instead soft loading" role="status">{t.moment}</p>{/if}
+<div class="chat" role="group" aria-label={label} lang={pageLocale ?? language.code} data-theme={palette?.theme} {@attach paint} {@attach guarded}>
+  {#if !chat.started}<Waiting problem={session.problem} {owner} />
+  {:else if isInbox}<Inbox {owner} {isHidden} />
+  {:else}
+    <Conversation name={options.room} {owner} {isHidden}>
+      {#snippet header(room)}
+        {#if room?.name}
+          <div class="header" part="header">
+            <p class="title cut"><bdi>{room.name}</bdi></p>
+            {#if room.topic}<p class="topic soft cut"><bdi>{room.topic}</bdi></p>{/if}
+          </div>
+        {/if}
+      {/snippet}
+    </Conversation>
+  {/if}
 </div>
 
 <style>
@@ -66,10 +67,4 @@
     position: absolute; width: 1px; height: 1px; opacity: 0; background-color: var(--rookery-background, transparent); border: 0 solid var(--rookery-accent, transparent);
     transition-duration: 1ms !important; transition-property: color, background-color, border-top-color, font-size, visibility;
   }
-  .instead { display: grid; flex: 1; place-content: center; justify-items: center; gap: var(--s4); padding: var(--s5); overflow-y: auto; text-align: center; overflow-wrap: anywhere; }
-  .instead .tiny { max-width: 26rem; margin: var(--s2) auto 0; }
-  .sign { padding: var(--s3); border-radius: 50%; background: var(--side); color: var(--soft); }
-  /* Mostly the room is there sooner. */
-  .loading { animation: appear 200ms 600ms backwards; }
-  @keyframes appear { from { opacity: 0; } }
 </style>

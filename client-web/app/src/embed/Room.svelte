@@ -1,11 +1,11 @@
 <script lang="ts">
-  import { isMessage, textOf, type ListedRoom } from "@rookery/sdk";
+  import { isMessage, type ListedRoom } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import Viewer from "../files/Viewer.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { dropZone } from "../lib/files/drop.js";
   import { whileOnScreen } from "../lib/timeline/onscreen.js";
-  import { isSystemIn } from "../lib/people/profiles.js";
+  import { isInbox } from "../lib/page/host.js";
   import { router } from "../lib/navigation/route.svelte.js";
   import { typingIn } from "../lib/people/typing.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
@@ -15,11 +15,14 @@
   import MessageList from "../room/MessageList.svelte";
   import { words } from "../texts/embed.js";
   import type { Owner } from "./contract.js";
+  import { messageDetail, roomDetail } from "./details.js";
+  import { emitChanges } from "./events.svelte.js";
   import { session } from "./session.svelte.js";
 
-  /** Another room needs another component. `name`: the backend's id of the room. */
-  let { room, name, owner, isHidden }: { room: ListedRoom; name: string; owner: Owner; isHidden: boolean } = $props();
-  const { id } = untrack(() => room);
+  /** Another room needs another component. */
+  let { room, owner, isHidden }: { room: ListedRoom; owner: Owner; isHidden: boolean } = $props();
+  const opened = untrack(() => room);
+  const { id } = opened;
   let messages = $state<MessageList>();
   let composer = $state<Composer>();
   let isDropping = $state(false);
@@ -35,11 +38,10 @@
     let newest = room.head;
     const stop = chat.rookery.timelines.on("entries", (heard) => {
       for (const entry of heard.room === id ? heard.entries : []) {
-        const { seq, at, from, body, masked } = entry;
-        if (seq <= newest || !isMessage(entry) || masked) continue;
-        newest = seq;
-        const own = from === chat.me?.id;
-        owner.emit("rookery-message", { room: name, seq, at, text: textOf(entry), own, system: isSystemIn(room, from), data: body?.["data"], trusted: body?.["trusted"] });
+        if (entry.seq <= newest || entry.masked) continue;
+        newest = entry.seq;
+        if (isMessage(entry)) owner.emit("rookery-message", messageDetail(opened, entry));
+        else if (entry.kind === "edit") owner.emit("rookery-edit", messageDetail(opened, { ...entry, seq: entry.target! }));
       }
     });
     chat.rookery.open(id);
@@ -50,10 +52,9 @@
     };
   });
 
-  const count = $derived(chat.unreadOf(room));
-  $effect(() => {
-    const detail = { room: name, count };
-    untrack(() => owner.emit("rookery-unread", detail));
+  untrack(() => {
+    emitChanges(owner, "rookery-room", () => roomDetail(room));
+    if (!isInbox) emitChanges(owner, "rookery-unread", () => ({ room: opened.external_id!, count: chat.unreadOf(room) }));
   });
 
   const seen = whileOnScreen(() => {
@@ -64,18 +65,12 @@
 
 <div class="room" {@attach dropZone((files) => composer?.attach(files), (isOver) => (isDropping = isOver))}>
   {#if isDropping && !room.archived}<DropNote />{/if}
-  {#if room.name}
-    <div class="header" part="header">
-      <p class="title cut"><bdi>{room.name}</bdi></p>
-      {#if room.topic}<p class="topic soft cut"><bdi>{room.topic}</bdi></p>{/if}
-    </div>
-  {/if}
   <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
     onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} />
   <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>
   {#if session.problem && session.problem.code !== "unreachable" && !chat.looksConnected}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
   <ConnectionNote />
-  {#if room.archived}<p class="note closed" role="status">{words.closed}</p>
+  {#if room.archived}<p class="note closed" role="status">{words.conversationClosed}</p>
   {:else}<Composer bind:this={composer} {room} oneditlast={() => messages?.editLast() ?? false} />{/if}
   <div class="notice" role="status">{#if chat.notice}<p>{chat.notice}</p>{/if}</div>
 </div>
@@ -84,9 +79,6 @@
 <style>
   .room { --gutter: var(--author); position: relative; display: flex; flex: 1; flex-direction: column; min-height: 0; padding-bottom: var(--s3); }
   .room > * { flex: none; }
-  .header { padding: var(--s3) var(--s4); border-bottom: 1px solid var(--line); line-height: 1.35; }
-  .title { font-size: var(--text-xl); font-weight: 650; }
-  .topic { font-size: var(--text-m); }
   .typing { height: 1.375rem; padding: 0 var(--s4); line-height: 1.375rem; }
   .note { margin: 0 var(--s3); }
   .danger { margin-bottom: var(--s2); }

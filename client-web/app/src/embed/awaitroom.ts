@@ -1,4 +1,4 @@
-/** Loads the element's room, which is the only one in its list. */
+/** Loads the element's room, unless the list has it. */
 import { Refusal, type Rookery } from "@rookery/sdk";
 
 /** Least time between two requests. */

@@ -4,6 +4,8 @@ import "../app.css";
 import Chat from "./Chat.svelte";
 import type { Client, Owner } from "./contract.js";
 import "./embed.css";
+import { options } from "./options.svelte.js";
+import { restoringVariables } from "./rendering.svelte.js";
 import { session } from "./session.svelte.js";
 
 // The SDK loads it on demand. As a file of its own, it would share code and state with all copies of this client.
@@ -12,7 +14,8 @@ export { decryptFile } from "../../../sdk/src/files/download.js";
 /** The build replaces this name with all styles. */
 declare const ROOKERY_STYLES: string;
 const styles = new CSSStyleSheet();
-styles.replaceSync(ROOKERY_STYLES);
+const rules = ROOKERY_STYLES;
+styles.replaceSync(rules + restoringVariables(rules));
 
 let owner: Owner;
 let shown: object | undefined;
@@ -28,9 +31,10 @@ export const open: Client["open"] = (opener) => {
   session.open(owner);
 };
 
-export const show: Client["show"] = (room) => {
-  hide();
-  shown = mount(Chat, { target: owner.root, props: { name: room, owner } });
+export const show: Client["show"] = (wanted, anew) => {
+  if (anew) hide();
+  Object.assign(options, wanted);
+  shown ??= mount(Chat, { target: owner.root, props: { owner } });
 };
 
 export const close: Client["close"] = (onfree) => {

@@ -7,11 +7,12 @@ import type { Client } from "./contract.js";
 const idle = new Map<string, Client[]>();
 let copies = 0;
 
-export async function takeClient(server: string): Promise<Client> {
+/** `query` names the server and the element's tag, which a copy can't change. */
+export async function takeClient(query: string): Promise<Client> {
   const url = new URL(/* @vite-ignore */ "client.js", import.meta.url);
-  return idle.get(server)?.pop() ?? import(/* @vite-ignore */ `${url}?${new URLSearchParams({ server, copy: String(++copies) })}`);
+  return idle.get(query)?.pop() ?? import(/* @vite-ignore */ `${url}?${query}&copy=${++copies}`);
 }
 
-export function returnClient(server: string, client: Client): void {
-  idle.set(server, [...(idle.get(server) ?? []), client]);
+export function returnClient(query: string, client: Client): void {
+  idle.set(query, [...(idle.get(query) ?? []), client]);
 }

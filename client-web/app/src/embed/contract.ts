@@ -7,9 +7,32 @@ export interface Problem {
   message: string;
 }
 
+export interface MessageDetail { room: string; seq: number; at: number; text: string; own: boolean; system: boolean; data: unknown; trusted: unknown }
+export interface RoomDetail { room: string; name: string; topic: string; closed: boolean; data: unknown; trusted: unknown }
+/** `id` is the server's: users don't learn each other's ids in the product. */
+export interface UserDetail { id: string; own: boolean; name: string; picture: string | undefined; data: unknown; trusted: unknown }
+
+/** Templates, plural forms, functions, or groups of these, by the names of the built-in texts. */
+export type PageTexts = Record<string, unknown>;
+
+/** Returns what to show instead of a message's text and cards, or nothing. `signal` aborts when that is no longer shown. */
+export type MessageRenderer =
+  (message: MessageDetail & { edited: boolean; closed: boolean; from: UserDetail }, context: { signal: AbortSignal }) => Node | string | null | undefined;
+
+export interface Options {
+  /** The backend's id of the open room. Empty in an inbox without one. */
+  room: string;
+  texts: PageTexts | undefined;
+  renderMessage: MessageRenderer | undefined;
+}
+
 /** The `detail` of the element's events. `room` is the backend's id. */
 export interface ChatEvents {
-  "rookery-message": { room: string; seq: number; at: number; text: string; own: boolean; system: boolean; data: unknown; trusted: unknown };
+  "rookery-message": MessageDetail;
+  "rookery-edit": MessageDetail;
+  "rookery-room": RoomDetail;
+  "rookery-user": UserDetail;
+  "rookery-open": { room: string };
   "rookery-unread": { room: string; count: number };
   "rookery-error": Problem;
 }
@@ -19,6 +42,8 @@ export interface Owner {
   root: ShadowRoot;
   token: TokenSource;
   emit<K extends keyof ChatEvents>(type: K, detail: ChatEvents[K]): void;
+  /** The user has opened a room of the inbox, or none. */
+  choose(room: string): void;
   /** Closes the client, and opens it or another copy. */
   restart(): void;
 }
@@ -26,8 +51,8 @@ export interface Owner {
 /** The exports of `client.ts`. A copy of that module serves one element at a time, and only ever one user. */
 export interface Client {
   open(owner: Owner): void;
-  /** Draws a room anew. */
-  show(room: string): void;
+  /** Applies the options. `anew`: also discards what is drawn. */
+  show(options: Options, anew: boolean): void;
   /** Calls `onfree` when another element may use this copy; never if its user is gone. */
   close(onfree: () => void): void;
 }

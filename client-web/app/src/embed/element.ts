@@ -1,17 +1,21 @@
 /**
- * `<rookery-chat>`, which is built as `embed/chat.js`: one room of the web client in another product's page.
+ * `<rookery-chat>` and `<rookery-inbox>`, which are built as `embed/chat.js`: one or all of a user's rooms in another product's page.
  *
  * In reading order: this file (attributes and life cycle) · `clients` (loads a copy of the rest for each element) · `client` (its entry) ·
- * `session` (signs in) · `Chat` and `Room` (what is shown) · `page` and `palette` (the page's language and colours).
+ * `session` (signs in) · `Chat`, `Conversation` and `Room` (what is shown) · `Inbox`, `listing` and `parties` (the list of conversations) ·
+ * `page` and `palette` (the page's language and colours) · `pagetexts` and `rendering` (its own texts and messages) · `events` and `details`.
  */
 import type { TokenSource } from "@rookery/sdk";
 import { returnClient, takeClient } from "./clients.js";
-import type { ChatEvents, Client, Problem } from "./contract.js";
+import type { ChatEvents, Client, MessageRenderer, PageTexts, Problem } from "./contract.js";
 import { fetchToken } from "./token.js";
 
 /** Frameworks set properties a moment after they have added the element. */
 const INCOMPLETE_AFTER_MS = 1_000;
-const PROPERTIES = ["room", "tokenUrl", "server", "token"] as const;
+const PROPERTIES = ["room", "tokenUrl", "server", "token", "texts", "renderMessage"] as const;
+/** What an update may have to do. Each includes those before it. */
+const UPDATES = ["apply", "show", "restart"] as const;
+type Update = (typeof UPDATES)[number];
 
 /**
  * Here, so that the element has its size before the client has loaded. The page's own rules take precedence. The empty grid gives it a
@@ -23,6 +27,7 @@ const FRAME = `
     border: 1px solid color-mix(in srgb, currentColor 16%, transparent); border-radius: var(--rookery-radius, 16px);
   }
   :host::before { content: ""; display: grid; grid-template-columns: minmax(0, 400px); }
+  :host(rookery-inbox)::before { grid-template-columns: minmax(0, 880px); }
   :host([hidden]) { display: none; }
   :host > p { margin: 0; padding: 2em; text-align: center; }`;
 
@@ -31,11 +36,16 @@ class RookeryChat extends HTMLElement {
 
   readonly #root = this.attachShadow({ mode: "open" });
   #token: TokenSource | undefined;
+  #texts: PageTexts | undefined;
+  #renderMessage: MessageRenderer | undefined;
+  readonly #isInbox = this.localName === "rookery-inbox";
+  /** The room that the user has opened last in the inbox. */
+  #chosen: string | undefined;
   #unread = 0;
   /** Without `client` while that is loading, or has failed to. */
-  #running: { server: string; client?: Client } | null = null;
+  #running: { query: string; client?: Client } | null = null;
   /** What the next update has to do. */
-  #wanted: "show" | "restart" | null = null;
+  #wanted: Update | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor() {
@@ -61,13 +71,25 @@ class RookeryChat extends HTMLElement {
     this.#token = token;
   }
 
+  get texts(): PageTexts | undefined { return this.#texts; }
+  set texts(texts: PageTexts | null | undefined) {
+    this.#texts = texts ?? undefined;
+    this.#schedule("apply");
+  }
+
+  get renderMessage(): MessageRenderer | undefined { return this.#renderMessage; }
+  set renderMessage(render: MessageRenderer | null | undefined) {
+    this.#renderMessage = render ?? undefined;
+    this.#schedule("apply");
+  }
+
   /** Signs in again with a new token. */
   restart(): void {
     this.#schedule("restart");
   }
 
   override focus(options?: FocusOptions): void {
-    this.#root.querySelector("textarea")?.focus(options);
+    (this.#root.querySelector("textarea") ?? this.#root.querySelector<HTMLElement>('[part="list"] [tabindex="0"]'))?.focus(options);
   }
 
   connectedCallback(): void {
@@ -86,7 +108,7 @@ class RookeryChat extends HTMLElement {
   }
 
   attributeChangedCallback(name: string, before: string | null, now: string | null): void {
-    if (before !== now) this.#schedule(name === "room" ? "show" : "restart");
+    if (before !== now) this.#schedule(name !== "room" ? "restart" : this.#isInbox ? "apply" : "show");
   }
 
   #reflect(name: string, value: string | null | undefined): void {
@@ -95,46 +117,61 @@ class RookeryChat extends HTMLElement {
   }
 
   /** Changes that belong together, such as the two halves of a move, cause one update. */
-  #schedule(wanted: "show" | "restart"): void {
+  #schedule(wanted: Update): void {
     if (!this.#wanted) queueMicrotask(() => this.#update());
-    if (this.#wanted !== "restart") this.#wanted = wanted;
+    if (!this.#wanted || UPDATES.indexOf(wanted) > UPDATES.indexOf(this.#wanted)) this.#wanted = wanted;
   }
 
   #update(): void {
-    const missing = !this.room ? "the attribute room" : !this.tokenUrl && !this.#token ? "the attribute token-url, or the property token" : "";
+    const missing = !this.room && !this.#isInbox ? "the attribute room" : !this.tokenUrl && !this.#token ? "the attribute token-url, or the property token" : "";
     if (this.#wanted === "restart" || !this.isConnected || missing) this.#stop();
-    [this.#wanted, this.#unread] = [null, 0];
+    const anew = this.#wanted !== "apply";
+    this.#wanted = null;
+    if (anew) this.#unread = 0;
     clearTimeout(this.#timer);
     if (!this.isConnected) return;
-    if (missing) this.#timer = setTimeout(() => this.#fail({ code: "incomplete", message: `<rookery-chat> needs ${missing}.` }), INCOMPLETE_AFTER_MS);
-    else if (this.#running) this.#running.client?.show(this.room);
+    if (missing) this.#timer = setTimeout(() => this.#fail({ code: "incomplete", message: `<${this.localName}> needs ${missing}.` }), INCOMPLETE_AFTER_MS);
+    else if (this.#running) this.#show(anew);
     else void this.#start();
   }
 
   async #start(): Promise<void> {
-    const server = this.server.replace(/\/$/, "");
-    const running: { server: string; client?: Client } = { server };
+    const query = String(new URLSearchParams({ server: this.server.replace(/\/$/, ""), tag: this.localName }));
+    const running: { query: string; client?: Client } = { query };
     this.#running = running;
     this.#root.replaceChildren();
     try {
-      const client = await takeClient(server);
-      if (this.#running !== running) return returnClient(server, client);
+      const client = await takeClient(query);
+      if (this.#running !== running) return returnClient(query, client);
       running.client = client;
       client.open({
         root: this.#root, token: () => (this.#token ? this.#token() : fetchToken(this.tokenUrl)),
-        emit: (type, detail) => this.#emit(type, detail), restart: () => this.restart(),
+        emit: (type, detail) => this.#emit(type, detail), choose: (room) => this.#choose(room), restart: () => this.restart(),
       });
-      client.show(this.room);
+      this.#show(true);
     } catch (error) {
       if (this.#running === running) this.#fail({ code: "unreachable", message: `The chat could not be loaded. ${String(error)}` });
     }
   }
 
+  #show(anew: boolean): void {
+    this.#running?.client?.show({ room: this.room, texts: this.#texts, renderMessage: this.#renderMessage }, anew);
+  }
+
+  #choose(room: string): void {
+    if (room === this.room) return;
+    this.room = (this.#chosen = room) || null;
+    this.#show(false);
+    this.#emit("rookery-open", { room });
+  }
+
   #stop(): void {
-    const { server = "", client } = this.#running ?? {};
+    const { query = "", client } = this.#running ?? {};
     this.#running = null;
-    client?.close(() => returnClient(server, client));
+    client?.close(() => returnClient(query, client));
     this.#root.replaceChildren();
+    // The next user may be another one.
+    if (this.#chosen === this.room) this.#choose("");
   }
 
   /** For problems without a client, which has the texts for all others. */
@@ -147,8 +184,10 @@ class RookeryChat extends HTMLElement {
 
   #emit<K extends keyof ChatEvents>(type: K, detail: ChatEvents[K]): void {
     if ("count" in detail) this.#unread = detail.count;
-    this.dispatchEvent(new CustomEvent(type, { detail, bubbles: true, composed: true }));
+    this.dispatchEvent(new CustomEvent(type, { detail: structuredClone(detail), bubbles: true, composed: true }));
   }
 }
 
 if (!customElements.get("rookery-chat")) customElements.define("rookery-chat", RookeryChat);
+// Each tag needs a class of its own.
+if (!customElements.get("rookery-inbox")) customElements.define("rookery-inbox", class extends RookeryChat {});

@@ -2,16 +2,19 @@
 import { guardInputMethods } from "../lib/input/keys.js";
 import { router } from "../lib/navigation/route.svelte.js";
 
+/** What the page has drawn in a message is outside the shadow root, and its events belong to the page. */
+const isFromPage = ({ target, currentTarget }: Event): boolean => (currentTarget as ShadowRoot).host.contains(target as Node);
+
 /** The page can't see that a key goes into a field of the shadow root, and would take a `/` for its shortcut. */
 function keepKey(event: KeyboardEvent): void {
   const isForPage = event.key === "Escape" || event.key === "Tab" || event.metaKey || (event.ctrlKey && !event.altKey);
-  if (event.defaultPrevented || !isForPage) event.stopPropagation();
+  if (!isFromPage(event) && (event.defaultPrevented || !isForPage)) event.stopPropagation();
 }
 
 /** Links to messages would change the page's address. */
 function keepLink(event: MouseEvent): void {
   const href = (event.target as Element).closest("a")?.getAttribute("href");
-  if (!href?.startsWith("#")) return;
+  if (!href?.startsWith("#") || isFromPage(event)) return;
   event.preventDefault();
   event.stopPropagation();
   router.go(href);

@@ -8,7 +8,7 @@ export interface PageLook {
   background: string;
   accent: string | undefined;
   fontSize: string;
-  /** Such as `de`; empty if the page does not say. */
+  /** Such as `de-CH`; empty if the page does not say. */
   language: string;
   isHidden: boolean;
 }
@@ -26,6 +26,15 @@ function rgbaOf(colour: string, scratch: HTMLElement): Rgba {
   return [red, green, blue, alpha];
 }
 
+/** Empty for a tag that `Intl` would refuse. Some frameworks write `de_CH`. */
+function localeOf(tag: string): string {
+  try {
+    return Intl.getCanonicalLocales(tag.replaceAll("_", "-"))[0]!;
+  } catch {
+    return "";
+  }
+}
+
 function lookAt(probe: HTMLElement): PageLook {
   const around = withAncestors(probe);
   const rgba = (colour: string) => rgbaOf(colour, probe.firstElementChild as HTMLElement);
@@ -35,7 +44,7 @@ function lookAt(probe: HTMLElement): PageLook {
   const accent = rgba(borderTopColor);
   return {
     text: flatten(background, [rgba(color)]), background, accent: accent[3] ? flatten(background, [accent]) : undefined, fontSize,
-    language: around.find((one) => one.hasAttribute("lang"))?.getAttribute("lang")?.split("-")[0]!.toLowerCase() ?? "", isHidden: visibility !== "visible",
+    language: localeOf(around.find((one) => one.hasAttribute("lang"))?.getAttribute("lang") ?? ""), isHidden: visibility !== "visible",
   };
 }
 

@@ -84,7 +84,9 @@ class Session {
   }
 
   #connected(): void {
-    if (!this.#isSpent) [chat.started, chat.rooms, this.problem] = [true, rookery.rooms, null];
+    if (this.#isSpent) return;
+    [chat.started, this.problem] = [true, null];
+    [chat.rooms, chat.hasMoreRooms, chat.roomTotals] = [rookery.rooms, rookery.hasMoreRooms, rookery.roomTotals];
   }
 
   #spend(): void {

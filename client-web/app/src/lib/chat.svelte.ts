@@ -1,9 +1,10 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isMessage, isOnlyInThread, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
+  isMessage, isOnlyInThread, keepsReadMark, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
   type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
   type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
+import { receiptsOf } from "@rookery/sdk/receipts";
 import { streamsOf, type Unfinished } from "@rookery/sdk/streamed";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
@@ -16,7 +17,7 @@ import { clock } from "./time/clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./storage/cache.js";
 import { chosenName, isConversation, isNotices, isOwnNotes } from "./rooms/conversations.js";
 import { Handover } from "./page/handover.js";
-import { host, isEmbedded } from "./page/host.js";
+import { host, isEmbedded, isInbox } from "./page/host.js";
 import { t } from "./settings/language.svelte.js";
 import type { MessageLine } from "./timeline/lines.js";
 import { RoomLog } from "./timeline/log.svelte.js";
@@ -65,7 +66,7 @@ interface Link {
 }
 
 class Chat {
-  readonly rookery = new Rookery(isEmbedded ? { server, rooms: "opened", token: () => host.token() }
+  readonly rookery = new Rookery(isEmbedded ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
     : { server, rooms: "recent", previews: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
   /** What the page shows of encryption. Loaded with the first encrypted room. */
   encryption = $state.raw<EncryptionParts>();
@@ -98,6 +99,7 @@ class Chat {
   reading = $state<Id | null>(null);
   readonly timelines = new SvelteMap<Id, Timeline>();
   readonly pending = new SvelteMap<Id, PendingMessage[]>();
+  readonly receipts = receiptsOf(this.rookery);
   readonly streams = streamsOf(this.rookery);
   readonly unfinished = new SvelteMap<Id, readonly Unfinished[]>();
   readonly profiles = new SvelteMap<Id, Profile>();
@@ -166,7 +168,7 @@ class Chat {
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // As on the server, writing in the room moves its mark. A deleted reply does not say whether it was in a thread.
-        if (isMessage(entry) && !isOnlyInThread(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
+        if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));

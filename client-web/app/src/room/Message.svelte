@@ -19,6 +19,7 @@
 <script lang="ts">
   import { noticeOf, NOTICES_BOT } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { pageRendering } from "../embed/rendering.svelte.js";
   import Files from "../files/Files.svelte";
   import { badgeOf } from "../lib/messages/author.js";
   import { foreignPictures, leadOf } from "../lib/messages/cards.js";
@@ -37,6 +38,7 @@
   import type { Quotation } from "../lib/timeline/log.svelte.js";
   import { abridged } from "../lib/messages/abridged.js";
   import { whileOnScreen } from "../lib/timeline/onscreen.js";
+  import { PAGE_CONTENT } from "../lib/timeline/pointing.js";
   import { longPress } from "../lib/input/press.js";
   import { isSystemIn } from "../lib/people/profiles.js";
   import { linkedRooms } from "../lib/markup/roomtags.js";
@@ -48,17 +50,20 @@
   import Logo from "../parts/Logo.svelte";
   import Markup from "../parts/Markup.svelte";
   import Cards from "./Cards.svelte";
+  import DeliveryNotes from "./DeliveryNotes.svelte";
   import LinkPreviews from "./LinkPreviews.svelte";
   import SenderAvatar from "./SenderAvatar.svelte";
   import StreamFooter from "./StreamFooter.svelte";
 
   /** `active`: the pointer or the keyboard is at this message, so that its buttons are there. */
-  let { line, room, active, found = false, quotation = null, threads = false, isPreview = false, actions }: {
+  let { line, room, active, found = false, quotation = null, threads = false, isPreview = false, readers, actions }: {
     line: MessageLine; room: string; active: boolean; found?: boolean; quotation?: Quotation | null; actions: MessageActions;
     /** Whether a thread can begin here. */
     threads?: boolean;
     /** In a room that the user has not joined, no message is active, and the Tab key stops at all links. */
     isPreview?: boolean;
+    /** Who has read the user's messages up to this one. */
+    readers?: string[] | undefined;
   } = $props();
   const hasDraft = $derived(threads && threadDrafts.has(room, line.seq));
 
@@ -69,11 +74,12 @@
   const { cards, sender, account, command } = $derived(claimsOf(author, line.sent, line.body));
   const name = $derived(sender?.name || chat.name(line.from));
   const via = $derived(account && t.via(isolated(account)));
+  const byPage = isEmbedded ? pageRendering(() => room, () => line) : null;
   const wasUnfinished = untrack(() => !!line.unfinished);
   const note = $derived(cutOffNote(line.body));
   const progress = $derived(line.unfinished ? "growing" : note ? "cut_off" : undefined);
   const textProgress = $derived(progress ?? (continuesInCode(line.body, line.text) ? "cut_off" : undefined));
-  const mayHavePreviews = $derived(!progress && !cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
+  const mayHavePreviews = $derived(!progress && !cards.length && !byPage?.show && !hidesPreviews(line.body) && hasLinks(line.text));
   /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
   const subject = $derived.by(() => {
     const all = [mayHavePreviews ? line.text : "", ...(sender ? foreignPictures(sender, cards) : [])].join("\n").trim();
@@ -96,7 +102,7 @@
     if (line.unfinished) return;
     wasPressed = true;
     if (!line.masked) actions.open("menu", line, anchor);
-  }, "a, video, audio, .reactions, .tools, .stream");
+  }, `a, video, audio, .reactions, .tools, .stream, ${PAGE_CONTENT} :is(input, textarea, select, button)`);
   $effect(() => void (active || (wasPressed = false)));
 
   function watch(seq: number, subject: string) {
@@ -145,7 +151,8 @@
     {:else if notice}
       <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
-      {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
+      {#if byPage?.show}<div {@attach byPage.show}></div>
+      {:else if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
       {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.sent)} {stop} progress={textProgress} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
       {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={isEditable && !readOnly ? onhide : undefined} />{/if}
@@ -162,6 +169,7 @@
     {#if threads && (line.thread || hasDraft)}
       <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{[line.thread && t.replies(line.thread.replies), hasDraft && t.hasDraft].filter(Boolean).join(" · ")}</strong>{#if line.thread?.at}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
     {/if}
+    {#if line.from === me && !line.masked}<DeliveryNotes {line} {room} {readers} />{/if}
     {#if wasUnfinished && !progress}{@render footer()}{/if}
   </div>
   {#if active && !line.masked && !wasPressed}

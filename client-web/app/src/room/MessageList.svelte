@@ -2,6 +2,8 @@
   import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { drawnByPage } from "../embed/rendering.svelte.js";
+  import { followReaders } from "../lib/messages/receipts.svelte.js";
   import { mayEdit } from "../lib/messages/editing.js";
   import { unfurlerOf } from "../lib/messages/unfurlers.js";
   import { cutOffNote } from "../lib/messages/cutoff.js";
@@ -15,7 +17,7 @@
   import { AIMING_MS, ListPointer } from "../lib/timeline/listpointer.svelte.js";
   import type { Quotation } from "../lib/timeline/log.svelte.js";
   import { keepPlace, keptPlace, type KeptPlace } from "../lib/navigation/places.js";
-  import { focusTapped, seqAt } from "../lib/timeline/pointing.js";
+  import { focusTapped, PAGE_CONTENT, seqAt } from "../lib/timeline/pointing.js";
   import { reason } from "../lib/errors/reasons.js";
   import { router, threadHref, type Route } from "../lib/navigation/route.svelte.js";
   import { Scroller, type Place } from "../lib/timeline/scroller.svelte.js";
@@ -86,9 +88,10 @@
 
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => source.takeUnread()));
+  const isDrawn = $derived(isEmbedded ? drawnByPage(log.room) : undefined);
   const options = (): LineOptions => ({
     me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined,
-    isFlat: isEmbedded, remarkOn: chat.encryption?.remarkOn,
+    isFlat: isEmbedded, isDrawn, remarkOn: chat.encryption?.remarkOn,
   });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({
@@ -96,6 +99,8 @@
     successorOf: (key) => lines.successorOf(key), moved,
   });
   const shown = $derived(source.shown);
+  // A room's read marks say nothing about its threads. `lines` is not reactive, but what is rendered changes with it.
+  const readersOf = root === undefined ? followReaders(() => room, () => (void scroller.rendered, lines.list)) : undefined;
   let placed = false;
   let waiting = false;
   let gone = false;
@@ -131,7 +136,7 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption];
+    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption, isDrawn];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });
@@ -457,7 +462,7 @@
 
   /** The list is one stop of the Tab key. Inside, the arrows go from message to message. */
   function onkeydown(event: KeyboardEvent) {
-    if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("button, a")) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest(`button, a, ${PAGE_CONTENT}`)) return;
     const line = current === null ? undefined : lines.message(current);
     if (event.key === "ArrowUp" || event.key === "ArrowDown") step(event.key === "ArrowUp" ? -1 : 1);
     else if (event.key === "End") void toEnd();
@@ -528,7 +533,7 @@
       <!-- A streamed message keeps its elements when it ends, and with them what the user has selected or unfolded. -->
       {#each scroller.rendered as line ((line.type === "message" && line.formerKey) || line.key)}
         {#if line.type === "message"}
-          <Message {line} room={room.id} {threads} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
+          <Message {line} room={room.id} {threads} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} readers={readersOf?.(line.seq)} {actions} />
         {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
         {:else if line.type === "events"}<Events {line} room={room.id} />
         {:else if line.type === "day"}<div class="rule day">{#if isEmbedded}<p>{dayName(line.at)}</p>{:else}<h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2>{/if}</div>

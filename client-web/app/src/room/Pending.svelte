@@ -6,6 +6,7 @@
   import { ownCopy } from "../lib/storage/database.js";
   import { fileReasonOf } from "../lib/files/filereasons.js";
   import { kindOf } from "../lib/files/files.js";
+  import { isolated } from "../lib/markup/direction.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { Intent, PendingLine } from "../lib/timeline/lines.js";
   import { previews } from "../lib/files/previews.svelte.js";
@@ -13,6 +14,7 @@
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
+  import { deliveryTexts as words, whyRejected } from "../texts/delivery.js";
 
   /** `intent`: how to write the message again, if that is possible. */
   let { line, intent, onrewrite }: { line: PendingLine; intent: Intent | null; onrewrite: (intent: Intent) => void } = $props();
@@ -29,6 +31,9 @@
     return () => clearTimeout(timer);
   });
   const isFailed = $derived(stage === "failed" || stage === "unknown");
+  const rejection = $derived(line.pending.code === "rejected" ? isolated(whyRejected(line.pending.reason)) : "");
+  /** A closed room has no field that could take the text. */
+  const mayRewrite = $derived((stage === "failed" || rejection) && !chat.room(line.pending.room)?.archived);
   const delay = $derived.by(() => {
     if (stage === "delivered") return "";
     if (!chat.looksConnected) return t.waiting;
@@ -83,9 +88,9 @@
       <!-- The server forgets files that are not sent for a day. Sending again uploads them again. -->
       <div class="ask" role="alert">
         <Icon name="warn" size={16} />
-        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? whyRefused(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
+        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? whyRefused(refused) : rejection || reasonOf(line.pending.code)) : rejection ? `${rejection} ${words.mayBeStored}` : t.maybeSent}</span>
         {#if stage === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
-        {#if stage === "failed" && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
+        {#if mayRewrite && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
         <button class="button small danger" type="button" onclick={() => chat.rookery.discard(local)}>{t.discard}</button>
       </div>
     {:else if delay}
@@ -104,6 +109,7 @@
   .text { max-width: var(--measure); }
   .waiting .text, .queued .text, .saving .text, .sent .text, .locating .text { color: var(--soft); }
   .wait { display: flex; align-items: center; gap: var(--s1); }
+  .ask span { max-width: calc(100% - 16px - var(--s2)); overflow-wrap: anywhere; }
   .unsaved { color: var(--warn); }
   .ask { display: flex; align-items: center; flex-wrap: wrap; gap: var(--s2); padding: var(--s1) 0; color: var(--danger); }
 </style>

@@ -1,4 +1,4 @@
-/** The texts of `<rookery-chat>`. */
+/** The texts of `<rookery-chat>` and `<rookery-inbox>`. */
 import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
@@ -13,7 +13,15 @@ const en = {
     no_room: "This conversation does not exist, or you are not in it.",
     unreachable: "The chat server can't be reached.",
   },
-  closed: "This conversation is closed.",
+  conversationClosed: "This conversation is closed.",
+  conversations: "Conversations",
+  chooseConversation: "Choose a conversation.",
+  toConversations: "Back to the conversations",
+  searchSubjects: "Search by subject",
+  unreadOnly: "Unread",
+  noMessages: "No messages yet",
+  aMessage: "Message",
+  fromYou: (text: string) => `You: ${text}`,
 };
 
 const de: typeof en = {
@@ -28,7 +36,15 @@ const de: typeof en = {
     no_room: "Diese Unterhaltung gibt es nicht, oder du nimmst nicht daran teil.",
     unreachable: "Der Chat-Server ist nicht erreichbar.",
   },
-  closed: "Diese Unterhaltung ist geschlossen.",
+  conversationClosed: "Diese Unterhaltung ist geschlossen.",
+  conversations: "Unterhaltungen",
+  chooseConversation: "Wähle eine Unterhaltung.",
+  toConversations: "Zurück zu den Unterhaltungen",
+  searchSubjects: "Betreff suchen",
+  unreadOnly: "Ungelesen",
+  noMessages: "Noch keine Nachrichten",
+  aMessage: "Nachricht",
+  fromYou: (text) => `Du: ${text}`,
 };
 
 export const words = inLanguage({ en, de });

@@ -19,19 +19,21 @@ class Language {
   /** Of dates and numbers: the browser's, if it fits the texts. */
   locale = $state<string | undefined>(undefined);
   texts = $state.raw<Texts>(en);
-  #wanted = "";
+  /** Set by an element whose page has its own texts. */
+  replace = $state.raw<(name: string, builtIn: unknown) => unknown>();
+  #choices = 0;
 
-  /** Changes the language; without `wanted`, to the first one of the browser that there are texts in. */
-  async choose(wanted: string): Promise<void> {
-    this.#wanted = wanted;
+  /** Changes the language; without `wanted`, to the first one of the browser that there are texts in. `locale` replaces the browser's. */
+  async choose(wanted: string, locale?: string): Promise<void> {
+    const choice = ++this.#choices;
     const codes = navigator.languages.map((locale) => locale.slice(0, 2).toLowerCase());
     const code = [wanted, ...codes].find((one) => Object.hasOwn(LANGUAGES, one)) ?? "en";
     // Without a connection, the texts may be missing: then it stays as it is.
     const texts = await LANGUAGES[code]!.load().catch(() => null);
-    if (!texts || wanted !== this.#wanted) return;
+    if (!texts || choice !== this.#choices) return;
     this.code = code;
     this.texts = texts;
-    this.locale = navigator.languages.find((locale) => locale.toLowerCase().startsWith(code)) ?? code;
+    this.locale = locale ?? navigator.languages.find((locale) => locale.toLowerCase().startsWith(code)) ?? code;
     if (isEmbedded) return;
     document.documentElement.lang = code;
     void openCache(FOR_WORKER).then((cache) => cache?.put("/language", new Response(code))).catch(() => {});
@@ -40,12 +42,17 @@ class Language {
 
 export const language = new Language();
 
+function textIn(texts: object, name: string | symbol): unknown {
+  const builtIn: unknown = Reflect.get(texts, name);
+  return isEmbedded && language.replace ? language.replace(String(name), builtIn) : builtIn;
+}
+
 /** The texts: `t.save`. Components that use one are rendered again when the language changes. */
-export const t: Texts = new Proxy(en, { get: (_, name) => language.texts[name as keyof Texts] });
+export const t: Texts = new Proxy(en, { get: (_, name) => textIn(language.texts, name) });
 
 /** As `t`, for texts that are loaded with the code that shows them. English stands in for a language that they lack. */
 export const inLanguage = <T extends object>(all: { en: T } & Record<string, T>): T =>
-  new Proxy(all.en, { get: (_, name) => (all[language.code] ?? all.en)[name as keyof T] });
+  new Proxy(all.en, { get: (_, name) => textIn(all[language.code] ?? all.en, name) });
 
 const FORMATS = {
   time: { hour: "numeric", minute: "2-digit" },

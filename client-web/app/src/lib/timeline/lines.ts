@@ -118,6 +118,8 @@ export interface LineOptions {
   group?: boolean;
   /** A backend manages the room. How it was set up is not shown, nor changes of its data, nor messages that have only data. */
   isManaged?: boolean;
+  /** Whether such a message is shown nevertheless, because the page around the element draws it. */
+  isDrawn?: ((line: MessageLine) => boolean) | undefined;
   /** Replies in threads are shown among the other messages. */
   isFlat?: boolean;
   /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
@@ -346,7 +348,7 @@ export class Lines {
     const isRoot = !!thread || this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
     if (content.masked === "deleted" && !isRoot) return void this.#hidden.add(entry.seq);
     const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
-    if (this.#options.isManaged && hasOnlyData && !isRoot) return void this.#hidden.add(entry.seq);
+    if (this.#options.isManaged && hasOnlyData && !isRoot && !this.#options.isDrawn?.(this.#lineOf(entry, content, true))) return void this.#hidden.add(entry.seq);
     this.#date(entry.seq, entry.at);
     const { unread, me } = this.#options;
     if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
@@ -415,7 +417,7 @@ function shownReactions(reactions: FoldedReaction[]): Reaction[] {
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
   a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
-  && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+  && a.isDrawn === b.isDrawn && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
