@@ -2,6 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { Person } from "../test/browser/person.js";
 import { Server, until, WITHOUT_LIMITS } from "../test/server.js";
+import { photographMarketplace } from "./marketplace.js";
 import { createTeam, DEMO_PASSWORD } from "./team.js";
 
 const picture = (name: string): string => fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url));
@@ -53,6 +54,8 @@ async function photographDesktop(mara: Person): Promise<void> {
   await page.getByText("@tomas").waitFor();
   await page.screenshot({ path: picture("administration"), animations: "disabled" });
 }
+
+await photographMarketplace(picture("marketplace"), morningZone());
 
 const server = new Server(WITHOUT_LIMITS);
 try {
