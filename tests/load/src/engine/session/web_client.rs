@@ -65,7 +65,7 @@ impl WebClient {
             return encode(frame);
         }
         let mut identify = json!(frame);
-        for feature in ["changes", "latest", "previews", "streamed", "totals"] {
+        for feature in ["changes", "latest", "previews", "receipts", "streamed", "totals"] {
             identify[feature] = true.into();
         }
         identify.to_string()
