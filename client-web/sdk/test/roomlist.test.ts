@@ -78,6 +78,14 @@ describe("the list of rooms", () => {
     expect(applyOpened(list(room()), id, "owner").get(id)!.role).toBe("owner");
   });
 
+  test("an entry with permissions replaces them all, and other entries keep them", () => {
+    const known = list(room({ permissions: { post: "admins" } }));
+    const after = (body: Record<string, unknown>) => applySettings(known, id, [entry(4, { kind: "room", body })], me).get(id)!.permissions;
+    expect(after({ permissions: { pin: "members" } })).toEqual({ pin: "members" });
+    expect(after({ permissions: {} })).toEqual({});
+    expect(after({ topic: "News" })).toEqual({ post: "admins" });
+  });
+
   test("a room is archived and restored by its entries", () => {
     const archiving = (seq: number, archived: boolean) => [entry(seq, { kind: "room", body: { archived } })];
     const archived = applySettings(list(room()), id, archiving(4, true), me);

@@ -4,7 +4,6 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isActive } from "../lib/people/profiles.js";
   import { searchRooms } from "../lib/rooms/older.svelte.js";
-  import { isReadOnly } from "../lib/rooms/conversations.js";
   import { readReason } from "../lib/files/filereasons.js";
   import { fold } from "../lib/search/fold.js";
   import { forward } from "../lib/messages/forward.js";
@@ -12,6 +11,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
   import { FixedOrder } from "../lib/input/order.js";
+  import { mayPost } from "../lib/rooms/permissions.js";
   import Dialog from "../parts/Dialog.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { fileTexts as words } from "../texts/files.js";
@@ -22,7 +22,7 @@
   let text = $state("");
   const MOST = 50;
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
-  const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const found = $derived(order.of(chat.rooms).filter((room) => mayPost(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
   const search = searchRooms(() => text);
   const highlighted = new Highlighted(() => found, ({ id }) => id);
 

@@ -20,7 +20,10 @@
   // Made from the address of this page: the server may know itself by another name.
   const url = $derived(made ? `${location.origin}${location.pathname}#/invite/${room.id}/${encodeURIComponent(made.secret)}` : "");
 
-  $effect(() => void list());
+  const managesLinks = $derived(room.role !== "member");
+  $effect(() => {
+    if (managesLinks) void list();
+  });
 
   const list = () => attempt.run(async () => (invites = (await rest.invites(room.id)).items));
   const invite = (profile: Profile) => attempt.run(async () => {
@@ -45,28 +48,30 @@
 
 <Dialog title={t.inviteTo(chat.title(room))} {onclose} wide>
   <section aria-label={t.invitePerson}><PeopleSearch act={t.invite} onchoose={invite} /></section>
-  <section class="form" aria-label={t.inviteByLink}>
-    <h3>{t.inviteByLink}</h3>
-    {#if made}
-      <div class="line">
-        <input class="input grow" readonly value={url} aria-label={t.invitationLink} onfocus={(event) => event.currentTarget.select()} />
-        <button class="button" type="button" onclick={copy}>{t.copy}</button>
-      </div>
-      <p class="soft tiny">{t.validUntil(moment(made.expires_at))}{made.max_uses ? t.linkOnce : ""}{t.shownOnce}</p>
-    {:else}
-      <div class="line">
-        <label class="line grow"><input type="checkbox" bind:checked={once} />{t.onePersonOnly}</label>
-        <button class="button primary" type="button" onclick={make}>{t.createLink}</button>
-      </div>
-    {/if}
-    {#if invites.length}
-      <ul>
-        {#each invites as one (one.id)}
-          <li class="line"><span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button class="button small danger" type="button" onclick={() => (revoking = one)}>{t.revoke}</button></li>
-        {/each}
-      </ul>
-    {/if}
-  </section>
+  {#if managesLinks}
+    <section class="form" aria-label={t.inviteByLink}>
+      <h3>{t.inviteByLink}</h3>
+      {#if made}
+        <div class="line">
+          <input class="input grow" readonly value={url} aria-label={t.invitationLink} onfocus={(event) => event.currentTarget.select()} />
+          <button class="button" type="button" onclick={copy}>{t.copy}</button>
+        </div>
+        <p class="soft tiny">{t.validUntil(moment(made.expires_at))}{made.max_uses ? t.linkOnce : ""}{t.shownOnce}</p>
+      {:else}
+        <div class="line">
+          <label class="line grow"><input type="checkbox" bind:checked={once} />{t.onePersonOnly}</label>
+          <button class="button primary" type="button" onclick={make}>{t.createLink}</button>
+        </div>
+      {/if}
+      {#if invites.length}
+        <ul>
+          {#each invites as one (one.id)}
+            <li class="line"><span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button class="button small danger" type="button" onclick={() => (revoking = one)}>{t.revoke}</button></li>
+          {/each}
+        </ul>
+      {/if}
+    </section>
+  {/if}
   <p role="status" class="tiny">{told}</p>
   <Failure error={attempt.failure} />
 </Dialog>

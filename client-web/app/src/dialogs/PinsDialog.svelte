@@ -7,6 +7,7 @@
   import { FixedOrder } from "../lib/input/order.js";
   import { roomHref, router } from "../lib/navigation/route.svelte.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
+  import { mayPin } from "../lib/rooms/permissions.js";
   import Dialog from "../parts/Dialog.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
@@ -36,7 +37,7 @@
         {:else}<div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>{/if}
         <div class="line">
           <button class="button small" type="button" onclick={() => open(pin)}>{t.showInRoom}</button>
-          {#if room.role !== "member" && !room.archived}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}
+          {#if mayPin(room)}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}
         </div>
       </li>
     {:else}<li class="soft">{t.nothingPinned}</li>{/each}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { ListedRoom } from "@rookery/sdk";
+  import { Refusal, type ListedRoom } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -10,20 +10,23 @@
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
+  import { words } from "../texts/permissions.js";
   import AvatarField from "./AvatarField.svelte";
   import Reports from "./Reports.svelte";
   import RoomIntegrations from "./RoomIntegrations.svelte";
   import RoomNotifications from "./RoomNotifications.svelte";
+  import RoomPermissions from "./RoomPermissions.svelte";
 
   let { room, onclose }: { room: ListedRoom; onclose: () => void } = $props();
   const { rest } = chat.rookery;
   const direct = $derived(room.visibility === "direct");
   const admin = $derived(!direct && room.role !== "member");
+  const owner = $derived(!direct && room.role === "owner");
   let name = $state(untrack(() => room.name ?? ""));
   let topic = $state(untrack(() => room.topic ?? ""));
   let visibility = $state(untrack(() => room.visibility));
   let slow = $state(untrack(() => room.slow_mode_s));
-  let asking = $state<"leave" | "delete" | null>(null);
+  let asking = $state<"leave" | "archive" | "delete" | null>(null);
   const attempt = new Attempt(() => onclose());
 
   const save = attempt.submit(async () => {
@@ -35,6 +38,15 @@
   });
   const leave = () => attempt.run(() => chat.leave(room.id));
   const remove = () => attempt.run(() => chat.deleteRoom(room.id));
+  const archive = () => attempt.run(() => rest.archiveRoom(room.id));
+  const unarchive = () => attempt.run(() => rest.unarchiveRoom(room.id).catch((error: unknown) => {
+    throw error instanceof Refusal && error.code === "forbidden" ? new Refusal("other", words.archivedByAdministrator, error.status) : error;
+  }));
+  const questions = $derived({
+    leave: { text: direct ? t.askLeaveDirect : t.askLeave, act: t.leave, run: leave },
+    archive: { text: words.askArchive, act: words.archive, run: archive },
+    delete: { text: t.askDeleteRoom, act: t.delete, run: remove },
+  });
   const block = () => attempt.run(async () => {
     await rest.block(room.peer!.id);
     chat.tell(t.isBlocked(room.peer!.display_name));
@@ -68,21 +80,28 @@
   {/if}
   {#if admin}<Reports {room} onleave={onclose} />{/if}
   <RoomNotifications {room} />
+  {#if !direct && !room.archived && (admin || !room.external_id)}<RoomPermissions {room} />{/if}
   {#if (admin && !room.archived) || (direct && !isNotices(room))}<RoomIntegrations {room} />{/if}
   <Failure error={attempt.failure} />
   {#if asking}
+    {@const { text, act, run } = questions[asking]}
     <div class="note danger form">
-      <p>{asking === "delete" ? t.askDeleteRoom : direct ? t.askLeaveDirect : t.askLeave}</p>
+      <p role="alert">{text}</p>
       <div class="line end">
-        <button class="button" type="button" onclick={() => (asking = null)}>{t.cancel}</button>
-        <button class="button danger" type="button" onclick={asking === "leave" ? leave : remove}>{asking === "leave" ? t.leave : t.delete}</button>
+        <button class="button" type="button" {@attach (button) => button.focus()} onclick={() => (asking = null)}>{t.cancel}</button>
+        <button class="button danger" type="button" onclick={run}>{act}</button>
       </div>
     </div>
   {:else}
-    <div class="line">
+    <div class="line actions">
       {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
       <button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>
-      {#if room.role === "owner" && !direct && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
+      {#if owner}<button class="button" type="button" onclick={room.archived ? unarchive : () => (asking = "archive")}><Icon name="archive" size={18} />{room.archived ? words.unarchive : words.archive}</button>{/if}
+      {#if owner && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
     </div>
   {/if}
 </Dialog>
+
+<style>
+  .actions { flex-wrap: wrap; }
+</style>

@@ -9,6 +9,7 @@
   import { router } from "../lib/navigation/route.svelte.js";
   import { typingIn } from "../lib/people/typing.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
+  import { mayPost } from "../lib/rooms/permissions.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import Composer from "../room/Composer.svelte";
@@ -64,7 +65,7 @@
 </script>
 
 <div class="room" {@attach dropZone((files) => composer?.attach(files), (isOver) => (isDropping = isOver))}>
-  {#if isDropping && !room.archived}<DropNote />{/if}
+  {#if isDropping && mayPost(room)}<DropNote />{/if}
   <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
     onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} />
   <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>

@@ -37,6 +37,7 @@
   import ListFilter from "lucide/dist/esm/icons/list-filter.mjs";
   import Lock from "lucide/dist/esm/icons/lock.mjs";
   import LogOut from "lucide/dist/esm/icons/log-out.mjs";
+  import Megaphone from "lucide/dist/esm/icons/megaphone.mjs";
   import MessageCircle from "lucide/dist/esm/icons/message-circle.mjs";
   import MessagesSquare from "lucide/dist/esm/icons/messages-square.mjs";
   import Paperclip from "lucide/dist/esm/icons/paperclip.mjs";
@@ -64,7 +65,7 @@
 
   const ICONS = {
     filter: ListFilter, inbox: Inbox, info: Info, keys: Keyboard, section: Folder, up: ArrowUp,
-    admin: Shield, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
+    admin: Shield, announce: Megaphone, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,

@@ -29,6 +29,7 @@
   import { tagOf } from "../lib/markup/roomtags.js";
   import { Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
+  import { mayPost } from "../lib/rooms/permissions.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
   import { fileTexts } from "../texts/files.js";
@@ -38,6 +39,7 @@
   import FormatBar from "./FormatBar.svelte";
   import LinkDialog from "./LinkDialog.svelte";
   import Outsiders from "./Outsiders.svelte";
+  import ReadOnlyNote from "./ReadOnlyNote.svelte";
   import Suggestions from "./Suggestions.svelte";
   import Unnotified, { type Missed } from "./Unnotified.svelte";
 
@@ -86,11 +88,15 @@
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
   const uncleaned = $derived(edit ? [] : attachments.of(place).filter(({ mayHaveLocation }) => mayHaveLocation).map(({ file }) => file.name));
-  const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit);
+  /** The user may not post here. The field stays while it has a draft, which can then be copied. */
+  const isBarred = $derived(thread === undefined && !edit && !mayPost(room));
+  const isHidden = $derived(isBarred && !text && !files.length);
+  const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit && !isBarred);
   const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * (FILE_BYTES + (room.encrypted && !edit ? FILE_KEY_BYTES : 0)));
   const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
   const tooLong = $derived(bytes > limit);
   const isEmpty = $derived(isBlank(text) && !files.length);
+  const isSendable = $derived(!isEmpty && !tooLong && !isBarred);
   /** On a touch screen, Enter begins a new line instead of sending. */
   const touch = matchMedia("(pointer: coarse)").matches;
 
@@ -134,7 +140,8 @@
     }
     if (intent.files?.length) void attach(intent.files);
     commandLine.remark = null;
-    area.focus();
+    if (area.form?.hidden) void tick().then(focus);
+    else area.focus();
   }
 
   /** Adds files to the message. */
@@ -153,7 +160,7 @@
   const write = (text: string) => drafts.change(place, edit ? { edit: { ...edit, text } } : { text });
 
   function submit() {
-    if (isEmpty || tooLong) return;
+    if (!isSendable) return;
     answers.dismissHelp(place);
     if (typed?.type !== "command") return send(typed?.text ?? said);
     finish();
@@ -161,7 +168,7 @@
   }
 
   function send(text: string) {
-    if (isEmpty || tooLong) return;
+    if (!isSendable) return;
     if (edit) correct(edit, text);
     else say(text);
     drafts.sent(place);
@@ -174,7 +181,7 @@
     missed = mentions && { why: "edit", seq, mentions };
   }
 
-  const staysInThread = $derived(thread !== undefined && !alsoInRoom);
+  const staysInThread = $derived(thread !== undefined && !(alsoInRoom && mayPost(room)));
   const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll && !staysInThread });
 
   function say(text: string) {
@@ -185,7 +192,7 @@
     missed = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
     if (named.users.length === MOST_MENTIONED && !allowed(named).room) missed = { why: "many" };
     const target = thread ?? reply?.seq;
-    attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
+    attachments.send(place, room.id, thread === undefined ? body : inThread(body, !staysInThread), target === undefined ? {} : { target });
     alsoInRoom = false;
     lastSent = text;
   }
@@ -294,7 +301,8 @@
 
 <svelte:window onfocus={() => drafts.reload(place)} />
 
-<form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
+{#if isBarred}<ReadOnlyNote {room} />{/if}
+<form class="composer" hidden={isHidden} inert={isHidden} onsubmit={(event) => { event.preventDefault(); submit(); }}>
   <!-- It would ask the server for the names in the text. -->
   {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
   <Unnotified room={room.id} {thread} {missed} onclose={() => { missed = null; focus(); }} />
@@ -316,12 +324,12 @@
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
-      <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || isEmpty || tooLong}><Icon name="send" /></button>
+      <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || !isSendable}><Icon name="send" /></button>
     </div>
     <!-- It is shown above the field. Where space is scarce, it appears with the first letter. -->
     {#if text || !(touch || isEmbedded)}<FormatBar field={selected.text === text ? selected : withCursor(text, text.length)} {disabled} onformat={applyFormat} />{/if}
   </div>
-  {#if thread !== undefined}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
+  {#if thread !== undefined && mayPost(room)}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
   {#if uncleaned.length}<p class="tiny long" role="alert">{fileTexts.mayHaveLocation(uncleaned.join(", "))}</p>{/if}
   {#if complaints.length}<div class="tiny long" role="alert">{#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}</div>{/if}
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(bytes - limit)}</p>{/if}

@@ -11,6 +11,7 @@
   import { reason } from "../lib/errors/reasons.js";
   import { Scroller } from "../lib/timeline/scroller.svelte.js";
   import { watchUsers } from "../lib/people/watch.svelte.js";
+  import { mayInvite } from "../lib/rooms/permissions.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -123,7 +124,7 @@
 <aside aria-label={t.memberList}>
   <header>
     <h2 class="grow">{t.memberList} <span class="soft">{(complete ? members.length : (room.member_count ?? members.length)).toLocaleString(language.locale)}</span></h2>
-    {#if admin && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
+    {#if mayInvite(room) && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
     <button class="icon-button" type="button" aria-label={t.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
     <NewsCount />
   </header>

@@ -7,7 +7,7 @@
     react(line: MessageLine, emoji: string): void;
     /** Shows its menu, the emoji to react with, or who has reacted. */
     open(what: "menu" | "picker" | "reactions", line: MessageLine, anchor: HTMLElement): void;
-    /** Missing in a thread, where everything answers its first message. */
+    /** Missing in a thread, where everything answers its first message, and where the user may not post. */
     reply?(line: MessageLine): void;
     thread?(line: MessageLine): void;
     edit(line: MessageLine): void;

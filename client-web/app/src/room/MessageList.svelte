@@ -25,6 +25,7 @@
   import type { ThreadSource } from "../lib/threads/threadsource.svelte.js";
   import { viewer } from "../lib/files/viewer.svelte.js";
   import { watchUsers } from "../lib/people/watch.svelte.js";
+  import { mayPost } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
   import { messageTexts as words } from "../texts/messages.js";
   import DayButton from "./DayButton.svelte";
@@ -436,16 +437,15 @@
     return { from, text, files, masked: !!masked };
   }
 
-  const actions: MessageActions = {
+  const mayReply = $derived(root === undefined && mayPost(room));
+  const actions: MessageActions = $derived({
     react: (line, emoji) => menus.react(line, emoji),
     open: (what, line, anchor) => menus.open(what, line, anchor),
-    ...(root === undefined && {
-      thread: (line: MessageLine) => router.go(threadHref(room.id, line.root ?? line.seq)),
-      reply: (line: MessageLine) => onbegin({ type: "reply", line }),
-    }),
+    ...(root === undefined && { thread: (line: MessageLine) => router.go(threadHref(room.id, line.root ?? line.seq)) }),
+    ...(mayReply && { reply: (line: MessageLine) => onbegin({ type: "reply", line }) }),
     edit: (line) => onbegin({ type: "edit", line }),
     view: (line, file) => viewer.open(room.id, lines.messages(), line.seq, file.id),
-  };
+  });
 
   function markUnread(line: MessageLine) {
     opened = null;

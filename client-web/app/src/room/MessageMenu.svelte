@@ -13,6 +13,7 @@
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
   import { hasLinks, hidesPreviews } from "../lib/messages/unfurls.js";
+  import { mayPin } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import type { MessageActions } from "./Message.svelte";
@@ -27,7 +28,7 @@
   const isWhole = $derived(!readOnly && !anchor.matches("button"));
 
   const isEditable = $derived(mayEdit(line, chat.me?.id, room));
-  const mayPin = $derived(!readOnly && room.role !== "member" && room.durability === "durable" && !!chat.pins.of(room.id));
+  const isPinnable = $derived(mayPin(room) && room.durability === "durable" && !!chat.pins.of(room.id));
   const pinned = $derived(chat.pins.has(room.id, line.seq));
   const saved = $derived(settings.isSaved(room.id, line.seq));
 
@@ -74,7 +75,7 @@
     <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
     <button class="item" role="menuitem" type="button" onclick={save}><Icon name={saved ? "bookmarked" : "bookmark"} />{saved ? t.removeSaved : t.saveForLater}</button>
   {/if}
-  {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
+  {#if isPinnable}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length || (line.isEdited && room.durability === "durable")}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
   {#if !readOnly && isEditable && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}

@@ -7,13 +7,13 @@
   import { t } from "../lib/settings/language.svelte.js";
   import type { RoomPeople } from "../lib/people/people.js";
   import { roomHref } from "../lib/navigation/route.svelte.js";
+  import { mayInvite } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
 
   /** Says whom a message names in vain, and offers to invite them. */
   let { room, people, text }: { room: ListedRoom; people: RoomPeople; text: string } = $props();
 
   let outsiders = $state.raw<Profile[]>([]);
-  const mayInvite = $derived(room.visibility !== "direct" && room.role !== "member");
 
   $effect(() => {
     let isCurrent = true;
@@ -36,8 +36,8 @@
 <div role="status">
   {#each outsiders as profile (profile.id)}
     <div class="note line">
-      <p class="grow">{t.notInRoom(isolated(profile.display_name))}{#if !mayInvite && room.visibility === "private"}{` ${t.askAdministrator}`}{/if}</p>
-      {#if mayInvite}<button class="button small" type="button" aria-label={t.inviteNamed(profile.display_name)} onclick={() => invite(profile).catch(chat.tellError)}>{t.invite}</button>
+      <p class="grow">{t.notInRoom(isolated(profile.display_name))}{#if !mayInvite(room) && room.visibility === "private"}{` ${t.askAdministrator}`}{/if}</p>
+      {#if mayInvite(room)}<button class="button small" type="button" aria-label={t.inviteNamed(profile.display_name)} onclick={() => invite(profile).catch(chat.tellError)}>{t.invite}</button>
       {:else if room.visibility === "public"}<button class="button small" type="button" onclick={() => chat.copy(`${location.origin}${location.pathname}${roomHref(room.id)}`, t.linkCopied)}>{t.copyRoomLink}</button>{/if}
       <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => dismiss(profile)}><Icon name="close" size={16} /></button>
     </div>

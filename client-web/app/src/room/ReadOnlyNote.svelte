@@ -2,13 +2,18 @@
   import type { ListedRoom } from "@rookery/sdk";
   import { t } from "../lib/settings/language.svelte.js";
   import { archivedNote } from "../lib/rooms/archived.js";
-  import Icon from "../parts/Icon.svelte";
+  import { isNotices } from "../lib/rooms/conversations.js";
+  import { isEmbedded } from "../lib/page/host.js";
+  import Icon, { type IconName } from "../parts/Icon.svelte";
 
-  /** Stands in place of the composer, and says why nobody writes here. */
+  /** Stands in place of the composer, and says why the user can't write here. */
   let { room }: { room: ListedRoom } = $props();
+  const [icon, text] = $derived<[IconName, string]>(
+    room.archived ? ["archive", archivedNote(room)] : isNotices(room) ? ["bell", t.noticesNote] : ["announce", t.onlyAdminsPost(!isEmbedded && room.durability === "durable")],
+  );
 </script>
 
-<p class="soft" role="status"><Icon name={room.archived ? "archive" : "bell"} size={16} />{room.archived ? archivedNote(room) : t.noticesNote}</p>
+<p class="soft" role="status"><Icon name={icon} size={16} />{text}</p>
 
 <style>
   p {

@@ -6,6 +6,7 @@
   import { searchIn, searchPanel } from "../lib/search/search.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
   import { archivedLabel } from "../lib/rooms/archived.js";
+  import { mayInvite } from "../lib/rooms/permissions.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -27,7 +28,7 @@
     { label: isFavourite ? t.removeFavourite : t.addFavourite, icon: "star", isPressed: isFavourite, run: () => settings.toggleFavourite(room.id) },
     !!chat.pins.of(room.id)?.length && { label: t.pinnedMessages, icon: "pin", run: () => onopen("pins") },
     isStored && !isNotices(room) && { label: words.files, icon: "file", run: () => onopen("files") },
-    !conversation && room.role !== "member" && !chat.isRestricted && { label: t.invitePeople, icon: "invite", run: () => onopen("invite") },
+    !conversation && mayInvite(room) && !chat.isRestricted && { label: t.invitePeople, icon: "invite", run: () => onopen("invite") },
     !conversation && { label: t.memberList, icon: "people", isExpanded: showsMembers, run: () => onopen("members") },
     { label: conversation ? t.aboutConversation : t.aboutRoom, icon: "settings", run: () => onopen("room") },
   ] satisfies (Action | false)[] as (Action | false)[]).filter((action) => action !== false));

@@ -17,6 +17,7 @@
   import { fieldsOf, reason } from "../lib/errors/reasons.js";
   import { roomHref, router, threadHref } from "../lib/navigation/route.svelte.js";
   import { typingIn } from "../lib/people/typing.js";
+  import { mayPost } from "../lib/rooms/permissions.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -151,7 +152,7 @@
 <main class="room" class:wide={panel && !conversation && !isCovered} class:reading={thread !== null && !isLocked && !isCovered}>
   {#if listed && isMember}
     <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
-      {#if dropping && !readOnly}<DropNote />{/if}
+      {#if dropping && mayPost(listed)}<DropNote />{/if}
       <RoomHeader room={listed} showsMembers={panel} onopen={(what) => (what === "members" ? (panel = !panel) : (dialog = what))} />
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}

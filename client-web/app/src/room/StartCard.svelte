@@ -4,6 +4,7 @@
   import { isConversation, isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
   import { isolated } from "../lib/markup/direction.js";
   import { t } from "../lib/settings/language.svelte.js";
+  import { mayInvite } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { directoryTexts as words } from "../texts/directory.js";
@@ -12,6 +13,7 @@
   let { room, oninvite, onsettings }: { room: ListedRoom; oninvite: () => void; onsettings: () => void } = $props();
   const title = $derived(chat.title(room));
   const admin = $derived(!isConversation(room) && !room.archived && room.role !== "member");
+  const invites = $derived(mayInvite(room) && !chat.isRestricted);
 </script>
 
 <div class="start">
@@ -22,10 +24,10 @@
   {:else}
     <h2>{t.startRoom(isolated(title))}</h2>
     <p class="soft" dir="auto">{room.topic || (admin && !chat.isRestricted ? t.startHelp : t.beginningOf(isolated(title)))}</p>
-    {#if admin}
+    {#if admin || invites}
       <div class="line">
-        {#if !chat.isRestricted}<button class="button" type="button" onclick={oninvite}><Icon name="invite" size={16} />{t.invitePeople}</button>{/if}
-        {#if !room.topic}<button class="button" type="button" onclick={onsettings}><Icon name="edit" size={16} />{t.setTopic}</button>{/if}
+        {#if invites}<button class="button" type="button" onclick={oninvite}><Icon name="invite" size={16} />{t.invitePeople}</button>{/if}
+        {#if admin && !room.topic}<button class="button" type="button" onclick={onsettings}><Icon name="edit" size={16} />{t.setTopic}</button>{/if}
       </div>
     {/if}
   {/if}

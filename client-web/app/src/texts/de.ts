@@ -34,6 +34,7 @@ export const de: Texts = {
   operator: "Serverbetreiber",
   archived: "Archiviert",
   archivedNote: "Dieser Raum ist archiviert. Du kannst ihn lesen und durchsuchen, aber niemand kann hier schreiben.",
+  onlyAdminsPost: (hasThreads) => `Hier können nur Admins schreiben. Du kannst reagieren${hasThreads ? " und in Threads antworten" : ""}.`,
   closed: "Geschlossen",
   closedNote: "Diese Unterhaltung ist geschlossen. Du kannst sie lesen und durchsuchen, aber niemand kann hier schreiben.",
   serverNotices: "Hinweise des Servers",
@@ -573,6 +574,7 @@ function sentence(what: Happening, from: string, name: Names, isNamed: boolean):
     case "topic": return what.topic ? `${who} hat das Thema festgelegt: ${what.topic}` : `${who} hat das Thema entfernt`;
     case "pin": return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;
     case "reason": return `Grund: ${what.reason}`;
+    case "permissions": return `${who} hat die Berechtigungen des Raums geändert`;
     case "settings": return `${who} hat die Einstellungen des Raums geändert`;
     case "membership": return membership(what, from, name, isNamed);
   }

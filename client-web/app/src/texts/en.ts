@@ -35,6 +35,7 @@ export const en = {
   operator: "Server operator",
   archived: "Archived",
   archivedNote: "This room is archived. You can read and search it, but nobody can write here.",
+  onlyAdminsPost: (hasThreads: boolean) => `Only admins can post here. You can react${hasThreads ? ", and reply in threads" : ""}.`,
   closed: "Closed",
   closedNote: "This conversation is closed. You can read and search it, but nobody can write here.",
   serverNotices: "Server notices",
@@ -603,6 +604,7 @@ function sentence(what: Happening, from: string, name: Names, isNamed: boolean):
     case "topic": return what.topic ? `${who} set the topic: ${what.topic}` : `${who} removed the topic`;
     case "pin": return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;
     case "reason": return `Reason: ${what.reason}`;
+    case "permissions": return `${who} changed the room's permissions`;
     case "settings": return `${who} changed the room's settings`;
     case "membership": return membership(what, from, name, isNamed);
   }

@@ -65,6 +65,20 @@ export interface MembershipChange {
   unread?: boolean;
 }
 
+/** Who may do something in a room. Its administrators and owners always may. */
+export type RoomPermission = "default" | "members" | "admins";
+/** The server omits the values that are `default`. */
+export interface RoomPermissions {
+  /** By default, members. With `admins`, members still react, edit their messages, and reply in threads without `also_in_room`. */
+  post?: RoomPermission;
+  /** By default, administrators. */
+  pin?: RoomPermission;
+  /** By default, administrators. Only they create invitation links. */
+  invite?: RoomPermission;
+  /** By default, members in rooms of up to 20 people. */
+  mention_all?: RoomPermission;
+}
+
 /** The body of a `room` entry: the settings that have changed. */
 export interface RoomChange {
   created?: boolean;
@@ -77,6 +91,8 @@ export interface RoomChange {
   /** Null if the room has no picture any more. */
   avatar?: string | null;
   archived?: boolean;
+  /** Replaces all earlier permissions. */
+  permissions?: RoomPermissions;
 }
 
 /** Why a request or message was refused. */

@@ -1,6 +1,6 @@
 /** The JSON objects of the REST API for users, rooms and messages. */
 import type { WithOwnData } from "../protocol/owndata.js";
-import type { Durability, Entry, HistoryAccess, Id, Millis, Role, RoomTotals, Seq, Visibility } from "../protocol/wire.js";
+import type { Durability, Entry, HistoryAccess, Id, Millis, Role, RoomPermissions, RoomTotals, Seq, Visibility } from "../protocol/wire.js";
 
 /** A user's status text. */
 export interface StatusText {
@@ -103,6 +103,8 @@ export interface Room extends WithOwnData<"room"> {
   encrypted?: boolean;
   /** The room is read-only. Missing or false otherwise. */
   archived?: boolean;
+  /** Missing or empty if all have their defaults. */
+  permissions?: RoomPermissions;
   /** The product's own id, if a backend has created the room. */
   external_id?: string;
 }

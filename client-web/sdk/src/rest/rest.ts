@@ -10,7 +10,7 @@ import type {
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
   ThreadSummary, RoomFilter, RoomPage,
 } from "./resources.js";
-import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, Seq } from "../protocol/wire.js";
+import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, RoomPermissions, Seq } from "../protocol/wire.js";
 
 type Query = Record<string, string | number | boolean | readonly string[] | undefined | null>;
 
@@ -115,6 +115,8 @@ export class Rest {
   changeRoom = (room: Id, change: {
     name?: string; topic?: string; visibility?: "public" | "private"; history?: HistoryAccess; slow_mode_s?: number;
   }) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
+  /** Changes the given permissions, for the room's administrators. Conversations have none. */
+  changeRoomPermissions = (room: Id, change: RoomPermissions) => this.ask<Room>("PATCH", `/v1/rooms/${room}/permissions`, change);
   /** Replaces the own data of a backend's room, for its administrators. */
   setRoomData = (room: Id, data: DataOf<"room">) => this.ask<void>("PUT", `/v1/rooms/${room}/data`, { data });
   setRoomAvatar = (room: Id, picture: Blob) => this.ask<{ avatar: string }>("PUT", `/v1/rooms/${room}/avatar`, picture);

@@ -185,8 +185,8 @@ export function settingsIn(entries: readonly Entry[], me: Id): Partial<ListedRoo
 }
 
 function named(change: RoomChange | undefined): Partial<ListedRoom> {
-  const { name, topic, visibility, history, slow_mode_s, avatar, archived } = change ?? {};
-  return defined({ name, topic, visibility, history, slow_mode_s, avatar, archived }) as Partial<ListedRoom>;
+  const { name, topic, visibility, history, slow_mode_s, avatar, archived, permissions } = change ?? {};
+  return defined({ name, topic, visibility, history, slow_mode_s, avatar, archived, permissions }) as Partial<ListedRoom>;
 }
 
 function roleOf(change: MembershipChange | undefined, me: Id): Partial<ListedRoom> {

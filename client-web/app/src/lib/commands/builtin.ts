@@ -4,6 +4,7 @@ import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { loadNamed } from "../rooms/older.svelte.js";
 import { isConversation } from "../rooms/conversations.js";
+import { mayInvite } from "../rooms/permissions.js";
 import { isolated } from "../markup/direction.js";
 import { fold } from "../search/fold.js";
 import { inviteUser } from "../rooms/invite.js";
@@ -62,7 +63,7 @@ export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = 
 
   async invite({ room, text }) {
     if (isConversation(room)) throw new Misuse(words.onlyInRooms);
-    if (room.role === "member") throw new Misuse(words.onlyAdministrators);
+    if (!mayInvite(room)) throw new Misuse(words.onlyAdministrators);
     const names = [...new Set(text.split(/[\s,]+/).filter(Boolean))];
     if (!names.length) misused("invite");
     if (names.length > INVITED_MOST) throw new Misuse(words.tooManyInvited(INVITED_MOST));

@@ -4,6 +4,7 @@ import { SvelteMap } from "svelte/reactivity";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { isConversation } from "../rooms/conversations.js";
+import { mayInvite } from "../rooms/permissions.js";
 import { steadyNow } from "../time/steady.js";
 import { BUILT_IN, isBuiltIn, NOT_FOR_GUESTS, type BuiltIn } from "./syntax.js";
 
@@ -17,7 +18,7 @@ const FRESH_MS = 30_000;
 function fits(name: BuiltIn, room: ListedRoom): boolean {
   if (chat.isRestricted && NOT_FOR_GUESTS.includes(name)) return false;
   if (name === "topic") return !isConversation(room);
-  return name !== "invite" || (!isConversation(room) && room.role !== "member");
+  return name !== "invite" || (!isConversation(room) && mayInvite(room));
 }
 
 class Catalogue {

@@ -10,8 +10,8 @@ export const EVERYBODY = "room";
 export const NAMES_OF_EVERYBODY = [EVERYBODY, "here", "channel", "everyone"];
 /** The server takes no more in one message. */
 export const MOST_MENTIONED = 50;
-/** In rooms with more people, only administrators mention everybody. */
-const SMALL_ROOM = 20;
+/** In rooms with more people, only administrators mention everybody, unless the room's permissions say otherwise. */
+export const SMALL_ROOM = 20;
 
 /**
  * Whether all members may mention everybody. Bots don't count. `count`: the server's number of all members, which may be a minute old.

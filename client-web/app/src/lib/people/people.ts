@@ -2,6 +2,7 @@
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { labelOf, withLabels, withoutLabels } from "../composer/labels.js";
+import { mayMentionAll } from "../rooms/permissions.js";
 import { fold } from "../search/fold.js";
 import { aliasOf, byMentionName, isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
 import { hasUserName, isActive } from "./profiles.js";
@@ -29,8 +30,7 @@ export class RoomPeople {
 
   /** Whether the user may mention everybody. */
   get mayCallAll(): boolean {
-    const { visibility, role, member_count } = this.room();
-    return visibility !== "direct" && (role !== "member" || isSmallRoom(member_count ?? Infinity, this.#all()));
+    return mayMentionAll(this.room(), isSmallRoom(this.room().member_count ?? Infinity, this.#all()));
   }
 
   /** Whose name, or a word of it, begins like `text`. */

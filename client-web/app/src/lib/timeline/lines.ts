@@ -106,6 +106,7 @@ export type Happening =
   | { type: "pin"; seq: Seq; isPinned: boolean }
   | { type: "reason"; reason: string }
   | { type: "remark"; text(): string; hidesMessage: boolean }
+  | { type: "permissions" }
   | { type: "settings" };
 
 export interface LineOptions {
@@ -475,7 +476,7 @@ function happening(entry: Entry): Happening | null {
   if (change.archived !== undefined) return { type: "archived", isArchived: change.archived };
   if (change.name !== undefined) return { type: "renamed", name: change.name };
   if (change.topic !== undefined) return { type: "topic", topic: change.topic };
-  return { type: "settings" };
+  return { type: change.permissions ? "permissions" : "settings" };
 }
 
 /** Splits the sentence about an event into what stands before, in and after the text that a user has written for it. */

@@ -1,0 +1,22 @@
+/** What a room's permissions allow the user. The server enforces them; these functions decide what is offered. */
+import type { MyRoom, RoomPermissions } from "@rookery/sdk";
+import { isReadOnly } from "./conversations.js";
+
+type Ruled = Pick<MyRoom, "role" | "permissions" | "archived" | "peer" | "visibility">;
+
+function may(room: Ruled, action: keyof RoomPermissions, membersByDefault: boolean): boolean {
+  if (!room.role || isReadOnly(room)) return false;
+  const chosen = room.permissions?.[action] ?? "default";
+  return room.role !== "member" || (chosen === "default" ? membersByDefault : chosen === "members");
+}
+
+/** In the room itself. Members who may not post still react, edit their messages, and reply in threads. */
+export const mayPost = (room: Ruled): boolean => may(room, "post", true);
+
+export const mayPin = (room: Ruled): boolean => may(room, "pin", false);
+
+/** Directly. Only administrators create links. */
+export const mayInvite = (room: Ruled): boolean => room.visibility !== "direct" && may(room, "invite", false);
+
+/** A reply that stays in its thread never mentions everybody, so this needs `mayPost`, too. */
+export const mayMentionAll = (room: Ruled, isSmall: boolean): boolean => room.visibility !== "direct" && mayPost(room) && may(room, "mention_all", isSmall);
