@@ -20,6 +20,8 @@
   import Palette, { type Command } from "./dialogs/Palette.svelte";
   import SettingsDialog from "./dialogs/SettingsDialog.svelte";
   import Inbox from "./inbox/Inbox.svelte";
+  import { later } from "./later/later.svelte.js";
+  import LaterView from "./later/LaterView.svelte";
   import { attachments } from "./lib/files/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { needImportantRooms } from "./lib/rooms/older.svelte.js";
@@ -48,11 +50,13 @@
   import SearchPanel from "./SearchPanel.svelte";
   import { words as attention } from "./texts/attention.js";
   import { directoryTexts } from "./texts/directory.js";
+  import { words as laterTexts } from "./texts/later.js";
   import { words } from "./texts/list.js";
   import { views } from "./views/views.svelte.js";
 
   resumeLastRoom();
   views.followRoute();
+  later.follow(() => views.current === "later");
   onMount(() => {
     void update.begin();
     notifier.begin();
@@ -111,6 +115,7 @@
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => views.open("threads") } satisfies Command] : []),
     { name: t.searchMessages, icon: "search", run: () => searchPanel.open("") },
     { name: t.savedMessages, icon: "bookmark", run: () => views.open("saved") },
+    ...(chat.me?.external ? [] : [{ name: laterTexts.command, icon: "clock", run: () => views.open("later") } satisfies Command]),
     { name: words.markAllRead, icon: "check", run: markAllRead },
     { name: words.keys, icon: "keys", run: () => (dialog = "keys") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
@@ -168,6 +173,7 @@
   {#if views.current === "inbox"}<Inbox title={attention.inbox} />{/if}
   {#if views.current === "threads"}<Inbox title={t.threads} only="thread" />{/if}
   {#if views.current === "saved"}<Inbox title={t.savedMessages} only="saved" />{/if}
+  {#if views.current === "later"}<LaterView />{/if}
   {#if route.page === "room"}
     {#key route.room}<RoomView room={route.room} thread={route.thread ?? null} target={route.seq} />{/key}
   {:else if route.page === "invite"}

@@ -36,12 +36,12 @@ test("each event has a text of its own", () => {
 });
 
 /** Modules that the elements import, but whose texts are for the application. */
-const UNUSED = /\/(commands\/|notifications\/|chat\.svelte|(CommandNotes|DayButton|ForwardDialog|Outsiders|StartCard)\.svelte)/;
+const UNUSED = /\/(commands\/|src\/later\/|notifications\/|chat\.svelte|(CommandNotes|DayButton|ForwardDialog|Outsiders|ReadOnlyNote|StartCard)\.svelte)/;
 const EVENTS: Happening[] = [
   ...(["joined", "left", "invited", "kicked", "banned", "unbanned", "muted", "unmuted"] as const).map((change): Happening => ({ type: "membership", change, user: "{1}" })),
   ...(["member", "admin", "owner"] as const).map((role): Happening => ({ type: "membership", change: "role", role, user: "{1}" })),
   ...[true, false].flatMap((is): Happening[] => [{ type: "closed", isArchived: is }, { type: "pin", seq: 1, isPinned: is }, { type: "topic", topic: is ? "{1}" : "" }]),
-  { type: "renamed", name: "{1}" }, { type: "reason", reason: "{1}" },
+  { type: "renamed", name: "{1}" }, { type: "reason", reason: "{1}" }, { type: "permissions" },
 ];
 
 function sourcesFrom(path: string, found = new Map<string, string>()): Map<string, string> {
@@ -74,7 +74,7 @@ function templateOf(text: unknown): unknown {
 
 test("the documented list has all texts of the elements, each under one name", async () => {
   // These are looked up by a computed name, or are in the modules that are left out.
-  const used = new Map<string, unknown>((["bot", "copied", "guest", "missedMany", "operator", "system"] as const).map((name) => [name, en[name]]));
+  const used = new Map<string, unknown>((["bot", "copied", "guest", "missedMany", "onlyAdminsPost", "operator", "system"] as const).map((name) => [name, en[name]]));
   for (const [path, source] of sourcesFrom(fileURLToPath(new URL("../src/embed/client.ts", import.meta.url)))) {
     for (const [local, texts] of await textsIn(path, source)) {
       for (const [, name] of source.matchAll(new RegExp(`(?<![\\w/])${local}\\.(\\w+)`, "g"))) {

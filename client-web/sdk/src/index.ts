@@ -35,7 +35,7 @@ export {
 } from "./files/fileinfo.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions } from "./protocol/mentions.js";
-export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./protocol/notices.js";
+export { noticeOf, NOTICES_BOT, OPERATOR, scheduledNoticeOf, type Notice, type ScheduledNotice } from "./protocol/notices.js";
 export { replacementOf, type Verdict } from "./protocol/verdicts.js";
 export { inThread, isOnlyInThread, threadOf } from "./protocol/threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./messages/fold.js";
@@ -51,6 +51,7 @@ export type {
   NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
   RoomFilter, RoomNotifications, RoomPage, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./rest/resources.js";
+export type { NewScheduledItem, ScheduledChange, ScheduledItem } from "./rest/scheduled.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./rest/integrations.js";
 export type {
   Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomBotState, RoomCommand,

@@ -29,6 +29,7 @@ import { Requests } from "./connection/requests.js";
 import { isRoomGone, Refusal } from "./protocol/refusal.js";
 import type { List, MyRoom, OwnProfile, Room, RoomFilter } from "./rest/resources.js";
 import { Rest } from "./rest/rest.js";
+import { roomOfScheduledText } from "./rest/scheduled.js";
 import type { ListedRoom } from "./rooms/roomlist.js";
 import { RoomPages, type RoomScope } from "./rooms/roompages.js";
 import { Rooms } from "./rooms/rooms.js";
@@ -692,6 +693,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   async #ask<T>(method: string, path: string, body?: unknown): Promise<T> {
     const room = /(\w+)\/entries$/.exec(path)?.[1];
     if (body && room && (await this.isEncrypted(room))) return (await this.#encryption.needed()).post<T>(room, body);
+    const scheduledIn = roomOfScheduledText(path, body);
+    if (scheduledIn && (await this.isEncrypted(scheduledIn))) throw new Refusal("encrypted", "text can't be scheduled in an encrypted room", 0);
     const answer = await this.auth.request<T>(method, path, body);
     const user = this.me;
     await this.#encryption.hooks(showsEncryption(answer))?.then((hooks) => hooks.answered(path, body, answer), () => {});

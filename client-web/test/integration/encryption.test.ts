@@ -340,6 +340,9 @@ test("what can't be encrypted fails here, and later messages go on", async () =>
   without.send(room, "secret");
   expect(await without.settled()).toMatchObject([{ state: "failed", code: "encrypted" }]);
   await expect(without.rest.post(room, { kind: "message", body: { text: "secret" } })).rejects.toMatchObject({ code: "encrypted", status: 0 });
+  for (const text of [{ type: "message", body: { text: "secret" } }, { type: "reminder", note: "secret" }] as const) {
+    await expect(without.rest.scheduled.create("a".repeat(32), { ...text, room, at: Date.now() + 60_000 })).rejects.toMatchObject({ code: "encrypted", status: 0 });
+  }
 });
 
 test("a new device reads what it has loaded once it is unlocked, and loses its keys when it is signed out", async () => {

@@ -19,11 +19,12 @@ const INTENDED = [
   // The descriptor of a file has its keys only inside a sealed message.
   /files response\.encrypted is not documented/,
   // One type serves all rooms, but only the user's own have the fields of a backend.
-  /^(POST \/v1\/rooms|PATCH \/v1\/rooms\/\{\}|GET \/v1\/rooms\/public|GET \/v1\/users\/\{\}\/rooms) response\S*\.(external_id|data|trusted) is not documented/,
+  /^(POST \/v1\/rooms|PATCH \/v1\/rooms\/\{\}(\/permissions)?|GET \/v1\/rooms\/public|GET \/v1\/users\/\{\}\/rooms) response\S*\.(external_id|data|trusted) is not documented/,
   // One type serves all lists, also those with a single page.
   /response\.next is not documented/,
   // The document allows more values than the server sends.
   /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
+  /\/me\/scheduled\S* response\S*\.state: string is not/,
   // The document has one schema for the response that creates a secret and for those without it.
   /^POST .*\/(tokens|hooks|renew|outgoing-hooks|commands) response\.(token|url|secret) may be missing/,
   // The SDK accepts the browser's `PushSubscriptionJSON`, whose fields are all optional.
@@ -111,7 +112,7 @@ beforeAll(async () => {
   const generated = join(server.folder, "openapi.ts");
   const document = await (await fetch(`${server.url}/v1/openapi.json`)).text();
   writeFileSync(generated, astToString(await openapiTS(JSON.parse(document), { defaultNonNullable: false, emptyObjectsUnknown: true })));
-  const files = ["rest/rest", "rest/integrations", "signin/flows", "signin/setup", "signin/credentials"].map(source);
+  const files = ["rest/rest", "rest/integrations", "rest/scheduled", "signin/flows", "signin/setup", "signin/credentials"].map(source);
   const options = { strict: true, target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext, types: [] };
   const program = ts.createProgram([generated, ...files], options);
   checker = program.getTypeChecker();

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { later, needsAttention } from "../later/later.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { layout } from "../lib/rooms/layout.svelte.js";
@@ -9,6 +10,7 @@
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words as attention } from "../texts/attention.js";
+  import { words as laterTexts } from "../texts/later.js";
   import { words } from "../texts/list.js";
   import { views } from "../views/views.svelte.js";
   import ArchivedDialog from "./ArchivedDialog.svelte";
@@ -29,7 +31,7 @@
   <button class="entry" class:unread={count > 0} type="button" aria-current={views.current === view ? "page" : undefined} onclick={() => views.open(view)}>
     <span class="sign"><Icon name={icon} size={16} /></span><span class="grow cut">{name}</span>
     {#if view === "threads" && hasDrafts}<DraftMark />{/if}
-    {#if count}<Count {count} label={t.unread} isForMe />{/if}
+    {#if count}<Count {count} label={view === "later" ? laterTexts.needAttention : t.unread} isForMe />{/if}
   </button>
 {/snippet}
 
@@ -40,6 +42,7 @@
     onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>
 </div>
 {#if chat.threads.hasAny || hasDrafts}<div class="tools">{@render entry("threads", "thread", t.threads, chat.unreadThreads.length)}</div>{/if}
+{#if later.hasItems || views.current === "later"}<div class="tools">{@render entry("later", "clock", laterTexts.later, later.items?.filter(needsAttention).length ?? 0)}</div>{/if}
 
 {#if anchor}
   <Popover {anchor} label={words.listOptions} {onclose}>

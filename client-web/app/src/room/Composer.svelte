@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { inThread, withMentions, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
+  import { inThread, withMentions, type Body, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -30,9 +30,12 @@
   import { Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
   import { mayPost } from "../lib/rooms/permissions.js";
+  import { later } from "../later/later.svelte.js";
+  import ScheduleMenu from "../later/ScheduleMenu.svelte";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
   import { fileTexts } from "../texts/files.js";
+  import { words as laterTexts } from "../texts/later.js";
   import AttachButton from "./AttachButton.svelte";
   import Attachments from "./Attachments.svelte";
   import CommandNotes from "./CommandNotes.svelte";
@@ -64,6 +67,8 @@
   let alsoInRoom = $state(false);
   let area: HTMLTextAreaElement;
   let picker = $state<HTMLElement | null>(null);
+  let scheduler = $state<HTMLElement | null>(null);
+  let isScheduling = $state(false);
   /** The field's content when its cursor last moved. */
   let selected = $state.raw(withCursor("", 0));
   /** The link whose dialog is open. */
@@ -84,7 +89,7 @@
   /** The text of the last message from here. */
   let lastSent = $state("");
   let missed = $state.raw<Missed | null>(null);
-  /** Why files were not taken. */
+  /** Why files were not taken, or the message was not scheduled. */
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
   const uncleaned = $derived(edit ? [] : attachments.of(place).filter(({ mayHaveLocation }) => mayHaveLocation).map(({ file }) => file.name));
@@ -96,7 +101,7 @@
   const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
   const tooLong = $derived(bytes > limit);
   const isEmpty = $derived(isBlank(text) && !files.length);
-  const isSendable = $derived(!isEmpty && !tooLong && !isBarred);
+  const isSendable = $derived(!isEmpty && !tooLong && !isBarred && !isScheduling);
   /** On a touch screen, Enter begins a new line instead of sending. */
   const touch = matchMedia("(pointer: coarse)").matches;
 
@@ -184,17 +189,38 @@
   const staysInThread = $derived(thread !== undefined && !(alsoInRoom && mayPost(room)));
   const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll && !staysInThread });
 
-  function say(text: string) {
+  /** The message for a text, and whom it names without notifying them. */
+  function compose(text: string): { message: { body: Body; target?: Seq }; unnotified: Missed | null } {
     // In a direct room, the other user has to follow a new thread, also one under a message of this user.
     const isNewThread = thread !== undefined && !chat.threads.find(room.id, thread);
     const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
-    missed = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
-    if (named.users.length === MOST_MENTIONED && !allowed(named).room) missed = { why: "many" };
+    let unnotified: Missed | null = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
+    if (named.users.length === MOST_MENTIONED && !allowed(named).room) unnotified = { why: "many" };
     const target = thread ?? reply?.seq;
-    attachments.send(place, room.id, thread === undefined ? body : inThread(body, !staysInThread), target === undefined ? {} : { target });
-    alsoInRoom = false;
-    lastSent = text;
+    return { message: { body: thread === undefined ? body : inThread(body, !staysInThread), ...(target !== undefined && { target }) }, unnotified };
+  }
+
+  function say(text: string) {
+    const { message: { body, ...options }, unnotified } = compose(text);
+    attachments.send(place, room.id, body, options);
+    [missed, alsoInRoom, lastSent] = [unnotified, false, text];
+  }
+
+  /** The draft stays until the server has the message. By then, the user may be in another room. */
+  async function schedule(at: number) {
+    const [here, written, scheduled] = [place, text, typed?.text ?? said];
+    const { message, unnotified } = compose(scheduled);
+    [isScheduling, complaints] = [true, []];
+    await later.create({ type: "message", room: room.id, at, ...message }).finally(() => (isScheduling = false));
+    if (drafts.get(here).text === written) drafts.change(here, { text: "", reply: undefined });
+    [missed, alsoInRoom, lastSent] = [unnotified, false, scheduled];
+  }
+
+  async function closeScheduler() {
+    scheduler = null;
+    await tick();
+    if (!touch) area?.focus();
   }
 
   /** Ends an edit, or else a reply. The text of the new message stays. */
@@ -318,12 +344,16 @@
     {/if}
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
-      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir={isRightToLeft(text) ? "rtl" : "auto"} aria-label={label} placeholder={label} {@attach takesTyping}
+      <textarea bind:this={area} bind:value={() => text, write} {disabled} readonly={isScheduling} rows="1" dir={isRightToLeft(text) ? "rtl" : "auto"} aria-label={label} placeholder={label} {@attach takesTyping}
         {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onselect={oncursor} onselectionchange={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
+      {#if !isEmbedded && !edit && !chat.me?.external && !(touch && isEmpty)}
+        <button class="icon-button" type="button" aria-label={laterTexts.scheduleForLater} title={laterTexts.scheduleForLater} disabled={disabled || !isSendable} aria-haspopup="menu" aria-expanded={!!scheduler}
+          onclick={(event) => (scheduler = scheduler ? null : event.currentTarget)}><Icon name="clock" /></button>
+      {/if}
       <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || !isSendable}><Icon name="send" /></button>
     </div>
     <!-- It is shown above the field. Where space is scarce, it appears with the first letter. -->
@@ -335,6 +365,9 @@
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(bytes - limit)}</p>{/if}
 </form>
 {#if link}<LinkDialog {link} onclose={closeLink} />{/if}
+{#if !isEmbedded && scheduler}
+  <ScheduleMenu {room} anchor={scheduler} hasFiles={files.length > 0} isCommand={typed?.type === "command"} onschedule={schedule} onfailure={(why) => (complaints = [why])} onclose={closeScheduler} />
+{/if}
 {#if picker}<EmojiPicker anchor={picker} label={t.emoji} onclose={() => (picker = null)} onpick={(emoji) => { picker = null; insert(emoji); }} />{/if}
 
 <style>

@@ -21,6 +21,7 @@
   import { untrack } from "svelte";
   import { pageRendering } from "../embed/rendering.svelte.js";
   import Files from "../files/Files.svelte";
+  import NoticeDetails from "../later/NoticeDetails.svelte";
   import { badgeOf } from "../lib/messages/author.js";
   import { foreignPictures, leadOf } from "../lib/messages/cards.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -150,6 +151,7 @@
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
     {:else if notice}
       <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
+      {#if !isEmbedded}<NoticeDetails entry={line.entry} {stop} />{/if}
     {:else}
       {#if byPage?.show}<div {@attach byPage.show}></div>
       {:else if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}

@@ -16,11 +16,12 @@
   import { mayPin } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
+  import { words } from "../texts/later.js";
   import type { MessageActions } from "./Message.svelte";
 
   let { line, room, anchor, actions, threads, onclose, onunread, onopen }: {
     line: MessageLine; room: ListedRoom; anchor: HTMLElement; actions: MessageActions; threads: boolean; onclose: () => void; onunread?: (() => void) | undefined;
-    onopen: (what: "picker" | "delete" | "forward" | "versions" | "report" | "reactions") => void;
+    onopen: (what: "picker" | "delete" | "forward" | "versions" | "report" | "reactions" | "remind") => void;
   } = $props();
   const moderates = $derived(!isConversation(room) && (room.role === "admin" || room.role === "owner"));
   const readOnly = $derived(isReadOnly(room));
@@ -74,6 +75,7 @@
   {#if !isEmbedded}
     <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
     <button class="item" role="menuitem" type="button" onclick={save}><Icon name={saved ? "bookmarked" : "bookmark"} />{saved ? t.removeSaved : t.saveForLater}</button>
+    {#if room.durability === "durable" && !chat.me?.external}<button class="item" role="menuitem" type="button" aria-haspopup="menu" onclick={() => onopen("remind")}><Icon name="clock" />{words.remindMe}</button>{/if}
   {/if}
   {#if isPinnable}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}

@@ -3,7 +3,7 @@
 
   /** What has been opened for a message, and the button that did it. */
   export interface Opened {
-    what: "menu" | "picker" | "delete" | "forward" | "versions" | "report" | "reactions";
+    what: "menu" | "picker" | "delete" | "forward" | "versions" | "report" | "reactions" | "remind";
     line: MessageLine;
     anchor: HTMLElement;
   }
@@ -14,7 +14,9 @@
   import ForwardDialog from "../dialogs/ForwardDialog.svelte";
   import ReportDialog from "../dialogs/ReportDialog.svelte";
   import VersionsDialog from "../dialogs/VersionsDialog.svelte";
+  import RemindMenu from "../later/RemindMenu.svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import DeleteDialog from "./DeleteDialog.svelte";
@@ -47,5 +49,6 @@
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />
   {:else if what === "reactions"}<Reactions {line} {anchor} {onclose} />
+  {:else if !isEmbedded && what === "remind"}<RemindMenu {room} seq={line.seq} {anchor} {onclose} />
   {:else}<VersionsDialog {line} {room} {onclose} />{/if}
 {/if}

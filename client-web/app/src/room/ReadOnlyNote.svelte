@@ -8,8 +8,9 @@
 
   /** Stands in place of the composer, and says why the user can't write here. */
   let { room }: { room: ListedRoom } = $props();
+  const hasThreads = $derived(!isEmbedded && room.durability === "durable");
   const [icon, text] = $derived<[IconName, string]>(
-    room.archived ? ["archive", archivedNote(room)] : isNotices(room) ? ["bell", t.noticesNote] : ["announce", t.onlyAdminsPost(!isEmbedded && room.durability === "durable")],
+    room.archived ? ["archive", archivedNote(room)] : isNotices(room) ? ["bell", t.noticesNote] : ["announce", hasThreads ? t.onlyAdminsPostWithThreads : t.onlyAdminsPost],
   );
 </script>
 

@@ -7,6 +7,7 @@
   import InviteDialog from "../dialogs/InviteDialog.svelte";
   import PinsDialog from "../dialogs/PinsDialog.svelte";
   import RoomDialog from "../dialogs/RoomDialog.svelte";
+  import ScheduledNote from "../later/ScheduledNote.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { absenceOf } from "../lib/people/profiles.js";
   import { invitedIn, isConversation, isReadable, isReadOnly } from "../lib/rooms/conversations.js";
@@ -165,6 +166,7 @@
             onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
         {/key}
       {/if}
+      <ScheduledNote room={id} />
       {#if readOnly}<ReadOnlyNote room={listed} />
       {:else if !chat.encryption?.isLocked(listed)}
         {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { ListedRoom, PendingMessage, Seq, Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
+  import ScheduledNote from "../later/ScheduledNote.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated } from "../lib/markup/direction.js";
@@ -67,6 +68,7 @@
   </header>
   <div class="phone-note"><ConnectionNote /></div>
   <MessageList bind:this={messages} {room} {thread} {timeline} {pending} {target} onbegin={begin} onwrite={() => composer?.focus()} />
+  <ScheduledNote room={room.id} thread={root} />
   {#if isReadOnly(room)}<ReadOnlyNote {room} />{:else}<Composer bind:this={composer} {room} thread={root} oneditlast={() => messages.editLast()} />{/if}
 </aside>
 

@@ -49,7 +49,7 @@ const en = {
   notifyByReply: "Notify with a reply",
   tooManyThreads: "This list has at most 1,000 of the threads that you follow.",
   notEverybody: {
-    forbidden: "In this room, only administrators can notify everybody. Your message was sent without that.",
+    forbidden: "In this room, only administrators can notify everybody. Your message doesn't do that.",
     many: "A message notifies at most 50 people by name. Any further ones were not notified.",
     thread: "Your reply notifies only those who follow this thread. To notify everybody, show it in the room, too.",
   },
@@ -103,7 +103,7 @@ const de: typeof en = {
   notifyByReply: "Mit einer Antwort benachrichtigen",
   tooManyThreads: "Diese Liste zeigt höchstens 1.000 der Threads, denen du folgst.",
   notEverybody: {
-    forbidden: "In diesem Raum können nur Administratoren alle benachrichtigen. Deine Nachricht wurde ohne das gesendet.",
+    forbidden: "In diesem Raum können nur Administratoren alle benachrichtigen. Deine Nachricht tut das nicht.",
     many: "Eine Nachricht benachrichtigt höchstens 50 Leute mit Namen. Weitere wurden nicht benachrichtigt.",
     thread: "Deine Antwort benachrichtigt nur, wer diesem Thread folgt. Um alle zu benachrichtigen, zeige sie auch im Raum.",
   },

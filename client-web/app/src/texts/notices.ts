@@ -4,6 +4,8 @@ import { NOTICES_BOT, type Entry } from "@rookery/sdk";
 /** The fields of all notices. Each type has those that its text uses. */
 interface Fields {
   by?: string;
+  note?: string;
+  seq?: number;
   to: string;
   user: string;
   provider: string;
@@ -30,6 +32,8 @@ const secretsEn = ({ secrets_replaced }: Fields) => (secrets_replaced
   : "The previous owner can still read with the old tokens, outgoing webhooks and commands. Replace them, and renew the URLs of incoming webhooks.");
 
 const en = {
+  reminder: ({ note, seq }) => (note ? `Reminder: ${note}` : `You asked to be reminded of ${seq ? "a message" : "a conversation"}.`),
+  not_sent: () => "A scheduled message was not sent. Its text is kept under “Later”.",
   report: () => "A message was reported.",
   reset_link: (notice) => `${actorEn(notice)} created a link that resets your password. Whoever has it can take over your account. If you did not ask for it, tell an administrator at once.`,
   second_factor_added: () => "A passkey or an authenticator app was added to your account. If that was not you, tell an administrator at once.",
@@ -56,6 +60,8 @@ const secretsDe = ({ secrets_replaced }: Fields) => (secrets_replaced
   : "Die Person kann mit den alten Tokens, ausgehenden Webhooks und Befehlen weiter mitlesen. Ersetze sie, und erneuere die URLs eingehender Webhooks.");
 
 const de: Record<keyof typeof en, Text> = {
+  reminder: ({ note, seq }) => (note ? `Erinnerung: ${note}` : `Du wolltest an ${seq ? "eine Nachricht" : "eine Unterhaltung"} erinnert werden.`),
+  not_sent: () => "Eine geplante Nachricht wurde nicht gesendet. Ihr Text steht unter „Später“.",
   report: () => "Eine Nachricht wurde gemeldet.",
   reset_link: (notice) => `${actorDe(notice)} hat einen Link angelegt, der dein Passwort zurücksetzt. Wer ihn hat, kann dein Konto übernehmen. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`,
   second_factor_added: () => "Deinem Konto wurde ein Passkey oder eine Authenticator-App hinzugefügt. Wenn du das nicht warst, sag sofort einem Admin Bescheid.",

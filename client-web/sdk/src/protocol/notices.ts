@@ -1,5 +1,5 @@
 /** What the server itself writes to users. */
-import type { Entry, Id } from "./wire.js";
+import type { Entry, ErrorCode, Id, Seq } from "./wire.js";
 
 /** The author of entries that `rookery admin` has caused. No profile has this id. */
 export const OPERATOR: Id = "0".repeat(32);
@@ -25,4 +25,17 @@ export function noticeOf({ from, body }: Pick<Entry, "from" | "body">): Notice |
   if (type === "report") return { type };
   if (type === "reset_link" || type === "second_factor_reset") return { type, ...actor };
   return type === "hand_over" && typeof to === "string" ? { type, to, ...actor } : null;
+}
+
+/** A notice about an item of `rest.scheduled`. */
+export type ScheduledNotice =
+  /** A reminder is due. `seq`: the message that it is about. */
+  | { type: "reminder"; room: Id; seq?: Seq; note?: string }
+  /** A scheduled message was refused. Its item keeps the body. */
+  | { type: "not_sent"; room: Id; id: Id; code: ErrorCode };
+
+/** Null for all other notices and authors. */
+export function scheduledNoticeOf({ from, body }: Pick<Entry, "from" | "body">): ScheduledNotice | null {
+  const notice = Object(body?.["notice"]) as ScheduledNotice;
+  return from === NOTICES_BOT && ["reminder", "not_sent"].includes(notice.type) ? notice : null;
 }

@@ -10,6 +10,7 @@ import type {
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
   ThreadSummary, RoomFilter, RoomPage,
 } from "./resources.js";
+import { scheduledRequests } from "./scheduled.js";
 import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, RoomPermissions, Seq } from "../protocol/wire.js";
 
 type Query = Record<string, string | number | boolean | readonly string[] | undefined | null>;
@@ -29,6 +30,7 @@ export class Rest {
   readonly incomingHooks;
   readonly outgoingHooks;
   readonly commands;
+  readonly scheduled;
 
   constructor(private readonly ask: Ask) {
     this.bots = botRequests(ask);
@@ -36,6 +38,7 @@ export class Rest {
     this.incomingHooks = incomingHookRequests(ask);
     this.outgoingHooks = outgoingHookRequests(ask);
     this.commands = commandRequests(ask);
+    this.scheduled = scheduledRequests(ask);
   }
 
   me = () => this.ask<OwnProfile>("GET", "/v1/me");

@@ -28,6 +28,11 @@ export class RoomPeople {
     return this.#first;
   }
 
+  async loadAll(): Promise<void> {
+    await this.load();
+    while (this.#next) await this.#next;
+  }
+
   /** Whether the user may mention everybody. */
   get mayCallAll(): boolean {
     return mayMentionAll(this.room(), isSmallRoom(this.room().member_count ?? Infinity, this.#all()));
@@ -69,8 +74,7 @@ export class RoomPeople {
     const names = namesIn(text);
     // Guests can't look people up. In an encrypted room, the server would learn the names.
     if (!names.length || chat.isRestricted || (await chat.rookery.isEncrypted(this.room().id))) return [];
-    await this.load();
-    while (this.#next) await this.#next;
+    await this.loadAll();
     const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...byMentionName(this.#all()).keys()]);
     const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
     const found = await Promise.all(unknown.slice(0, MOST_MENTIONED).map(async (name) => {

@@ -1,0 +1,52 @@
+<script lang="ts">
+  import { textOf, type ScheduledChange, type ScheduledItem } from "@rookery/sdk";
+  import { untrack } from "svelte";
+  import { chat } from "../lib/chat.svelte.js";
+  import { shortcodes } from "../lib/composer/emoji.svelte.js";
+  import { isBlank } from "../lib/markup/markup.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { words } from "../texts/later.js";
+  import { later } from "./later.svelte.js";
+  import { bodyWith, entryOf } from "./messages.js";
+  import NoteField from "./NoteField.svelte";
+  import TimeDialog from "./TimeDialog.svelte";
+  import { when, whyNotChanged } from "./wording.js";
+
+  /** Changes the text and the time of an item. It keeps the user's text if the item is sent meanwhile. */
+  let { item: chosen, onclose }: { item: ScheduledItem; onclose: () => void } = $props();
+  const id = $props.id();
+  const item = untrack(() => chosen);
+  const isMessage = item.type === "message";
+  const before = isMessage ? textOf(entryOf(item)) : (item.note ?? "");
+  let text = $state(before);
+  const room = $derived(chat.room(item.room));
+  /** A room may have been encrypted since. New text for it must not reach the server. */
+  const isWritable = $derived(!!room && !room.encrypted);
+  const isGone = $derived(!later.items?.some(({ id }) => id === item.id));
+  // Loads the names of emoji before they are needed.
+  $effect(() => void shortcodes.replace(text));
+
+  async function changedText(): Promise<ScheduledChange> {
+    if (text === before || !room || !isWritable) return {};
+    return isMessage ? { body: await bodyWith(item, room, shortcodes.replaceInMarkdown(text.trimEnd())) } : { note: text.trim() };
+  }
+
+  async function save(at: number) {
+    await later.change(item.id, { at, ...(await changedText()) });
+    chat.tell((isMessage ? words.messageSet : words.reminderSet)(when(at)));
+  }
+</script>
+
+<TimeDialog title={isMessage ? words.editMessage : words.editReminder} act={t.save} initial={item.state === "waiting" ? item.at : undefined} why={whyNotChanged} onsave={save} {onclose}>
+  {#if isGone}<p class="note" role="alert">{words.notChangedReasons["not_found"]}</p>{/if}
+  {#if isMessage}
+    <div class="field">
+      <label for={id}>{words.text}</label>
+      <textarea class="input" {id} rows="5" dir="auto" readonly={!isWritable} bind:value={text} {@attach (area) => area.setCustomValidity(isBlank(text) ? words.textMissing : "")}></textarea>
+    </div>
+  {:else if isWritable}<NoteField bind:value={text} required={item.target === undefined} />{/if}
+</TimeDialog>
+
+<style>
+  textarea { padding-block: var(--s2); resize: vertical; }
+</style>

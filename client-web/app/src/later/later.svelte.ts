@@ -1,0 +1,85 @@
+/** The user's scheduled messages and reminders. The server has them, and announces each change like one of the preferences. */
+import { Refusal, type Id, type NewScheduledItem, type ScheduledChange, type ScheduledItem } from "@rookery/sdk";
+import { untrack } from "svelte";
+import { chat } from "../lib/chat.svelte.js";
+import { preferences } from "../lib/settings/preferences.svelte.js";
+import { Creator } from "./creator.js";
+
+/** A preference that is set while the user has items. Without it, a page does not ask for the list until the user opens it. */
+const HAS_ITEMS = "later.has-items";
+
+export const needsAttention = ({ state }: ScheduledItem): boolean => state === "due" || state === "failed";
+
+/** Whether a failed request has certainly changed nothing. */
+export const isRefused = (error: unknown): boolean => error instanceof Refusal && error.status >= 400 && error.status < 500;
+
+class Later {
+  /** By time. Null until they are loaded. */
+  items = $state.raw<ScheduledItem[] | null>(null);
+  /** Why the list could not be loaded. */
+  failure = $state.raw<unknown>(null);
+  readonly #requests = chat.rookery.rest.scheduled;
+  readonly #creator = new Creator(this.#requests);
+  #isLoading = false;
+  /** The list may have changed since the running request began. */
+  #isOutdated = false;
+
+  get hasItems(): boolean {
+    return !!this.items?.length || preferences.values[HAS_ITEMS] === true;
+  }
+
+  /** Keeps the list current for as long as the calling component exists. */
+  follow(isShown: () => boolean): void {
+    const isWanted = $derived(chat.link.state === "ready" && (this.hasItems || isShown()));
+    $effect(() => {
+      if (!isWanted) return;
+      untrack(() => void this.load());
+      return chat.rookery.on("preferences", () => void this.load());
+    });
+  }
+
+  async load(): Promise<void> {
+    this.#isOutdated = true;
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    while (this.#isOutdated) {
+      this.#isOutdated = false;
+      try {
+        const { items } = await this.#requests.list();
+        this.failure = null;
+        if (this.#isOutdated) continue;
+        this.items = items;
+        this.#mark(items.length > 0);
+      } catch (error) {
+        this.failure = error;
+      }
+    }
+    this.#isLoading = false;
+  }
+
+  async create(wanted: NewScheduledItem): Promise<void> {
+    try {
+      await this.#creator.create(wanted);
+      this.#mark(true);
+    } catch (error) {
+      // The server may have stored it, so the next connection has to look.
+      if (!isRefused(error)) this.#mark(true);
+      throw error;
+    }
+  }
+
+  async change(id: Id, change: ScheduledChange): Promise<void> {
+    await this.#requests.change(id, change).finally(() => void this.load());
+  }
+
+  async delete(id: Id): Promise<void> {
+    await this.#requests.delete(id).finally(() => void this.load());
+  }
+
+  #mark(hasItems: boolean): void {
+    if (hasItems !== (preferences.values[HAS_ITEMS] === true)) preferences.change({ [HAS_ITEMS]: hasItems || null });
+  }
+}
+
+/** Marked as pure, so that the element's build leaves it out. */
+export const later = /* @__PURE__ */ new Later();

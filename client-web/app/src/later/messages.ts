@@ -1,0 +1,43 @@
+/** Changes the text of a scheduled message, or takes it back into its message field. */
+import { isOnlyInThread, mentionsOf, textOf, threadOf, withMentions, type Body, type Entry, type ListedRoom, type ScheduledItem } from "@rookery/sdk";
+import { chat } from "../lib/chat.svelte.js";
+import { escaped } from "../lib/commands/syntax.js";
+import { drafts } from "../lib/composer/drafts.svelte.js";
+import { addedTo, MOST_MENTIONED } from "../lib/markup/mentions.js";
+import { RoomPeople } from "../lib/people/people.js";
+import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
+import { isRefused, later } from "./later.svelte.js";
+
+/** The entry that a scheduled message will become. */
+export const entryOf = ({ target, body = {} }: ScheduledItem): Pick<Entry, "kind" | "target" | "body"> =>
+  target === undefined ? { kind: "message", body } : { kind: "reply", target, body };
+
+/** The item's body with another text, and with the mentions and room links of that text. */
+export async function bodyWith(item: ScheduledItem, room: ListedRoom, text: string): Promise<Body> {
+  const entry = entryOf(item);
+  const people = new RoomPeople(() => room);
+  if ((text + textOf(entry)).includes("@")) await people.loadAll();
+  const named = people.namedIn(text);
+  // A reply mentions the author of its target without naming them.
+  const unnamed = addedTo(mentionsOf(entry), people.namedIn(textOf(entry)))?.users ?? [];
+  const mentions = { users: [...unnamed, ...named.users].slice(0, MOST_MENTIONED), room: named.room && people.mayCallAll && !isOnlyInThread(entry) };
+  const { mentions: _, ...kept } = item.body ?? {};
+  return { ...kept, ...withMentions(text, mentions), ...roomLinks.fieldFor(text) };
+}
+
+/** Cancels a message, and adds its text to the draft. The draft is written first, because the response to the deletion may be lost. */
+export async function moveToDraft(item: ScheduledItem): Promise<void> {
+  const thread = threadOf(entryOf(item));
+  const place = thread === null ? item.room : `${item.room}.${thread}`;
+  const [target] = thread === null && item.target ? (await chat.rookery.rest.messages(item.room, [item.target])).items : [];
+  const before = drafts.get(place);
+  const moved = escaped(textOf(entryOf(item)));
+  const text = `${before.text}\n`.startsWith(`${moved}\n`) ? before.text : [moved, before.text].filter(Boolean).join("\n");
+  drafts.change(place, { text, reply: before.reply ?? (target && { seq: target.seq, from: target.from }) });
+  try {
+    await later.delete(item.id);
+  } catch (error) {
+    if (isRefused(error) && drafts.get(place).text === text) drafts.change(place, { text: before.text, reply: before.reply });
+    throw error;
+  }
+}
