@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import { inspect } from "node:util";
 import { beforeEach, describe, expect, test } from "vitest";
-import { Backend, verifyMessageHook, verifyWebhook, type BackendEvent, type EventHandler, type ListenProblem } from "@rookery/sdk/backend";
+import { Backend, verifyMessageHook, verifyWebhook, type BackendEvent, type ListenProblem, type StreamingEventHandler } from "@rookery/sdk/backend";
 import { FakeClock } from "./fake.js";
 import { problem } from "./shop.js";
 
@@ -108,9 +108,7 @@ describe("files", () => {
     for (const file of [new Blob(["nameless"]), { name: "a" }, { name: "a", content: {} }, { name: "a", content: null }]) {
       await expect(backend.send("r", "", { files: [file as never] })).rejects.toThrow("expected a File");
     }
-    for (const options of [{ files: ["f"] }, { cards: [{}] }, { markRead: false }]) {
-      await expect(backend.send("r", (async function* () {})(), options)).rejects.toThrow("a streamed message can't");
-    }
+    await expect(backend.send("r", (async function* () {})(), { cards: [{}] })).rejects.toThrow("can't have cards");
     expect(requests).toEqual([]);
   });
 });
@@ -123,7 +121,7 @@ describe("listen", () => {
   let problems: ListenProblem[];
   let stop: AbortController;
 
-  function listen(batch: object, handler: EventHandler, answer: () => Response = () => json({ seq: 99 })): Promise<void> {
+  function listen(batch: object, handler: StreamingEventHandler, answer: () => Response = () => json({ seq: 99 })): Promise<void> {
     [problems, stop] = [[], new AbortController()];
     respond = (line) => {
       if (line.includes("cursors/default")) return json({ cursor: "c1" });
@@ -151,7 +149,8 @@ describe("listen", () => {
   test("reports, blocks and erasures reach the handler, and are never answered", async () => {
     const types = ["report", "block", "unblock", "erasure"] as const;
     const seen: BackendEvent[] = [];
-    void listen({ events: types.map((type, at) => event(at, { type, system: true })) }, (one) => `Answer ${seen.push(one)}`);
+    const streamed = async function* (one: BackendEvent) { yield `Answer ${seen.push(one)}`; };
+    void listen({ events: types.map((type, at) => event(at, { type, system: true })) }, (one) => (one.seq % 2 ? streamed(one) : `Answer ${seen.push(one)}`));
     await clock.until(isIdle);
     await expect(backend.answer(seen[0]!, "Thanks")).rejects.toThrow("can't be answered");
     expect([seen.map(({ type }) => type), writes(), problems]).toEqual([types, [["default", { cursor: "c2" }]], []]);

@@ -268,27 +268,25 @@ export class Backend {
   }
 
   #outgoing(room: ExternalId, text: string | TextStream, options: SendOptions & Abortable, question?: Seq): Outgoing {
-    if (isTextStream(text) && (options.files?.length || options.cards?.length || options.markRead === false)) {
-      throw new TypeError("a streamed message can't have `files`, `cards` or `markRead: false`");
-    }
+    if (isTextStream(text) && options.cards?.length) throw new TypeError("a streamed message can't have cards");
     return { text, to: this.#destination(room, options, question) };
   }
 
   #destination(room: ExternalId, options: SendOptions & Abortable, question?: Seq): Destination {
     const { id: given = this.#platform.crypto.randomUUID(), from, mentions, files, cards, markRead, signal, ...rest } = options;
-    const [id, fields] = [idText(given), { ...rest, from: from === undefined ? undefined : idText(from) }];
-    // Further parts of a long text don't mention the users again.
-    const first = { ...fields, mentions: mentions?.map(idText) };
+    const [id, fields] = [idText(given), { mark_read: markRead, ...rest, from: from === undefined ? undefined : idText(from) }];
+    const mentioned = mentions?.map(idText);
+    const stored: StoredFile[] = [];
+    // Further parts of a long text repeat neither mentions nor files.
+    const first = async () => {
+      for (const file of files?.slice(stored.length) ?? []) stored.push(isStored(file) ? file : await this.upload(room, file, { from, signal }));
+      return { ...fields, mentions: mentioned, files: files && stored };
+    };
     const put = <T>(route: string, body: object) => this.#transport.call<T>("PUT", route, { body, signal });
     return {
       id,
-      start: (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? first : fields), question, lease }),
-      sendWhole: async (text) => {
-        const stored: StoredFile[] = [];
-        for (const file of files ?? []) stored.push(isStored(file) ? file : await this.upload(room, file, { from, signal }));
-        const message = { mark_read: markRead, ...first, text, cards, files: files && stored };
-        return (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, message)).seq;
-      },
+      start: async (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? await first() : fields), question, lease }),
+      sendWhole: async (text) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...(await first()), text, cards })).seq,
     };
   }
 

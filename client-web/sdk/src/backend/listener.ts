@@ -75,6 +75,11 @@ const isStreamed = (result: unknown): result is StreamedAnswer => isTextStream(r
 /** Handlers in JavaScript may return anything by accident, such as the result of their last call. */
 const isAnswer = (result: HandlerResult): result is Answer => !!result && (typeof result === "string" || typeof result.text === "string");
 
+/** Runs a generator up to its first item, because it may be the handler itself. */
+async function begin(result: unknown): Promise<void> {
+  if (isTextStream(result)) for await (const _ of result) break;
+}
+
 /** What the server would refuse for every event stops the loop instead, which loses no answer. The code `other` comes from a proxy. */
 function isAboutAnswer(error: unknown): boolean {
   // The answer has an invalid id or item, or is not JSON.
@@ -195,7 +200,7 @@ export class Listener {
     const event = await this.#current(read, signal);
     const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
     const result = await SourceFailure.wrap(() => this.handler(event, writer.newContext()));
-    if (isPrivate(read)) return true;
+    if (isPrivate(read)) return SourceFailure.wrap(() => begin(result)).then(() => true);
     if (isStreamed(result)) {
       const { text, to } = this.streams.address(event, result, signal);
       return writer.write(repeating(to, repeat), text as TextStream).finally(() => (this.#streamedAt = this.platform.clock.now()));
