@@ -1,12 +1,13 @@
 """`Backend` against a real server."""
 
 import time
+from dataclasses import replace
 from uuid import UUID
 
 import jwt
 import pytest
 
-from rookery import Answer, Backend, Refusal, Unread
+from rookery import Answer, Backend, NewFile, Refusal, Settings, Unread
 from servers import PATIENCE, running, until
 
 
@@ -175,3 +176,50 @@ def test_an_unread_message_is_counted_and_reported(chat):
         event = until(lambda: next((event for event in events if event.type == "unread"), None))
     assert (event.user, event.room, event.seq, event.text) == ("42", "order-17", seq, "Shipped")
     until(lambda: chat.unread(42) == [Unread(room="order-17", unread=1, mentions=1)])
+
+
+def test_files_and_cards_are_sent_changed_and_downloaded(chat):
+    chat.put_room("help", members=[42])
+    content = bytes(range(256)) * 2000
+    chat.send("help", "Broken", from_=42, files=[NewFile("größe & co.bin", content)])
+    [question] = messages(chat, "help")
+    assert [(file.name, chat.download("help", question.seq, file)) for file in question.files] == [("größe & co.bin", content)]
+    seq = chat.answer(question, Answer("Sorry", files=[NewFile("a.txt", b"a")], cards=[{"text": "Open"}]))
+    assert messages(chat, "help")[-1].body["cards"] == [{"text": "Open"}]
+    chat.edit("help", seq, files=[chat.upload("help", NewFile("b.txt", b"b"))], cards=[{"text": "Refunded"}])
+    answer = chat.messages("help").items[-1]
+    assert ([file.name for file in answer.files], answer.body["cards"]) == (["b.txt"], [{"text": "Refunded"}])
+    assert refusal_of(chat.download, "help", seq, question.files[0]) == "not_found"
+    assert refusal_of(chat.upload, "help", NewFile("large.bin", bytes(200_000_000))) == "too_large"
+    assert replace(question, body={"files": [1, {"id": "a"}]}).files == []
+    with pytest.raises(TypeError, match="streamed"):
+        chat.send("help", iter(["a"]), cards=[{"text": "Open"}])
+    chat.send("help", iter(["a"]), files=[NewFile("c.txt", b"c")])
+    assert [file.name for file in messages(chat, "help")[-1].files] == ["c.txt"]
+
+
+def test_a_question_stays_unread_after_an_automatic_reply_and_for_a_later_member(chat):
+    chat.put_room("item", members=["buyer", "seller"])
+    chat.send("item", "Is it available?", from_="buyer")
+    chat.send("item", "I am away", from_="seller", mark_read=False)
+    chat.put_member("item", "agent", unread=True)
+    assert chat.unread("seller") == chat.unread("agent") == [Unread(room="item", unread=2, mentions=0)]
+    assert ([room.id for room in chat.rooms()], {user.id for user in chat.users()}) == (["item"], {"buyer", "seller", "agent"})
+
+
+def test_settings_change_one_by_one(chat):
+    chat.put_settings(read_receipts=True)
+    chat.put_settings(unread_after_s=5)
+    assert chat.get_settings() == Settings(unread_after_s=5, read_receipts=True)
+
+
+def test_staff_are_added_and_removed_by_name(server, chat):
+    server.request("POST", "/accounts", {"name": "agnes", "password": "correct horse battery"})
+    chat.put_room("ticket")
+    assert refusal_of(chat.put_staff, "ticket", "agnes") == "not_found"
+    server.admin("add-staff", chat.name, "agnes")
+    [agnes] = chat.staff()
+    chat.put_staff("ticket", agnes.name, unread=True)
+    assert [(member.user, member.staff) for member in chat.members("ticket")] == [(None, "agnes")]
+    chat.remove_staff("ticket", agnes.user_id)
+    assert (chat.members("ticket"), chat.entries("ticket")[-1].staff) == ([], "agnes")

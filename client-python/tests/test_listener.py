@@ -168,3 +168,16 @@ def test_a_slow_event_holds_up_its_room_and_the_cursor_but_other_rooms_only_when
         until(lambda: feed.saved == "6")
     assert [id for id in seen if id[0] == "a"] == ["a1", "a2", "a3"]
     assert "the feed is paused" in caplog.text
+
+
+def test_private_events_run_each_kind_of_handler_and_are_never_answered():
+    def generator(event):
+        yield source.step("handle", event.id) or "Thanks"
+
+    async def asynchronous(event):
+        yield source.step("handle", event.id) or "Thanks"
+
+    types = ["report", "block", "unblock", "erasure"]
+    for handler in (None, generator, asynchronous):
+        source = Source(*(message(type, type=type, system=True) for type in types))
+        assert source.listen(handler) == ["read stored", *(f"handle {type}" for type in types), "save end"]

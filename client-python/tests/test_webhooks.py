@@ -3,10 +3,11 @@
 import base64
 import hmac
 import time
+from urllib.error import HTTPError
 
 import pytest
 
-from rookery import Batch, InvalidSignature, Refusal, verify_webhook
+from rookery import Batch, InvalidSignature, Refusal, verify_message_hook, verify_webhook
 from servers import serving, until
 
 SECRET = "whsec_" + base64.b64encode(bytes(range(24))).decode()
@@ -59,3 +60,27 @@ def test_a_receiver_that_fails_gets_the_events_again_and_answers_once(chat):
     assert [event.text for event in chat.entries("order-17", after=seq)] == ["Attempt 1"]
     with pytest.raises(Refusal, match="not_found"):
         chat.get_webhook()
+
+
+def test_a_message_hook_replaces_and_rejects(server, chat):
+    room = chat.put_room("item", members=[42]).room_id
+    token = server.sign_in(chat.token(42))["access_token"]
+
+    def say(text):
+        server.request("POST", f"/rooms/{room}/entries", {"kind": "message", "body": {"text": text}}, token)
+
+    def check(exchange):
+        message = verify_message_hook(SECRET, exchange.headers, exchange.body)
+        exchange.respond(200, {"action": message.text, "text": f"{message.from_} in {message.room}"})
+
+    with serving(check) as url:
+        assert chat.put_message_hook(url, secret=SECRET, timeout_ms=3000, on_failure="accept") == chat.get_message_hook()
+        say("replace")
+        with pytest.raises(HTTPError, match="403") as raised:
+            say("reject")
+        raised.value.close()
+        chat.delete_message_hook()
+        say("reject")
+    assert [message.text for message in chat.messages("item").items] == ["42 in item", "reject"]
+    with pytest.raises(InvalidSignature):
+        verify_message_hook(SECRET, signed(key=b"other"), BODY)

@@ -1,15 +1,36 @@
 """The API of a product's backend: its users, rooms and messages, and their events."""
 
 import ssl
-from collections.abc import Iterable, Iterator
-from functools import partial
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache, partial
 from threading import Event as Flag
-from typing import Any, cast
+from typing import Any, Literal, cast
 from uuid import uuid4
 
 from . import listener, tokens
 from .listener import MAX_WAIT, Handler
-from .models import Answer, Batch, Event, Id, Json, Member, MessagePage, Role, Room, TextStream, Unread, User, Webhook, parse
+from .models import (
+    PRIVATE_EVENTS,
+    Answer,
+    Batch,
+    Event,
+    File,
+    Id,
+    Json,
+    Member,
+    MessageHook,
+    MessagePage,
+    NewFile,
+    Role,
+    Room,
+    Settings,
+    StaffMember,
+    TextStream,
+    Unread,
+    User,
+    Webhook,
+    parse,
+)
 from .process import PerProcess
 from .transport import Transport, given, path, text_of_id
 from .writing.additions import Additions
@@ -56,6 +77,10 @@ class Backend:
     def get_user(self, user: Id) -> User:
         return parse(User, self._call("GET", "users", user))
 
+    def users(self) -> Iterator[User]:
+        """All users. Pages are requested as they are needed."""
+        return (parse(User, item) for item in self._items("users"))
+
     def erase_user(self, user: Id) -> None:
         """Erases a user and their messages. The id can't be used again."""
         self._call("DELETE", "users", user)
@@ -84,6 +109,10 @@ class Backend:
     def get_room(self, room: Id) -> Room:
         return parse(Room, self._call("GET", "rooms", room))
 
+    def rooms(self) -> Iterator[Room]:
+        """All rooms. Pages are requested as they are needed."""
+        return (parse(Room, item) for item in self._items("rooms"))
+
     def delete_room(self, room: Id) -> None:
         """Deletes a room and its messages. The id can't be used again."""
         self._call("DELETE", "rooms", room)
@@ -91,8 +120,9 @@ class Backend:
     def members(self, room: Id) -> list[Member]:
         return [parse(Member, item) for item in self._items("rooms", room, "members")]
 
-    def put_member(self, room: Id, user: Id, *, role: Role | None = None) -> None:
-        self._call("PUT", "rooms", room, "members", user, body=given(role=role))
+    def put_member(self, room: Id, user: Id, *, role: Role | None = None, unread: bool | None = None) -> None:
+        """With `unread`, the earlier messages are unread for a new member."""
+        self._call("PUT", "rooms", room, "members", user, body=given(role=role, unread=unread))
 
     def remove_member(self, room: Id, user: Id) -> None:
         self._call("DELETE", "rooms", room, "members", user)
@@ -102,6 +132,19 @@ class Backend:
 
     def unban(self, room: Id, user: Id) -> None:
         self._call("DELETE", "rooms", room, "bans", user)
+
+    # Staff
+
+    def staff(self) -> list[StaffMember]:
+        """The active accounts that this backend may add to its rooms."""
+        return [parse(StaffMember, item) for item in self._items("staff")]
+
+    def put_staff(self, room: Id, staff: str, *, unread: bool | None = None) -> None:
+        """Adds a member of the staff to a room, by `name` or `user_id`."""
+        self._call("PUT", "rooms", room, "staff", staff, body=given(unread=unread))
+
+    def remove_staff(self, room: Id, staff: str) -> None:
+        self._call("DELETE", "rooms", room, "staff", staff)
 
     # Messages
 
@@ -117,18 +160,27 @@ class Backend:
         mentions: Iterable[Id] | None = None,
         data: Json | None = None,
         trusted: Json | None = None,
+        files: Sequence[NewFile | File | str] | None = None,
+        cards: Sequence[Json] | None = None,
+        mark_read: bool | None = None,
     ) -> int:
         """Sends a message as the system, or as the user `from_`, and returns its `seq`.
 
         A room stores only the first message with an `id`. Without one, each call sends a new message.
+
+        New `files` are uploaded first; a string is the id of a stored file. Only the system sends `cards`. `mark_read=False` leaves the
+        read mark of `from_` where it is.
 
         Readers see the text of a generator while it grows. The call returns when that text has ended or was stopped, with the `seq` of
         its first message, or 0 for an empty text. If the generator raises, the message ends as `interrupted`, and the call raises.
         """
         if not (isinstance(text, str | None) or is_text_stream(text)):
             raise TypeError(f"the text must be a str or a generator, not {type(text).__name__}: call send(room, text, from_=user)")
-        fields = _fields(from_, mentions, reply_to=reply_to, thread=thread, data=data, trusted=trusted)
-        return self._deliver(self._destination(room, text_of_id(uuid4() if id is None else id), fields), text)
+        message = Answer(
+            text, from_=from_, mentions=_ids(mentions), data=data, trusted=trusted, files=files, cards=cards, mark_read=mark_read
+        )
+        to = self._destination(room, text_of_id(uuid4() if id is None else id), message, given(reply_to=reply_to, thread=thread))
+        return self._deliver(to, text)
 
     def answer(self, event: Event, answer: str | TextStream | Answer) -> int:
         """Answers an event: a message with a reply, in its thread if it has one. Only the first answer is stored, from any process.
@@ -161,12 +213,47 @@ class Backend:
         page = self._call("GET", "rooms", room, "entries", query={"after": after, "limit": limit})
         return [parse(Event, item) for item in page["items"]]
 
-    def edit(self, room: Id, seq: int, *, text: str | None = None, data: Json | None = None, trusted: Json | None = None) -> None:
-        """Changes a message. `trusted` can change only in the system's messages."""
-        self._call("PATCH", "rooms", room, "entries", seq, body=given(text=text, data=data, trusted=trusted))
+    def edit(
+        self,
+        room: Id,
+        seq: int,
+        *,
+        text: str | None = None,
+        data: Json | None = None,
+        trusted: Json | None = None,
+        files: Sequence[File | str] | None = None,
+        cards: Sequence[Json] | None = None,
+    ) -> None:
+        """Changes a message. `trusted` can change in the system's messages, and in messages that were sent with it."""
+        ids = None if files is None else [_file_id(file) for file in files]
+        self._call("PATCH", "rooms", room, "entries", seq, body=given(text=text, data=data, trusted=trusted, files=ids, cards=cards))
 
     def delete_message(self, room: Id, seq: int) -> None:
         self._call("DELETE", "rooms", room, "entries", seq)
+
+    def upload(self, room: Id, file: NewFile, *, from_: Id | None = None) -> File:
+        """Stores a file for a message of the system, or of `from_`. The server deletes it after a day unless a message has it."""
+        if not isinstance(file.content, bytes):
+            raise TypeError(f"the content of a file must be bytes, not {type(file.content).__name__}")
+        query = {"name": file.name} | _author(from_)
+        return parse(File, self._transport.transfer(path("backend", "rooms", room, "files"), file.content, query))
+
+    def download(self, room: Id, seq: int, file: File | str) -> bytes:
+        """The content of one of the `files` of the entry `seq`."""
+        return cast(bytes, self._transport.transfer(path("backend", "rooms", room, "entries", seq, "files", _file_id(file))))
+
+    def put_message_hook(
+        self, url: str, *, secret: str | None = None, timeout_ms: int | None = None, on_failure: Literal["reject", "accept"] | None = None
+    ) -> MessageHook:
+        """Lets the server ask this URL before it stores a user's message. Check its requests with `verify_message_hook`."""
+        hook = given(url=url, secret=secret, timeout_ms=timeout_ms, on_failure=on_failure)
+        return parse(MessageHook, self._call("PUT", "message-hook", body=hook))
+
+    def get_message_hook(self) -> MessageHook:
+        return parse(MessageHook, self._call("GET", "message-hook"))
+
+    def delete_message_hook(self) -> None:
+        self._call("DELETE", "message-hook")
 
     # Events
 
@@ -186,7 +273,7 @@ class Backend:
         The server stores the cursor under `name`. No event is left out and each gets at most one answer, however many copies run and
         whenever they are killed. The handler may run twice. If it or its generator raises, it is called again, and later events wait.
         The system's entries and the backend's answers are not passed to it. Failures go to the logger `rookery`. Stopping takes up to
-        `wait` seconds.
+        `wait` seconds. Reports, blocks and erasures reach the handler, but are never answered.
 
         Args:
             handler: If it requires a second argument, `stopped`, it receives a `threading.Event`. That is set when the text of its
@@ -206,9 +293,12 @@ class Backend:
         """Stores a cursor on the server, under one of at most 20 names. It never moves back."""
         self._call("PUT", "cursors", name, body={"cursor": cursor})
 
-    def put_settings(self, *, unread_after_s: int) -> None:
-        """Sets for how long a message stays unread before an `unread` event says so."""
-        self._call("PUT", "settings", body={"unread_after_s": unread_after_s})
+    def get_settings(self) -> Settings:
+        return parse(Settings, self._call("GET", "settings"))
+
+    def put_settings(self, *, unread_after_s: int | None = None, read_receipts: bool | None = None) -> None:
+        """Sets for how long a message stays unread before an `unread` event says so, and whether members see who has read it."""
+        self._call("PUT", "settings", body=given(unread_after_s=unread_after_s, read_receipts=read_receipts))
 
     def put_webhook(self, url: str, *, secret: str | None = None, after: str | None = None) -> Webhook:
         """Lets the server post all events to this URL: from now on, or after a cursor. Check its requests with `verify_webhook`."""
@@ -221,21 +311,30 @@ class Backend:
         self._call("DELETE", "webhook")
 
     def _address(self, event: Event, answer: Answer) -> Destination:
+        if event.type in PRIVATE_EVENTS:
+            raise TypeError(f"an event of the type {event.type} can't be answered")
         in_thread = event.type == "reply" and event.body.get("thread") is True
         reply_to = event.target if in_thread else event.seq if event.type in ("message", "reply") else None
-        fields = _fields(
-            answer.from_, answer.mentions, reply_to=reply_to, thread=in_thread or None, data=answer.data, trusted=answer.trusted
-        )
-        return self._destination(event.room, f"answer-{event.id}", fields, event.seq)
+        return self._destination(event.room, f"answer-{event.id}", answer, given(reply_to=reply_to, thread=in_thread or None), event.seq)
 
-    def _destination(self, room: Id, id: str, fields: Json, question: int | None = None) -> Destination:
+    def _destination(self, room: Id, id: str, message: Answer, place: Json, question: int | None = None) -> Destination:
+        if is_text_stream(message.text) and message.cards:
+            raise TypeError("a streamed message can't have cards")
+        fields = place | _author(message.from_) | given(data=message.data, trusted=message.trusted, mark_read=message.mark_read)
+        mentions = _ids(message.mentions)
+
+        @cache
+        def first() -> Json:
+            """Further parts of a long text repeat neither mentions nor files."""
+            stored = [self.upload(room, file, from_=message.from_) if isinstance(file, NewFile) else file for file in message.files or []]
+            return fields | given(mentions=mentions, files=[_file_id(file) for file in stored] or None)
+
         def start(part: str, lease: str) -> Any:
-            # Further parts of a long text don't mention the users again.
-            kept = {name: value for name, value in fields.items() if part == id or name != "mentions"}
+            kept = first() if part == id else fields
             return self._call("PUT", "rooms", room, "streams", part, body=kept | given(lease=lease, question=question))
 
         def send_whole(text: str) -> int:
-            return int(self._call("PUT", "rooms", room, "messages", id, body=given(text=text) | fields)["seq"])
+            return int(self._call("PUT", "rooms", room, "messages", id, body=given(text=text, cards=message.cards) | first())["seq"])
 
         return Destination(id, start, send_whole)
 
@@ -256,8 +355,14 @@ class Backend:
                 return
 
 
-def _fields(from_: Id | None, mentions: Iterable[Id] | None, **others: object) -> Json:
-    return given(**others, mentions=_ids(mentions), **{"from": None if from_ is None else text_of_id(from_)})
+def _author(from_: Id | None) -> Json:
+    return {} if from_ is None else {"from": text_of_id(from_)}
+
+
+def _file_id(file: File | str) -> str:
+    if not isinstance(file, File | str):
+        raise TypeError(f"expected a File or its id, not {type(file).__name__}: to upload a file, send NewFile(name, content)")
+    return file.id if isinstance(file, File) else file
 
 
 def _ids(ids: Iterable[Id] | None) -> list[str] | None:

@@ -14,7 +14,7 @@ from typing import Protocol, TypeAlias, TypeVar
 from .backlog import Backlog
 from .errors import Refusal, Stopped
 from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
-from .models import Answer, Batch, Event, TextStream
+from .models import PRIVATE_EVENTS, Answer, Batch, Event, TextStream
 from .staleness import Staleness
 from .transport import backoff
 from .writing.additions import Additions
@@ -112,6 +112,9 @@ class Listener:
         """Calls the handler once. Returns false if its text is needed again."""
         stopped = Flag()
         answer = self._runner.call(self._handler, event, stopped)
+        if event.type in PRIVATE_EVENTS:
+            self._runner.call(_begin, answer)
+            return True
         # A lambda returns the result of its call, whatever that is. Database cursors and HTTP responses are iterators, too.
         if isinstance(answer, Generator | AsyncGenerator):
             answer = Answer(answer)
@@ -196,7 +199,20 @@ def _events_for_handler(batch: Batch) -> list[Event]:
     if batch.gap:
         log.warning("events are missing: they have expired, or the server was restored from a backup")
     # A handler would answer its own answers.
-    return [event for event in batch.events if event.type == "unread" or not (event.system or event.answer)]
+    return [event for event in batch.events if event.type in ("unread", *PRIVATE_EVENTS) or not (event.system or event.answer)]
+
+
+def _begin(answer: object) -> Awaitable[None] | None:
+    """Runs a generator up to its first item, because it may be the handler itself."""
+
+    async def begin(items: AsyncGenerator[object, None]) -> None:
+        await anext(items, None)
+        await items.aclose()
+
+    if isinstance(answer, Generator):
+        next(answer, None)
+        answer.close()
+    return begin(answer) if isinstance(answer, AsyncGenerator) else None
 
 
 def _repeating(to: Destination, stop: Flag) -> Destination:

@@ -16,6 +16,9 @@ TextItem: TypeAlias = str | dict[str, str] | None
 TextStream: TypeAlias = Iterator[TextItem] | AsyncIterable[TextItem]
 """A text that readers see while it grows, usually a generator or an asynchronous generator."""
 
+# Events for the backend alone. An answer to a report would tell the reported user of it.
+PRIVATE_EVENTS = ("report", "block", "unblock", "erasure")
+
 Model = TypeVar("Model")
 
 
@@ -61,6 +64,51 @@ class Member:
     """`None` for an account that is not this backend's."""
     user_id: str
     role: str
+    staff: str | None = None
+    """The user name of a member of the staff."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class StaffMember:
+    """An account of the server that an administrator has allowed this backend to add to its rooms."""
+
+    name: str
+    display_name: str
+    user_id: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Settings:
+    unread_after_s: int
+    read_receipts: bool = False
+
+
+@dataclass(frozen=True)
+class NewFile:
+    """A file to upload."""
+
+    name: str
+    content: bytes = field(repr=False)
+
+
+@dataclass(frozen=True, kw_only=True)
+class File:
+    """A stored file. In a user's message, the user has chosen these values: never use `name` as a path."""
+
+    id: str
+    name: str
+    type: str
+    size: int
+
+
+def files_of(body: Json) -> list[File]:
+    """Leaves out what is not a file, because users may send any JSON as a body."""
+
+    def is_file(value: object) -> bool:
+        return isinstance(value, dict) and all(type(value.get(one.name)) is one.type for one in fields(File))
+
+    listed = body.get("files")
+    return [parse(File, one) for one in listed if is_file(one)] if isinstance(listed, list) else []
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -79,20 +127,49 @@ class Webhook:
 
 
 @dataclass(frozen=True, kw_only=True)
+class MessageHook:
+    url: str
+    secret: str = field(repr=False)
+    timeout_ms: int
+    on_failure: str
+    last_error: str | None = None
+    last_failed_at: int | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProposedMessage:
+    """What a user wants to send. It is not stored yet, and may never be."""
+
+    id: str
+    """The same in each request for this message."""
+    type: str
+    """`message`, `reply`, `edit` or `reaction`."""
+    room: str
+    from_: str
+    text: str = ""
+    target: int | None = None
+    body: Json = field(default_factory=dict)
+
+
+@dataclass(frozen=True, kw_only=True)
 class Event:
-    """An entry of a room, or the notice that a user has not read a message."""
+    """An entry of a room, the notice that a user has not read a message, or a report, block or erasure."""
 
     id: str
     """The same whenever this event is delivered. Give it to other systems as an idempotency key."""
     type: str
-    """`message`, `reply`, `edit`, `deletion`, `reaction`, `membership`, `room` or `unread`. Ignore others."""
+    """`message`, `reply`, `edit`, `deletion`, `reaction`, `membership`, `room`, `unread`, `report`, `block`, `unblock` or `erasure`.
+    Ignore others."""
     room: str
+    """Empty for `block`, `unblock` and `erasure`, whose `seq` is 0."""
     seq: int
     at: int
     """Milliseconds since the Unix epoch."""
     from_: str | None = None
     """`None` for the system, and for an account that is not this backend's."""
     from_id: str
+    from_staff: str | None = None
+    """The author's user name, if the author is staff."""
     system: bool = False
     answer: bool = False
     """The backend has sent this message as an answer, in the name of a user."""
@@ -102,7 +179,19 @@ class Event:
     masked: str | None = None
     """Why the body is empty: `deleted` or `erased`."""
     user: str | None = None
-    """Whose membership has changed, or who has not read the message."""
+    """Whose membership has changed, who has not read the message, who has reported or blocked, or who was erased."""
+    staff: str | None = None
+    """Instead of `user`, for staff: the user name."""
+    other: str | None = None
+    """The author of the reported message, or the blocked user."""
+    other_staff: str | None = None
+    """Instead of `other`, for staff: the user name."""
+    reason: str | None = None
+    """Why the message was reported."""
+
+    @property
+    def files(self) -> list[File]:
+        return files_of(self.body)
 
     @property
     def text(self) -> str:
@@ -145,6 +234,10 @@ class CurrentMessage:
     """Older reactions are missing, because those of the page exceed 8 MiB."""
     replies: int = 0
     """The size of its thread."""
+
+    @property
+    def files(self) -> list[File]:
+        return files_of(self.body)
 
     @property
     def text(self) -> str:
@@ -197,3 +290,6 @@ class Answer:
     mentions: Sequence[Id] | None = None
     data: Json | None = None
     trusted: Json | None = None
+    files: Sequence[NewFile | File | str] | None = None
+    cards: Sequence[Json] | None = None
+    mark_read: bool | None = None

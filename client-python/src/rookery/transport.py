@@ -4,7 +4,7 @@ import json
 import random
 import ssl
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
@@ -24,6 +24,8 @@ SILENCE = 10.0
 BACKOFF_FIRST, BACKOFF_MAX = 0.4, 30.0
 # More than any valid request. A proxy may break the connection instead of refusing a large request, which would be repeated in vain.
 MAX_REQUEST_BYTES = 256 * 1024
+# Seconds by which an upload or a download may take longer than other requests.
+TRANSFER = 300.0
 
 
 def backoff() -> Iterator[float]:
@@ -83,23 +85,35 @@ class Transport:
         timeout: float | None = None,
     ) -> Any:
         """Returns the JSON of the response. `wait`: the seconds for which the server may hold the request, beyond the deadline."""
-        target = self._prefix + path + (f"?{urlencode(query)}" if query else "")
         content = None if body is None else encode(body)
         deadline = time.monotonic() + (timeout or self.timeout) + wait
-        pauses = backoff()
-        while True:
-            try:
-                return self._attempt(method, target, content, deadline, SILENCE + wait)
-            except Refusal as refusal:
-                pause = refusal.retry_after or next(pauses)
-                if not (retry and refusal.is_transient) or time.monotonic() + pause >= deadline:
-                    raise
-            time.sleep(pause)
 
-    def _attempt(self, method: str, target: str, content: bytes | None, deadline: float, silence: float) -> Any:
+        def attempt() -> Any:
+            return _decode(*self._attempt(method, self._target(path, query), content, "application/json", deadline, SILENCE + wait))
+
+        return _retry(attempt, deadline) if retry else attempt()
+
+    def transfer(self, path: str, content: bytes | None = None, query: Mapping[str, object] | None = None) -> Any:
+        """Posts `content` and returns the JSON of the response. Without `content`, returns the bytes at `path`."""
+        deadline, target = time.monotonic() + self.timeout, self._target(path, query)
+        # A socket's timeout limits the sending of the whole content.
+        method, silence = ("GET", SILENCE) if content is None else ("POST", TRANSFER)
+
+        def attempt() -> Any:
+            response, received = self._attempt(method, target, content, "application/octet-stream", deadline + TRANSFER, silence)
+            return received if content is None and response.status == 200 else _decode(response, received)
+
+        return _retry(attempt, deadline)
+
+    def _target(self, path: str, query: Mapping[str, object] | None) -> str:
+        return self._prefix + path + (f"?{urlencode(query)}" if query else "")
+
+    def _attempt(
+        self, method: str, target: str, content: bytes | None, media_type: str, deadline: float, silence: float
+    ) -> tuple[HTTPResponse, bytes]:
         headers = {"Authorization": self._authorization, "User-Agent": USER_AGENT}
         if content:
-            headers["Content-Type"] = "application/json"
+            headers["Content-Type"] = media_type
         request, connections = (method, target, content, headers), self._connections.get()
 
         def timeout() -> float:
@@ -116,9 +130,11 @@ class Transport:
         except (OSError, HTTPException) as error:
             raise Refusal("unreachable", f"{self._host}:{self._port} has not responded: {error!r}") from error
 
-    def _exchange(self, connection: HTTPConnection, request: tuple[str, str, bytes | None, dict[str, str]], deadline: float) -> Any:
+    def _exchange(
+        self, connection: HTTPConnection, request: tuple[str, str, bytes | None, dict[str, str]], deadline: float
+    ) -> tuple[HTTPResponse, bytes]:
         try:
-            connection.request(*request)
+            _send(connection, request)
             with connection.getresponse() as response:
                 content = _read(response, deadline)
         except BaseException:
@@ -127,7 +143,27 @@ class Transport:
             self._connections.get().clear()
             raise
         self._connections.get().keep(connection)
-        return _decode(response, content)
+        return response, content
+
+
+def _send(connection: HTTPConnection, request: tuple[str, str, bytes | None, dict[str, str]]) -> None:
+    if not connection.sock:
+        connection.connect()
+    # The server refuses a file without reading it to its end, and its response says why.
+    with suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+        connection.request(*request)
+
+
+def _retry(attempt: Callable[[], Any], deadline: float) -> Any:
+    pauses = backoff()
+    while True:
+        try:
+            return attempt()
+        except Refusal as refusal:
+            pause = refusal.retry_after or next(pauses)
+            if not refusal.is_transient or time.monotonic() + pause >= deadline:
+                raise
+        time.sleep(pause)
 
 
 def encode(body: object) -> bytes:

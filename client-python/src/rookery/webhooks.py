@@ -1,14 +1,14 @@
-"""Checks the requests of a backend's webhook, which are signed as https://www.standardwebhooks.com describes."""
+"""Checks the requests of a backend's webhook and message hook, which are signed as https://www.standardwebhooks.com describes."""
 
 import base64
 import hmac
 import json
 import time
 from collections.abc import Iterable
-from typing import Protocol
+from typing import Any, Protocol
 
 from .errors import InvalidSignature
-from .models import Batch
+from .models import Batch, ProposedMessage, parse
 
 # Seconds by which a request's time may differ from this machine's. The server signs each attempt anew.
 TOLERANCE = 300
@@ -22,6 +22,15 @@ class Headers(Protocol):
 
 def verify_webhook(secret: str, headers: Headers, body: bytes) -> Batch:
     """Returns the events of a request, or raises `InvalidSignature`. `body` must be the bytes as they have arrived."""
+    return Batch.from_json(_verified(secret, headers, body))
+
+
+def verify_message_hook(secret: str, headers: Headers, body: bytes) -> ProposedMessage:
+    """Returns the message that a request to the message hook is about. Raises as `verify_webhook` does."""
+    return parse(ProposedMessage, _verified(secret, headers, body))
+
+
+def _verified(secret: str, headers: Headers, body: bytes) -> Any:
     key = base64.b64decode(secret.removeprefix("whsec_"), validate=True)
     if not key:
         raise ValueError("the webhook's secret is empty")
@@ -33,4 +42,4 @@ def verify_webhook(secret: str, headers: Headers, body: bytes) -> Batch:
         raise InvalidSignature("the signature is missing or wrong")
     if abs(time.time() - int(timestamp)) > TOLERANCE:
         raise InvalidSignature("the request is too old, or a clock is wrong")
-    return Batch.from_json(json.loads(body))
+    return json.loads(body)

@@ -34,6 +34,8 @@ const WIDENED: Record<string, string> = {
   "Backend.listen(handler): Callable[[Event], str | Answer | None]":
     "Backend.listen(handler): Callable[[Event], str | TextStream | Answer | None | Awaitable[str | TextStream | Answer | None]]" +
     " | Callable[[Event, Flag], str | TextStream | Answer | None | Awaitable[str | TextStream | Answer | None]]",
+  "Backend.put_settings requires (unread_after_s)": "Backend.put_settings requires ()",
+  "Backend.put_settings(unread_after_s): int": "Backend.put_settings(unread_after_s): int | None",
   "Backend.send(text): str": "Backend.send(text): str | TextStream",
   "Bot.listen(handler): Callable[[Message], str | dict[str, Any] | None]":
     "Bot.listen(handler): Callable[[Message], str | TextStream | dict[str, Any] | None | Awaitable[str | TextStream | dict[str, Any] | None]]" +
