@@ -93,4 +93,6 @@ export const api = {
   createKey: (backend: string, request: KeyRequest, password: Password) =>
     ask<{ key: string }>("POST", `admin/backends/${encodeURIComponent(backend)}/keys`, { ...request, password }),
   revokeKey: (backend: string, id: string) => ask("DELETE", `admin/backends/${backend}/keys/${id}`),
+  addStaff: (backend: string, user: Id) => ask("PUT", `admin/backends/${backend}/staff/${user}`),
+  removeStaff: (backend: string, user: Id) => ask("DELETE", `admin/backends/${backend}/staff/${user}`),
 };

@@ -234,6 +234,9 @@ export interface Backend {
   created_at: Millis;
   keys: ApiKey[];
   webhook?: { host: string; failures: number; last_error?: string };
+  message_hook?: { host: string; last_error?: string };
+  /** Missing on older servers. */
+  staff?: Profile[];
 }
 export interface KeyRequest {
   scopes: KeyScope[];

@@ -7,7 +7,7 @@
   import type { ApiKey, Backend } from "../resources.js";
   import { words } from "../texts/backends.js";
   import { words as common } from "../texts/common.js";
-  import BackendKeys from "./BackendKeys.svelte";
+  import BackendGroup from "./BackendGroup.svelte";
   import NewKeyDialog from "./NewKeyDialog.svelte";
   import ShownKeyDialog from "./ShownKeyDialog.svelte";
 
@@ -28,7 +28,7 @@
   <WhenLoaded loaded={backends}>
     {#snippet children({ items })}
       {#each items as backend (backend.name)}
-        <BackendKeys {backend} onnewkey={(replaced) => (creating = { backend, replaced })} reload={() => backends.load()} />
+        <BackendGroup {backend} onnewkey={(replaced) => (creating = { backend, replaced })} reload={() => backends.load()} />
       {:else}<p class="card empty">{words.none}</p>{/each}
     {/snippet}
   </WhenLoaded>

@@ -8,6 +8,8 @@ const en = {
   noWebhook: "No webhook",
   webhookWorks: (host: string) => `Webhook to ${host}`,
   webhookFails: (host: string, failures: number) => `The webhook to ${host} has failed ${failures === 1 ? "once" : `${failures} times in a row`}.`,
+  messageHook: (host: string) => `Messages are checked by ${host}`,
+  messageHookFailed: (host: string) => `The last failure of the message hook at ${host}:`,
   created: (day: string) => `Created ${day}`,
   expires: (moment: string) => `Replaced, works until ${moment}`,
 
@@ -39,6 +41,18 @@ const en = {
   askRevoke: (name: string) => `Revoke this key of ${name}?`,
   revokeEffects: ["Requests with this key, and the users' tokens that it has signed, are refused. This can't be undone.", "The backend's users, rooms and messages stay."],
   revoked: "The key was revoked.",
+
+  staff: "Staff",
+  staffHelp: "Accounts that this backend may add to its rooms, such as support agents.",
+  addStaff: "Add staff",
+  askAddStaff: (user: string, backend: string) => `Add ${user} to the staff of ${backend}?`,
+  addStaffEffects: [
+    "The backend and its staff can add this account to the backend's rooms. There it sees the messages and the customers' data.",
+    "The backend can't act as this account, or read its other rooms.",
+  ],
+  removeStaff: "Remove",
+  askRemoveStaff: (user: string, backend: string) => `Remove ${user} from the staff of ${backend}?`,
+  removeStaffEffects: ["The account is removed from all of the backend's rooms. Its messages stay."],
 };
 
 const de: typeof en = {
@@ -48,6 +62,8 @@ const de: typeof en = {
   noWebhook: "Kein Webhook",
   webhookWorks: (host) => `Webhook an ${host}`,
   webhookFails: (host, failures) => `Der Webhook an ${host} ist ${failures === 1 ? "einmal" : `${failures}-mal nacheinander`} fehlgeschlagen.`,
+  messageHook: (host) => `Nachrichten werden von ${host} geprüft`,
+  messageHookFailed: (host) => `Der letzte Fehler der Nachrichtenprüfung bei ${host}:`,
   created: (day) => `Erzeugt am ${day}`,
   expires: (moment) => `Ersetzt, gilt bis ${moment}`,
 
@@ -82,6 +98,18 @@ const de: typeof en = {
     "Benutzer, Räume und Nachrichten des Backends bleiben.",
   ],
   revoked: "Der Schlüssel wurde widerrufen.",
+
+  staff: "Mitarbeitende",
+  staffHelp: "Konten, die dieses Backend in seine Räume holen darf, etwa für den Kundendienst.",
+  addStaff: "Konto hinzufügen",
+  askAddStaff: (user, backend) => `${user} zu den Mitarbeitenden von ${backend} hinzufügen?`,
+  addStaffEffects: [
+    "Das Backend und seine Mitarbeitenden können dieses Konto in die Räume des Backends holen. Dort sieht es die Nachrichten und die Daten der Kunden.",
+    "Das Backend kann weder als dieses Konto handeln noch dessen andere Räume lesen.",
+  ],
+  removeStaff: "Entfernen",
+  askRemoveStaff: (user, backend) => `${user} aus den Mitarbeitenden von ${backend} entfernen?`,
+  removeStaffEffects: ["Das Konto wird aus allen Räumen des Backends entfernt. Seine Nachrichten bleiben."],
 };
 
 export const words = inLanguage({ en, de });

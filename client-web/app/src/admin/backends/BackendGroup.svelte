@@ -8,10 +8,12 @@
   import Group from "../parts/Group.svelte";
   import type { ApiKey, Backend } from "../resources.js";
   import { words } from "../texts/backends.js";
+  import BackendStaff from "./BackendStaff.svelte";
 
-  /** One backend, with its keys and the state of its webhook. */
+  /** One backend, with its keys, its staff, and the state of its hooks. */
   let { backend, onnewkey, reload }: { backend: Backend; onnewkey: (replaced?: ApiKey) => void; reload: () => Promise<void> } = $props();
-  const { name, display_name, keys, webhook } = $derived(backend);
+  const { name, display_name, keys, webhook, message_hook: hook } = $derived(backend);
+  const facts = $derived([name, webhook ? words.webhookWorks(webhook.host) : words.noWebhook, ...(hook ? [words.messageHook(hook.host)] : [])]);
   const id = $props.id();
 
   const askRevoke = (key: ApiKey) => admin.ask({
@@ -20,9 +22,10 @@
   });
 </script>
 
-<Group title={display_name} help="{name} · {webhook ? words.webhookWorks(webhook.host) : words.noWebhook}">
+<Group title={display_name} help={facts.join(" · ")}>
   {#snippet actions()}<button class="button small" type="button" onclick={() => onnewkey()}>{words.addKey}</button>{/snippet}
   {#if webhook?.failures}<p class="note warn">{words.webhookFails(webhook.host, webhook.failures)} <bdi>{webhook.last_error}</bdi></p>{/if}
+  {#if hook?.last_error}<p class="note warn">{words.messageHookFailed(hook.host)} <bdi>{hook.last_error}</bdi></p>{/if}
   {#if keys.length}
     <ul class="card rows">
       {#each keys as key (key.id)}
@@ -40,6 +43,7 @@
       {/each}
     </ul>
   {:else}<p class="card empty">{words.noKeys}</p>{/if}
+  {#if backend.staff}<BackendStaff {backend} {reload} />{/if}
 </Group>
 
 <style>
