@@ -14,6 +14,7 @@ test("all direct messages are wanted, and mentions elsewhere, unless the user ha
   expect(wanted(entry(), "public", { level: "all" })).toBe(true);
   expect(wanted(entry(), "direct", { level: "mentions" })).toBe(false);
   expect(isWanted(entry(), { visibility: "private", people: [] }, { level: null, muted_until: 0 }, "ada", NOW), "in a group conversation").toBe(true);
+  expect(isWanted(entry(), { visibility: "private", external_id: "7" }, { level: null, muted_until: 0 }, "ada", NOW), "in a backend's room").toBe(true);
   expect(wanted(entry({ users: ["ada"] }), "direct", { level: "nothing" })).toBe(false);
 });
 

@@ -49,9 +49,19 @@
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
   const keptByFilter = new Set<Id>();
 
+  const stillListed = new Set<Id>();
+  /** Staff close many conversations. These are under "Archived rooms", unless the user has singled them out. */
+  const isDone = (room: ListedRoom): boolean =>
+    !!room.external_id && !!room.archived && room.id !== current && !isUnread(room) && !settings.isFavourite(room.id) && !layout.sectionOf.has(room.id);
+  const listed = $derived.by(() => {
+    if (!isChoosing) stillListed.clear();
+    for (const room of chat.rooms) if (!isDone(room)) stillListed.add(room.id);
+    return chat.rooms.filter(({ id }) => stillListed.has(id));
+  });
+
   const sections = $derived.by(() => {
     if (!isChoosing) order.reset();
-    return arrange(layout.isByActivity ? order.of(chat.rooms) : byName(chat.rooms, (room) => chat.title(room), language.locale), layout);
+    return arrange(layout.isByActivity ? order.of(listed) : byName(listed, (room) => chat.title(room), language.locale), layout);
   });
   /** The open room is always shown, and folding hides nothing that is for the user. The filter shows all unread rooms. */
   const shown = $derived.by(() => {

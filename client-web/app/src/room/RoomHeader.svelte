@@ -13,8 +13,8 @@
   import { directoryTexts as words } from "../texts/directory.js";
   import BackLink from "./BackLink.svelte";
 
-  let { room, showsMembers, onopen }: {
-    room: ListedRoom; showsMembers: boolean; onopen: (what: "pins" | "files" | "invite" | "members" | "room") => void;
+  let { room, showsMembers, showsDetails, onopen }: {
+    room: ListedRoom; showsMembers: boolean; showsDetails: boolean; onopen: (what: "pins" | "files" | "invite" | "members" | "details" | "room") => void;
   } = $props();
 
   interface Action { label: string; icon: IconName; run: () => void; isPressed?: boolean; isExpanded?: boolean }
@@ -30,6 +30,7 @@
     isStored && !isNotices(room) && { label: words.files, icon: "file", run: () => onopen("files") },
     !conversation && mayInvite(room) && !chat.isRestricted && { label: t.invitePeople, icon: "invite", run: () => onopen("invite") },
     !conversation && { label: t.memberList, icon: "people", isExpanded: showsMembers, run: () => onopen("members") },
+    !!room.external_id && { label: t.customerDetails, icon: "info", isExpanded: showsDetails, run: () => onopen("details") },
     { label: conversation ? t.aboutConversation : t.aboutRoom, icon: "settings", run: () => onopen("room") },
   ] satisfies (Action | false)[] as (Action | false)[]).filter((action) => action !== false));
 

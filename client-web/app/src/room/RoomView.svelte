@@ -24,6 +24,7 @@
   import RoomSign from "../parts/RoomSign.svelte";
   import WelcomeSlot from "../parts/WelcomeSlot.svelte";
   import { views } from "../views/views.svelte.js";
+  import { DetailsPanel } from "../staff/panel.svelte.js";
   import Composer from "./Composer.svelte";
   import Members from "./Members.svelte";
   import MessageList from "./MessageList.svelte";
@@ -137,9 +138,28 @@
     else if (panel) {
       panel = false;
       focusField();
-    } else if (views.current) views.open(views.current);
+    } else if (showsDetails && details.covers.current) closeDetails();
+    else if (views.current) views.open(views.current);
     else return;
     event.preventDefault();
+  }
+
+  const details = new DetailsPanel();
+  const showsDetails = $derived(isMember && !!listed?.external_id && details.isOpen && !panel && thread === null);
+
+  function open(what: typeof dialog | "members" | "details") {
+    if (what === "members") panel = !panel;
+    else if (what !== "details") dialog = what;
+    else {
+      details.isOpen = !showsDetails;
+      panel = false;
+      if (thread !== null) router.go(roomHref(id));
+    }
+  }
+
+  function closeDetails() {
+    details.isOpen = false;
+    focusField();
   }
 
   /** The title of a group names them, but they read only what is written after they have joined. */
@@ -150,11 +170,11 @@
 
 <svelte:window {onkeydown} />
 
-<main class="room" class:wide={panel && !conversation && !isCovered} class:reading={thread !== null && !isLocked && !isCovered}>
+<main class="room" class:wide={showsDetails || (panel && !conversation && !isCovered)} class:reading={thread !== null && !isLocked && !isCovered}>
   {#if listed && isMember}
     <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
       {#if dropping && mayPost(listed)}<DropNote />{/if}
-      <RoomHeader room={listed} showsMembers={panel} onopen={(what) => (what === "members" ? (panel = !panel) : (dialog = what))} />
+      <RoomHeader room={listed} showsMembers={panel} {showsDetails} onopen={open} />
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
       {#if !conversation && thread === null}<WelcomeSlot />{/if}
@@ -176,6 +196,9 @@
       <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>
     {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} coversRoom={isCovered} onclose={closeThread} />{/key}
+    {:else if showsDetails}
+      {#await import("../staff/Details.svelte") then { default: Details }}<Details room={listed} onclose={closeDetails} onmembers={() => (panel = true)} />
+      {:catch}<div><p class="note danger" role="alert">{t.reasons["unreachable"]}</p></div>{/await}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}
     {#if dialog === "invite"}<InviteDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "files"}<FilesDialog room={listed} onclose={() => (dialog = null)} />{/if}

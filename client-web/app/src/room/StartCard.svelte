@@ -22,7 +22,7 @@
     <h2 dir="auto">{title}</h2>
     <p class="soft">{isNotices(room) ? t.aboutNotices : isOwnNotes(room, chat.me?.id) ? words.aboutNotes : t.startDirect(isolated(title))}</p>
   {:else}
-    <h2>{t.startRoom(isolated(title))}</h2>
+    <h2>{room.external_id ? isolated(title) : t.startRoom(isolated(title))}</h2>
     <p class="soft" dir="auto">{room.topic || (admin && !chat.isRestricted ? t.startHelp : t.beginningOf(isolated(title)))}</p>
     {#if admin || invites}
       <div class="line">

@@ -37,6 +37,7 @@ export const de: Texts = {
   onlyAdminsPost: "Hier können nur Admins schreiben. Du kannst reagieren.",
   onlyAdminsPostWithThreads: "Hier können nur Admins schreiben. Du kannst reagieren und in Threads antworten.",
   closed: "Geschlossen",
+  customerDetails: "Kundendaten",
   closedNote: "Diese Unterhaltung ist geschlossen. Du kannst sie lesen und durchsuchen, aber niemand kann hier schreiben.",
   serverNotices: "Hinweise des Servers",
   aboutNotices: "Erinnerungen und Hinweise zu deinem Konto und diesem Server",

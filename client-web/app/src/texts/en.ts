@@ -38,6 +38,7 @@ export const en = {
   onlyAdminsPost: "Only admins can post here. You can react.",
   onlyAdminsPostWithThreads: "Only admins can post here. You can react, and reply in threads.",
   closed: "Closed",
+  customerDetails: "Customer details",
   closedNote: "This conversation is closed. You can read and search it, but nobody can write here.",
   serverNotices: "Server notices",
   aboutNotices: "Reminders, and news about your account and this server",

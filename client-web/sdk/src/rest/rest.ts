@@ -128,6 +128,10 @@ export class Rest {
   archiveRoom = (room: Id) => this.ask<void>("PUT", `/v1/rooms/${room}/archive`);
   /** Refused with `forbidden` if an administrator of the server has archived the room. */
   unarchiveRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/archive`);
+  /** For staff in a backend's room: all active staff of that backend. */
+  staff = (room: Id) => this.ask<List<Profile>>("GET", `/v1/rooms/${room}/staff`);
+  /** Adds a colleague to a backend's room. Its messages are unread for them. */
+  addStaff = (room: Id, user: Id) => this.ask<void>("PUT", `/v1/rooms/${room}/staff/${user}`);
   deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);
   join = (room: Id, invite_secret?: string) =>
     this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});

@@ -11,7 +11,7 @@ export type Level = (typeof LEVELS)[number];
 
 /** What a user has chosen for a room. */
 export interface RoomChoice {
-  /** Null for the default: all messages in conversations, mentions in rooms. */
+  /** Null for the default: all messages in conversations and in backends' rooms, mentions in other rooms. */
   level: Level | null;
   /** No notifications before this time; 0 without. */
   muted_until: Millis;
@@ -23,9 +23,11 @@ export interface QuietHours {
   until: number;
 }
 
-type Place = Pick<MyRoom, "visibility" | "people">;
+type Place = Pick<MyRoom, "visibility" | "people" | "external_id">;
 
-export const levelOf = (room: Place, { level }: RoomChoice): Level => level ?? (isConversation(room) ? "all" : "mentions");
+const isPersonal = (room: Place): boolean => isConversation(room) || !!room.external_id;
+
+export const levelOf = (room: Place, { level }: RoomChoice): Level => level ?? (isPersonal(room) ? "all" : "mentions");
 
 /** Whether a room shows no notifications now. */
 export const isMuted = (choice: RoomChoice, now: Millis): boolean => choice.level === "nothing" || choice.muted_until > now;
@@ -41,7 +43,7 @@ export function isWanted(entry: Entry, room: Place, choice: RoomChoice, me: Id, 
   if (isFollowed) return true;
   const wantsAll = levelOf(room, choice) === "all";
   // A mention of everybody makes nobody follow a thread, so nothing would count it.
-  if (isOnlyInThread(entry)) return mentionsOf(entry).users.includes(me) || (wantsAll && isConversation(room));
+  if (isOnlyInThread(entry)) return mentionsOf(entry).users.includes(me) || (wantsAll && isPersonal(room));
   return wantsAll || isMentioned(me, entry);
 }
 

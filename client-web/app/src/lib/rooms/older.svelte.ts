@@ -35,7 +35,8 @@ export const loadUnread = (isEnough?: () => boolean): Promise<void> => queries.u
 
 /** Loads further rooms with mentions, and unread conversations. */
 export async function loadForUser(isEnough: () => boolean): Promise<void> {
-  const { forUser } = queries;
+  // Every message in a backend's room concerns staff, and no filter selects these rooms.
+  const forUser = rookery.rooms.some(({ external_id }) => external_id) ? [queries.unread] : queries.forUser;
   for (const query of forUser) await query.load(isEnough);
   chat.isBadgePartial = lacksUnread() && forUser.some(({ isComplete }) => !isComplete);
 }
