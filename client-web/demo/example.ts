@@ -13,7 +13,7 @@ import { DEMO_PASSWORD } from "./team.js";
 /** `staff` has display names by user names. The first account is the server's administrator. */
 export const EXAMPLES = {
   marketplace: { backend: "market", title: "Marketplace", staff: {} },
-  "support-desk": { backend: "desk", title: "Ridgeline Support", staff: { mara: "Mara Lindqvist", tomas: "Tomás Ferreira" } },
+  "support-desk": { backend: "desk", title: "Ridgeline", staff: { mara: "Mara Lindqvist", tomas: "Tomás Ferreira" } },
 };
 export type ExampleName = keyof typeof EXAMPLES;
 

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { Person } from "../test/browser/person.js";
 import { Server, until, WITHOUT_LIMITS } from "../test/server.js";
 import { photographMarketplace } from "./marketplace.js";
+import { photographSupportDesk } from "./supportdesk.js";
 import { createTeam, DEMO_PASSWORD } from "./team.js";
 
 const picture = (name: string): string => fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url));
@@ -72,3 +73,4 @@ try {
 } finally {
   await server.stop();
 }
+await photographSupportDesk(picture("support-desk"), morningZone());

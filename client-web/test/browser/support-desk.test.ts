@@ -1,0 +1,90 @@
+/** `examples/support-desk/`, and staff in the web client. The tests share a server, and run in order. */
+import { readFileSync } from "node:fs";
+import { Backend } from "@rookery/sdk/backend";
+import type { Locator } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Example } from "../../demo/example.js";
+import { askQuestion, QUESTION } from "../../demo/supportdesk.js";
+import { until } from "../server.js";
+import { Person } from "./person.js";
+
+const desk = new Example("support-desk");
+let backend: Backend;
+let mara: Person;
+
+beforeAll(async () => {
+  await desk.start();
+  backend = new Backend(desk.server.url, desk.key);
+  mara = await Person.arrive("mara", desk.server.page);
+});
+afterEach(() => expect(mara.complaints.splice(0)).toEqual([]));
+afterAll(() => Promise.all([mara?.leave(), desk.stop()]));
+
+const dialog = (): Locator => mara.page.getByRole("dialog").last();
+const press = (name: string | RegExp, within = mara.page.getByRole("main")) => within.getByRole("button", { name, exact: true }).click();
+const assigned = async () => (await backend.members("c42-1")).flatMap(({ staff }) => staff ?? []).sort();
+
+test("the backend has at most 60 lines", () => {
+  expect(readFileSync(new URL("../../../examples/support-desk/backend.ts", import.meta.url), "utf8").trimEnd().split("\n").length).toBeLessThanOrEqual(60);
+});
+
+test("an agent gets a question with the customer's data, brings in a colleague, closes the conversation and reopens it", async () => {
+  const { page } = mara;
+  const shop = await askQuestion(desk, mara);
+  await shop.getByRole("link", { name: "Order R-2041" }).waitFor();
+  await until(async () => (await page.title()).startsWith("(2)"), "the question and the greeting in the title");
+  const ticket = page.getByRole("navigation").getByRole("link", { name: /ticket 1/ });
+  await ticket.click();
+  await mara.hears(QUESTION);
+  const details = page.getByRole("complementary", { name: "Customer details" });
+  await details.getByText("Summit Club").waitFor();
+  await backend.putUser("c42", { data: { page: "https://example.org/<b>" } });
+  await details.getByRole("group", { name: /Not verified/ }).getByText("https://example.org/<b>").waitFor();
+  expect(await details.getByRole("link").allTextContents()).toEqual(["example.org/R-2041"]);
+  await backend.putRoom("c42-1", { trusted: { refund: "12 euros" } });
+  await details.getByText("12 euros").waitFor();
+  await mara.say("A new pole is on its way.");
+  await mara.hears("A new pole", shop);
+
+  await press("Bring in a colleague");
+  await press(/Tomás/, dialog());
+  await details.getByText("@tomas").waitFor();
+  expect(await assigned()).toEqual(["mara", "tomas"]);
+  await mara.isAccessible("a customer's conversation");
+
+  await press("Close conversation");
+  await shop.getByRole("textbox").waitFor({ state: "detached" });
+  await until(() => desk.output.includes("mara has closed c42-1"), "the backend's event");
+  expect((await fetch(`${desk.url}/tickets/1/token`)).status, "the customer can still open it").toBe(200);
+  const conversation = page.url();
+  await page.goto(`${mara.url}/#/`);
+  await ticket.waitFor({ state: "detached" });
+
+  await page.setViewportSize({ width: 390, height: 780 });
+  await page.goto(conversation);
+  await mara.hears(QUESTION);
+  expect(await details.count(), "the panel does not cover a phone's messages").toBe(0);
+  await page.getByRole("main").locator("header [aria-haspopup=menu]").click();
+  await page.getByRole("menuitem", { name: "Customer details" }).click();
+  await press("Reopen conversation");
+  await shop.getByRole("textbox").waitFor();
+});
+
+test("an administrator sees the message hook, and removes and adds staff", async () => {
+  const { page } = mara;
+  await backend.putMessageHook(desk.url);
+  await page.goto(`${mara.url}/#/admin/backends`);
+  await page.getByText("Messages are checked by 127.0.0.1").waitFor();
+  const tomas = page.getByRole("listitem").filter({ hasText: "@tomas", has: page.getByRole("link") });
+  await press("Remove", tomas);
+  await press("Remove", dialog());
+  await tomas.waitFor({ state: "detached" });
+  await until(async () => (await assigned()).join() === "mara", "the removal from the room");
+  await press("Add staff");
+  await press(/Tomás/, dialog());
+  await press("Add staff", dialog());
+  await tomas.waitFor();
+  expect(await backend.staff()).toHaveLength(2);
+  await backend.removeStaff("c42-1", "mara");
+  expect(await assigned()).toEqual([]);
+});
