@@ -134,6 +134,7 @@ fn room(members: usize) -> RoomState {
     let members = (0..members).map(member).collect();
     let roster = RoomMembers { room, members, openings: Vec::new() };
     let recovery = Recovery {
+        originals: None,
         bot_owners: Default::default(),
         incarnation_offset: 0,
         epoch: 1,

@@ -30,6 +30,7 @@
 
 mod admission;
 mod audience;
+mod backend_cache;
 #[cfg(feature = "bench")]
 pub mod bench;
 mod bot_owners;
@@ -42,6 +43,7 @@ mod flush_scheduler;
 pub mod fuzzing;
 mod inbound;
 mod local_sessions;
+pub mod message_hooks;
 mod messages;
 pub mod peers;
 mod recent;

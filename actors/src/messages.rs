@@ -241,6 +241,18 @@ pub(crate) struct SendRequest {
     pub(crate) reported_at: Option<Millis>,
     /// Whether the room's backend sends it, as the system or as one of its users.
     pub(crate) is_from_backend: bool,
+    pub(crate) hook: HookState,
+}
+
+/// How far a send is with the message hook of the room's backend.
+#[derive(Debug)]
+pub(crate) enum HookState {
+    /// There is no hook for it, or the hook has accepted it.
+    Passed,
+    /// The hook has to be asked.
+    Due,
+    /// The entry has the hook's body. Repeats have this original one.
+    Replaced(Box<Body>),
 }
 
 impl SendRequest {
@@ -253,6 +265,7 @@ impl SendRequest {
             is_block_checked: false,
             reported_at: None,
             is_from_backend: false,
+            hook: HookState::Passed,
         }
     }
 }

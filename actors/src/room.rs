@@ -4,8 +4,8 @@
 //! In reading order:
 //!
 //! * [`ownership`]: claims the room from the store, and hands it over;
-//! * [`state`]: what the room knows; with [`permissions`], [`dedup`], [`pending`] and [`unfinished`];
-//! * [`storage`]: what the room asks of the store;
+//! * [`state`]: what the room knows; with [`permissions`], [`dedup`], [`originals`], [`pending`] and [`unfinished`];
+//! * [`storage`]: what the room asks of the store; [`hook`]: what it asks of its backend;
 //! * [`confirmation`]: makes sure that nobody else owns the room before it answers from memory;
 //! * [`fanout`]: passes committed groups to everybody who receives the room, here and on other nodes; with [`typists`];
 //! * [`spans`]: what traces show of all this.
@@ -13,6 +13,8 @@
 mod confirmation;
 pub(crate) mod dedup;
 mod fanout;
+mod hook;
+mod originals;
 mod ownership;
 pub(crate) mod pending;
 pub(crate) mod permissions;
@@ -54,9 +56,11 @@ use self::{
 use crate::{
     admission::Admission,
     audience::{AudienceHandle, Audiences},
+    backend_cache::BackendCache,
     changed_rooms::ChangedRooms,
     children::Children,
     environment::Environment,
+    message_hooks::{HookCaller, Verdict},
     messages::{
         BotOwners, CommandRequest, CommandResponder, CommittedMessages, LatestEntries, LatestRequest,
         NewRoom, OpenAttempt, OpenRequest, RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
@@ -111,6 +115,8 @@ pub(crate) enum RoomMessage {
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
     /// Whether the owner of a bot is blocked.
     BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
+    /// The backend's message hook has answered, or has failed.
+    HookAnswered { writer: WriterId, verdict: Box<Verdict> },
     /// Apply the retention policy now.
     Retain(Responder<RetentionOutcome>),
     /// The store has finished a part of the retention run.
@@ -197,6 +203,8 @@ pub(crate) struct RoomContext {
     pub(crate) since: Instant,
     /// Takes what rooms have committed. Set if somebody is notified of it.
     pub(crate) committed: OnceLock<CommittedQueue>,
+    pub(crate) backends: Arc<BackendCache>,
+    pub(crate) hook_caller: OnceLock<Box<dyn HookCaller>>,
     /// Learns which rooms change.
     pub(crate) changed_rooms: Arc<ChangedRooms>,
     /// The same for the rooms of backends only.
@@ -301,6 +309,7 @@ impl Actor for RoomActor {
             RoomMessage::Send(mut send) => {
                 actor.remote_subscribers.note_sender(&send.reply);
                 self.begin_order_span(&mut send);
+                send.hook = self.hook_state(&send);
                 self.take(&myself, actor, RoomInput::Send(*send));
             }
             RoomMessage::Command(request) => {
@@ -332,6 +341,9 @@ impl Actor for RoomActor {
             }
             RoomMessage::BlockLoaded { writer, is_blocked } => {
                 self.take(&myself, actor, RoomInput::BlockLoaded { writer, is_blocked });
+            }
+            RoomMessage::HookAnswered { writer, verdict } => {
+                self.take(&myself, actor, RoomInput::HookAnswered { writer, verdict: *verdict });
             }
             RoomMessage::Retain(reply) => self.take(&myself, actor, RoomInput::Retain { reply: Some(reply) }),
             RoomMessage::RetentionPartDone(part) => {
@@ -405,6 +417,7 @@ impl RoomActor {
             RoomOutput::LoadWriter(writer) => self.load_writer(myself, writer),
             RoomOutput::LoadTarget { writer, target } => self.load_target(myself, writer, target),
             RoomOutput::LoadBlock { writer, person, owner } => self.load_block(myself, writer, person, owner),
+            RoomOutput::CallHook(entry) => self.call_hook(myself, actor, entry),
             RoomOutput::Deliver(delivery) => self.deliver(actor, delivery),
             RoomOutput::Ack { to, ack } => self.context.audiences.ack(to, ack),
             RoomOutput::Refuse { to, writer, n, refusal, mut span, permit: _permit } => {
@@ -494,6 +507,7 @@ impl RoomActor {
             RoomInput::WriterLoaded { .. }
             | RoomInput::TargetLoaded { .. }
             | RoomInput::BlockLoaded { .. }
+            | RoomInput::HookAnswered { .. }
             | RoomInput::AppendPermitted
             | RoomInput::RetentionPartDone(_)
             | RoomInput::ErasurePartDone(_)

@@ -13,13 +13,14 @@ use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
     audience::Audiences,
+    backend_cache::BackendCache,
     children::{Children, Supervisor, SupervisorMessage},
     environment::Environment,
     flush_scheduler::FlushScheduler,
     inbound::{Inbound, PeriodicTask},
     local_sessions::LocalSessions,
     messages::{LatestEntries, LatestRequest, ReadPosition},
-    remote::{RemoteNodes, rpc::PendingCalls},
+    remote::{RemoteNodes, rpc::PendingCalls, servers::Servers},
     room::{MAX_HANDOVERS, RoomContext},
     rooms::Rooms,
     streamed::UnfinishedCounts,
@@ -172,6 +173,7 @@ async fn start_rooms(
     let (supervisor, _) = Supervisor::spawn_linked(None, supervisor, (), parent.clone()).await?;
     let (remote, claims) =
         (Arc::clone(&audiences.remote), Semaphore::new(environment.settings.claims.max(1)));
+    let backends = Arc::new(BackendCache::new(Arc::clone(&environment.store), Servers(Arc::clone(&remote))));
     let context = RoomContext {
         environment: environment.clone(),
         remote,
@@ -188,6 +190,8 @@ async fn start_rooms(
         supervisor: supervisor.get_cell(),
         since: Instant::now(),
         committed: OnceLock::new(),
+        backends,
+        hook_caller: OnceLock::new(),
         changed_rooms: Arc::default(),
         changed_backend_rooms: Arc::default(),
         handovers: Arc::new(Semaphore::new(MAX_HANDOVERS)),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use actors::Rooms;
 use anyhow::{Context, Result};
 use integrations::{
-    Feeds, HookCounters, Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers,
-    RetryPolicy,
+    Feeds, HookCounters, Integrations, MessageHooks, OutgoingHooks, OutgoingParts, PreviewParts, Previews,
+    Receivers, RetryPolicy,
 };
 use outbound::GuardedClient;
 
@@ -24,6 +24,7 @@ pub(crate) fn start(node: &NodeContext, rooms: &Rooms) -> Result<Integrations> {
         .context("outbound.ca_file")?;
     let receivers = Receivers::new(client.clone(), clock.clone());
     let counters = Arc::<HookCounters>::default();
+    rooms.set_hook_caller(MessageHooks::new(store.clone(), receivers.clone(), clock.clone()));
     let parts = OutgoingParts {
         store: store.clone(),
         rooms: rooms.clone(),

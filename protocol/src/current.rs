@@ -11,6 +11,10 @@ pub const MAX_MESSAGES: usize = 100;
 /// The field of a body that only a backend can write in its rooms. An edit without it keeps that of the message.
 pub const TRUSTED: &str = "trusted";
 
+/// The field of a body that a backend's message hook has replaced. It has `original`, a keyed hash by which the server recognises a
+/// repeat, and may have a `reason` for the author.
+pub const REPLACED: &str = "replaced";
+
 /// Fields of a body that no edit changes. If a body becomes too large, the last ones are left out first.
 pub const UNEDITABLE: [&str; 3] = ["thread", "also_in_room", "mentions"];
 

@@ -64,6 +64,8 @@ pub enum ErrorCode {
     Encrypted,
     /// The body is not sealed with the room's newest key, or the room needs a commit first.
     StaleKeys,
+    /// The message hook of the room's backend has rejected the message. The description is its reason, for the sender.
+    Rejected,
 }
 
 impl ErrorCode {
@@ -94,6 +96,7 @@ impl ErrorCode {
         Self::Internal,
         Self::Encrypted,
         Self::StaleKeys,
+        Self::Rejected,
     ];
 
     /// The name in frames.
@@ -125,6 +128,7 @@ impl ErrorCode {
             Self::Other => "other",
             Self::Encrypted => "encrypted",
             Self::StaleKeys => "stale_keys",
+            Self::Rejected => "rejected",
         }
     }
 
@@ -138,6 +142,7 @@ impl ErrorCode {
             | Self::Banned
             | Self::Muted
             | Self::Blocked
+            | Self::Rejected
             | Self::Disabled => 403,
             Self::NotFound => 404,
             Self::Taken
@@ -221,7 +226,7 @@ mod tests {
 
     #[test]
     fn all_lists_every_code_but_that_of_later_versions() {
-        let places = (0..=ErrorCode::StaleKeys as usize).filter(|place| *place != ErrorCode::Other as usize);
+        let places = (0..=ErrorCode::Rejected as usize).filter(|place| *place != ErrorCode::Other as usize);
         assert!(ErrorCode::ALL.iter().map(|code| *code as usize).eq(places));
     }
 }

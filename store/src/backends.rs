@@ -15,7 +15,7 @@ use crate::{
     Store, StoreError,
     bots::bot_id,
     documents::{Record, Records},
-    integrations::RecordId,
+    integrations::{Receiver, RecordId},
     kinds::Kind,
 };
 
@@ -125,6 +125,9 @@ pub struct Backend {
     pub keys: Vec<ApiKey>,
     /// After how many seconds it is told that a user has not read a message.
     pub unread_after_s: u32,
+    /// Checks its users' messages before they are stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message_hook: Option<MessageHook>,
 }
 
 impl Backend {
@@ -196,6 +199,19 @@ impl Record for Backend {
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.id)
     }
+}
+
+/// The program that accepts, replaces or rejects the messages of a backend's users.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageHook {
+    /// Where requests go.
+    pub receiver: Receiver,
+    /// How long it may take.
+    pub timeout_ms: u32,
+    /// Whether a message is stored if the hook fails.
+    pub accepts_on_failure: bool,
+    /// When and why it has failed lately.
+    pub last_failure: Option<(Millis, String)>,
 }
 
 /// A key of a backend. Its text is derived from a key of the server, and is not stored.
@@ -364,7 +380,15 @@ mod tests {
 
     fn backend(name: &str, salt: u128) -> Backend {
         let (id, salt) = (BackendId::of_name(name), RecordId::from_u128(salt));
-        Backend { id, name: name.to_owned(), created_at: 0, salt, keys: Vec::new(), unread_after_s: 60 }
+        Backend {
+            id,
+            name: name.to_owned(),
+            created_at: 0,
+            salt,
+            keys: Vec::new(),
+            unread_after_s: 60,
+            message_hook: None,
+        }
     }
 
     #[test]

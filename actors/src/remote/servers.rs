@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::join_all;
 use store::backends::BackendId;
 
 use crate::{
@@ -51,6 +52,14 @@ impl Servers {
         self.0.servers.outdate_settings();
         // A server whose link is down outdates its copy when the link is up again.
         self.tell_others(&PeerMessage::SettingsChanged);
+    }
+
+    /// As [`Self::settings_changed`], and waits until the servers that answer have got the news.
+    pub async fn distribute_settings(&self) {
+        self.settings_changed();
+        // A link keeps the order of its messages, so any answer proves that.
+        let reports: Vec<_> = self.0.others().iter().map(|peer| self.report_of(*peer)).collect();
+        join_all(reports).await;
     }
 
     /// Closes the connections of a backend's users on all servers, because one of its keys is revoked.

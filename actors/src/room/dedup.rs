@@ -12,6 +12,7 @@ use std::{
 use protocol::{Kind, Millis, Seq, UserId, WriterId};
 use store::log::{Row, WriterMark};
 
+use super::originals::Originals;
 use crate::messages::NewEntry;
 
 /// Sends remembered for each writer: twice as many as a session may have unanswered.
@@ -96,6 +97,7 @@ struct WriterHistory {
 #[derive(Debug, Default)]
 pub(crate) struct Writers {
     writers: HashMap<WriterId, WriterHistory>,
+    pub(super) originals: Option<Box<Originals>>,
 }
 
 impl Writers {
@@ -156,7 +158,9 @@ impl Writers {
         }
         let content =
             writer.recent.iter().find(|recent| recent.n == entry.n).and_then(|recent| recent.content);
-        if content.is_some_and(|content| content != ContentHash::of_entry(entry)) {
+        if content.is_some_and(|content| content != ContentHash::of_entry(entry))
+            && !self.originals.as_ref().is_some_and(|originals| originals.contains(entry))
+        {
             return SendStatus::Conflict;
         }
         self.earlier(entry.writer, entry.n)

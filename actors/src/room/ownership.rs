@@ -14,8 +14,10 @@ use store::{
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{
-    Phase, RoomActor, RoomActorState, RoomMessage, refuse_send, state,
-    state::{Recovery, RoomState, io::RoomInput},
+    Phase, RoomActor, RoomActorState, RoomMessage,
+    originals::Originals,
+    refuse_send,
+    state::{self, Recovery, RoomState, io::RoomInput},
 };
 use crate::{
     bot_owners,
@@ -348,6 +350,7 @@ impl Claim {
         let deleted =
             deleted::deleted_entries_for_owner(store, ownership.room(), &rows).await.map_err(unavailable)?;
         let bot_owners = bot_owners::of_members(store, roster.as_ref()).await.map_err(unavailable)?;
+        let originals = Originals::load(store, ownership.room(), &rows).await.map_err(unavailable)?;
         let (epoch, log_head) = (ownership.epoch(), ownership.head());
         let recovery = Recovery {
             incarnation_offset: store.incarnation_offset(),
@@ -360,6 +363,7 @@ impl Claim {
             bot_owners,
             deleted,
             first_kept,
+            originals,
         };
         Ok(ClaimedRoom { ownership, recovery, derived })
     }

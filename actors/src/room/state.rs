@@ -45,7 +45,9 @@ use self::{
     overview::LastMessage,
     retention::RetentionRun,
 };
-use super::{dedup::Writers, pending::PendingEntry, permissions, unfinished::Unfinished};
+use super::{
+    dedup::Writers, originals::Originals, pending::PendingEntry, permissions, unfinished::Unfinished,
+};
 use crate::{
     environment::Now,
     messages::{AdmittedSession, BotOwners, OpenAttempt, RecentRequest, SendRequest},
@@ -74,6 +76,7 @@ pub(crate) struct Recovery {
     pub(crate) deleted: HashSet<Seq>,
     /// The oldest entry that is stored.
     pub(crate) first_kept: Seq,
+    pub(crate) originals: Option<Box<Originals>>,
 }
 
 /// One room.
@@ -156,6 +159,7 @@ impl RoomState {
         if durable {
             deleted_content = DeletedContent::recovered(&recovery.rows);
             writers = Writers::recovered(&recovery.rows, &recovery.marks);
+            writers.originals = recovery.originals;
             recovery.rows.iter().for_each(|row| recent_entries.push(store::reader::to_entry(row, None)));
             recovery.deleted.iter().for_each(|target| recent_entries.mask(*target));
         }
@@ -209,6 +213,7 @@ impl RoomState {
                 self.with_bots(bots, |room| room.create(*new, reply, now, out));
             }
             RoomInput::BlockLoaded { writer, is_blocked } => self.block_loaded(writer, is_blocked, now, out),
+            RoomInput::HookAnswered { writer, verdict } => self.hook_answered(writer, verdict, now, out),
             RoomInput::WriterLoaded { writer, mark } => self.writer_loaded(writer, mark, now, out),
             RoomInput::TargetLoaded { writer, target, found } => {
                 self.target_loaded(writer, target, found, now, out)

@@ -6,12 +6,18 @@ use telemetry::TraceContext;
 
 use super::Rooms;
 use crate::{
+    message_hooks::HookCaller,
     messages::{AdminCommand, NewEntry, RoomCommand},
     remote::rpc::{RoomRequest, RoomResponse, unknown_outcome},
     session::Refusal,
 };
 
 impl Rooms {
+    /// Sets what calls the backends' message hooks. Until then, messages that need one are refused. Only the first call has an effect.
+    pub fn set_hook_caller(&self, caller: impl HookCaller + 'static) {
+        let _ = self.context.hook_caller.set(Box::new(caller));
+    }
+
     /// As [`Self::command`], for a caller who has checked that `by` may do this.
     ///
     /// # Errors

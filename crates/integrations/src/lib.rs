@@ -5,6 +5,7 @@
 //! * [`receivers`]: programs that get signed requests; [`signature`]: how they are signed;
 //! * [`outgoing`]: delivers the entries of rooms to webhooks, from the log;
 //! * [`feed`]: the entries of all rooms of a backend, for its requests and its webhook;
+//! * [`message_hooks`]: asks a backend about a message before it is stored;
 //! * [`commands`]: passes a command to its program;
 //! * [`previews`]: fetches pages and pictures that messages name;
 //! * [`counters`]: for metrics.
@@ -18,6 +19,7 @@
 pub mod commands;
 pub mod counters;
 pub mod feed;
+pub mod message_hooks;
 pub mod outgoing;
 pub mod previews;
 pub mod receivers;
@@ -27,6 +29,7 @@ use std::sync::Arc;
 
 pub use counters::HookCounters;
 pub use feed::Feeds;
+pub use message_hooks::MessageHooks;
 pub use outgoing::{OutgoingHooks, OutgoingParts, RetryPolicy};
 pub use previews::{PreviewParts, Previews};
 pub use receivers::Receivers;

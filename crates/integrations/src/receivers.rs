@@ -55,6 +55,11 @@ impl Receivers {
         Self { client, clock }
     }
 
+    /// See [`GuardedClient::with_deadlines`].
+    pub(crate) fn with_deadlines(&self, max_wait: Duration, timeout: Duration) -> Self {
+        Self { client: self.client.with_deadlines(max_wait, timeout), clock: Arc::clone(&self.clock) }
+    }
+
     /// The normal form of a receiver's address.
     ///
     /// # Errors

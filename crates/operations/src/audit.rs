@@ -95,6 +95,8 @@ actions! {
     BotRestored = "bot.restored", "The bot of a webhook or command may write in its room again.";
     KeyCreated = "key.created", "A backend got an API key.";
     KeyRevoked = "key.revoked", "An API key was revoked.";
+    MessageHookSet = "message_hook.set", "A backend set its message hook.";
+    MessageHookDeleted = "message_hook.deleted", "A backend deleted its message hook.";
     HookCreated = "hook.created", "An incoming webhook was created.";
     HookRenewed = "hook.renewed", "An incoming webhook got a new URL.";
     HookDeleted = "hook.deleted", "An incoming webhook was deleted.";

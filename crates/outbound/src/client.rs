@@ -152,6 +152,12 @@ impl GuardedClient {
         if response.body().len() > MAX_RESPONSE_BYTES { Err(RequestError::TooLarge) } else { Ok(response) }
     }
 
+    /// The same client, with other limits for the wait before a request and for the request itself.
+    #[must_use]
+    pub fn with_deadlines(&self, max_wait: Duration, timeout: Duration) -> Self {
+        Self { max_wait, timeout, ..self.clone() }
+    }
+
     /// As [`Self::send`], but reads only so many bytes of the body as `most_bytes` says when it has seen the headers.
     ///
     /// # Errors

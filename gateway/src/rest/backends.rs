@@ -3,6 +3,7 @@
 mod feed;
 mod ids;
 mod members;
+mod message_hook;
 mod messages;
 mod own_data;
 mod rooms;
@@ -20,5 +21,6 @@ pub(super) fn routes() -> Routes {
         .merge(streams::routes())
         .merge(feed::routes())
         .merge(webhook::routes())
+        .merge(message_hook::routes())
         .merge(own_data::routes())
 }

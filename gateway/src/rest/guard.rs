@@ -53,8 +53,9 @@ pub(crate) async fn authenticate(
     let _place = match route.access.permission {
         Permission::Anyone | Permission::Proof => None,
         Permission::Backend(scope) => {
+            let scopes = [Some(scope), route.access.second_scope];
             let caller =
-                admit_backend(&rest, scope, request.headers(), address(request.extensions())).await?;
+                admit_backend(&rest, scopes, request.headers(), address(request.extensions())).await?;
             let user = caller.id.system_user();
             request.extensions_mut().insert(caller);
             if route.is_queued() { Some(wait_to_read(&rest, user).await?) } else { None }
@@ -111,14 +112,14 @@ pub(crate) async fn wait_to_read(rest: &Rest, user: UserId) -> Result<Place, Pro
 /// A backend speaks for all its users, so only the limit for its address applies.
 async fn admit_backend(
     rest: &Rest,
-    scope: KeyScope,
+    scopes: [Option<KeyScope>; 2],
     headers: &HeaderMap,
     address: IpAddr,
 ) -> Result<BackendCaller, Problem> {
     let text =
         bearer(headers).ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the API key is missing"))?;
     let (backend, key) = rest.auth.identify_backend(text).await?;
-    if !key.scopes.contains(&scope) {
+    if let Some(scope) = scopes.into_iter().flatten().find(|scope| !key.scopes.contains(scope)) {
         return Err(Problem::new(
             ErrorCode::Forbidden,
             format!("this key lacks the scope `{}`", scope.name()),

@@ -282,6 +282,7 @@ fn title(code: ErrorCode) -> &'static str {
         ErrorCode::Unavailable => "Unavailable",
         ErrorCode::Encrypted => "Encrypted room",
         ErrorCode::StaleKeys => "Keys out of date",
+        ErrorCode::Rejected => "Message rejected",
         _ => "Internal error",
     }
 }

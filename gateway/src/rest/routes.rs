@@ -81,6 +81,8 @@ pub struct Access {
     pub restricted: Restricted,
     /// The scopes that a bot's token needs; `None` if the route is for people only.
     scopes: Option<&'static [Scope]>,
+    /// What a backend's key needs besides the scope in [`Permission::Backend`].
+    pub second_scope: Option<KeyScope>,
     in_all_rooms: bool,
     skips_queue: bool,
     pub(crate) is_deferred: bool,
@@ -98,6 +100,7 @@ impl Access {
             permission,
             restricted,
             scopes: None,
+            second_scope: None,
             in_all_rooms: false,
             skips_queue: false,
             is_deferred: false,
@@ -110,6 +113,11 @@ impl Access {
     /// `/v1/rooms/{room}`; elsewhere the handler must keep to the token's room.
     pub(crate) const fn for_bots(self, scopes: &'static [Scope]) -> Self {
         Self { scopes: Some(scopes), ..self }
+    }
+
+    /// A backend's key needs this scope, too.
+    pub(crate) const fn and_scope(self, scope: KeyScope) -> Self {
+        Self { second_scope: Some(scope), ..self }
     }
 
     /// Also admits all restricted users.

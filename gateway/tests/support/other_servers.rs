@@ -10,8 +10,8 @@ use actors::Rooms;
 use axum::{Router, body::Bytes, response::Response};
 use http::{HeaderMap, Uri};
 use integrations::{
-    Feeds, Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers, RetryPolicy,
-    previews::BlockedDomains,
+    Feeds, Integrations, MessageHooks, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers,
+    RetryPolicy, previews::BlockedDomains,
 };
 use outbound::{GuardedClient, OutboundSettings};
 use store::Store;
@@ -44,6 +44,7 @@ pub fn integrations(
         CLIENT.with_settings(&Receivers::client_settings(allowed.clone(), OutboundSettings::default()));
     let (receivers, counters) = (Receivers::new(client, clock.clone()), Arc::default());
     let pause = Duration::from_millis(5);
+    rooms.set_hook_caller(MessageHooks::new(store.clone(), receivers.clone(), clock.clone()));
     let parts = OutgoingParts {
         store: store.clone(),
         rooms: rooms.clone(),

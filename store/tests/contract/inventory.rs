@@ -25,6 +25,7 @@ pub(super) async fn the_users_of_backends_are_listed_and_counted(store: Arc<dyn 
         salt: RecordId::from_u128(1),
         keys: Vec::new(),
         unread_after_s: 1,
+        message_hook: None,
     };
     for name in ["a", "b", "c"] {
         let state = if name == "b" { AccountState::Disabled } else { AccountState::Active };

@@ -1,17 +1,60 @@
-//! What only a backend may do in its rooms.
+//! What a backend decides in its rooms: the verdicts of its message hook, and `trusted`.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, mem};
 
-use protocol::{Body, ErrorCode, Kind, current::TRUSTED};
+use protocol::{Body, ErrorCode, Kind, Millis, WriterId, current::TRUSTED};
 use serde::de::IgnoredAny;
 use store::backends::BackendId;
 
-use super::{RoomState, io::TargetEntry};
-use crate::{messages::SendRequest, session::Refusal};
+use super::{
+    RoomState,
+    io::{RoomOutput, TargetEntry},
+};
+use crate::{
+    message_hooks::Verdict,
+    messages::{HookState, SendRequest},
+    session::Refusal,
+};
 
 type FieldNames = BTreeMap<String, IgnoredAny>;
 
 impl RoomState {
+    /// Applies a verdict to the writer's first waiting send, and continues with the others.
+    pub(super) fn hook_answered(
+        &mut self,
+        writer: WriterId,
+        verdict: Verdict,
+        now: Millis,
+        out: &mut Vec<RoomOutput>,
+    ) {
+        let Some(first) = self.parked.get_mut(&writer).and_then(|parked| parked.sends.front_mut()) else {
+            return;
+        };
+        match verdict {
+            Verdict::Accept => first.hook = HookState::Passed,
+            Verdict::Replace(body) => {
+                first.hook = HookState::Replaced(Box::new(mem::replace(&mut first.entry.body, body)))
+            }
+            Verdict::Refuse(refusal) => {
+                let n = first.entry.n;
+                self.refuse_attempts(writer, n, &refusal, out);
+            }
+        }
+        self.unpark(writer, now, out);
+    }
+
+    /// Refuses all waiting attempts of a send, because the hook might accept the next one. If there are several, yet another one may be on
+    /// its way, so the refusal is not definite.
+    fn refuse_attempts(&mut self, writer: WriterId, n: u64, refusal: &Refusal, out: &mut Vec<RoomOutput>) {
+        let Some(parked) = self.parked.get_mut(&writer) else { return };
+        let (attempts, others) = mem::take(&mut parked.sends).into_iter().partition(|send| send.entry.n == n);
+        parked.sends = others;
+        let definite = attempts.len() == 1;
+        for send in attempts {
+            self.refuse(send, Refusal { definite, ..refusal.clone() }, out);
+        }
+    }
+
     /// Refuses the field `trusted` from anybody else.
     pub(super) fn check_trusted(&self, send: &SendRequest) -> Result<(), Refusal> {
         if self.may_write_trusted(send) {

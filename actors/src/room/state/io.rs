@@ -16,9 +16,10 @@ use telemetry::{Span, TraceContext};
 
 use crate::{
     admission::AdmissionPermit,
+    message_hooks::Verdict,
     messages::{
-        AdmittedSession, BotOwners, CommandResponder, Delivery, NewRoom, OpenAttempt, RecentRequest, ReplyTo,
-        Responder, RetentionOutcome, RoomCommand, SendRequest,
+        AdmittedSession, BotOwners, CommandResponder, Delivery, NewEntry, NewRoom, OpenAttempt,
+        RecentRequest, ReplyTo, Responder, RetentionOutcome, RoomCommand, SendRequest,
     },
     session::{Refusal, Session},
     streamed::{StreamedCall, StreamedReply, StreamedUpdate},
@@ -55,6 +56,8 @@ pub(crate) enum RoomInput {
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
     /// Whether the owner of a bot whose send waits is blocked.
     BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
+    /// What the message hook says about the first waiting send of a writer.
+    HookAnswered { writer: WriterId, verdict: Verdict },
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
     /// A request about a streamed message.
@@ -127,6 +130,7 @@ impl RoomInput {
             Self::WriterLoaded { .. }
             | Self::TargetLoaded { .. }
             | Self::BlockLoaded { .. }
+            | Self::HookAnswered { .. }
             | Self::AppendPermitted
             | Self::Retain { reply: None }
             | Self::RetentionPartDone(_)
@@ -151,6 +155,8 @@ pub(crate) enum RoomOutput {
     LoadTarget { writer: WriterId, target: Seq },
     /// Look up whether `person` has blocked `owner`.
     LoadBlock { writer: WriterId, person: UserId, owner: UserId },
+    /// Ask the message hook of the room's backend; answered by `HookAnswered`.
+    CallHook(NewEntry),
     /// Pass a committed group to everybody who receives the room, with the answers.
     Deliver(Delivery),
     /// Answer a repeated send.

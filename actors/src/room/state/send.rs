@@ -21,7 +21,7 @@ use super::{
     no_such_room,
 };
 use crate::{
-    messages::{NewEntry, ReplyTo, SendRequest},
+    messages::{HookState, NewEntry, ReplyTo, SendRequest},
     room::{dedup::SendStatus, pending::PendingEntry, permissions},
     session::Refusal,
 };
@@ -136,8 +136,17 @@ impl RoomState {
             Err(refusal) => {
                 self.refuse(send, refusal, out);
             }
+            Ok(_) if matches!(send.hook, HookState::Due) => {
+                out.push(RoomOutput::CallHook(send.entry.clone()));
+                self.park(send);
+            }
             Ok(SendCheck::Allowed) => {
-                self.writers.accept(&send.entry);
+                match &send.hook {
+                    HookState::Replaced(original) => {
+                        self.writers.accept(&NewEntry { body: Body::clone(original), ..send.entry.clone() })
+                    }
+                    HookState::Passed | HookState::Due => self.writers.accept(&send.entry),
+                }
                 if self.is_direct() && send.reported_at.is_none() {
                     self.before_direct_entry(&send.entry, now);
                 }
@@ -455,6 +464,7 @@ mod tests {
     impl TestRoom {
         fn new() -> Self {
             let recovery = Recovery {
+                originals: None,
                 bot_owners: Default::default(),
                 incarnation_offset: 0,
                 epoch: 1,

@@ -509,6 +509,7 @@ impl Node {
                 self.to_audience.push_back(ToAudience::Admit(self.room.epoch(), Box::new(admit)));
             }
             RoomOutput::MembershipChanged { .. } => {}
+            RoomOutput::CallHook(_) => panic!("the room belongs to no backend"),
             // The log has one bucket, and nobody asks for an erasure.
             RoomOutput::Retain | RoomOutput::DropBelow { .. } | RoomOutput::AnswerRetention { .. } => {}
             RoomOutput::Erase { .. }
@@ -614,6 +615,7 @@ fn claim(runtime: &Runtime, store: &MemoryStore) -> (RoomState, Box<Ownership>) 
     let deleted =
         runtime.block_on(deleted::deleted_entries(store, ROOM, &recovered.rows, ownership.head())).unwrap();
     let recovery = Recovery {
+        originals: None,
         bot_owners: Default::default(),
         incarnation_offset: 0,
         epoch: ownership.epoch(),

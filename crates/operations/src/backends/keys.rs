@@ -7,7 +7,6 @@ use store::{
     integrations::RecordId,
 };
 
-use super::BackendCaller;
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal, validate::Validator};
 
 /// Most keys of one backend.
@@ -18,9 +17,6 @@ const MAX_BACKENDS: usize = 100;
 const REPLACED_FOR: Millis = 24 * 60 * 60_000;
 /// The first value of [`Backend::unread_after_s`].
 const UNREAD_AFTER_S: u32 = 60;
-/// Its highest value.
-const MAX_UNREAD_AFTER_S: u32 = 24 * 60 * 60;
-
 /// What a new key is for.
 #[derive(Debug, Default)]
 pub struct KeyWish {
@@ -109,22 +105,18 @@ impl Operations {
         Ok(backends)
     }
 
-    /// Sets after how many seconds the backend is told that a user has not read a message.
-    pub async fn set_unread_delay(&self, caller: &BackendCaller, seconds: u32) -> Result<(), Error> {
-        if !(1..=MAX_UNREAD_AFTER_S).contains(&seconds) {
-            return Err(Error::field("unread_after_s", "must be between 1 and 86,400"));
-        }
-        let set = |backend: &mut Backend| {
-            backend.unread_after_s = seconds;
-            Ok(())
-        };
-        self.change_backend(caller.id, set).await
-    }
-
     async fn create_backend(&self, name: String) -> Result<Backend, Error> {
         let id = BackendId::of_name(&name);
         let (created_at, salt) = (self.clock.now(), RecordId::from_u128(self.random.bits()));
-        let new = Backend { id, name, created_at, salt, keys: Vec::new(), unread_after_s: UNREAD_AFTER_S };
+        let new = Backend {
+            id,
+            name,
+            created_at,
+            salt,
+            keys: Vec::new(),
+            unread_after_s: UNREAD_AFTER_S,
+            message_hook: None,
+        };
         let rule = format!("a server has at most {MAX_BACKENDS} backends");
         self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_BACKENDS, rule)).await?;
         let found = self.auth.backend_named(&new.name).await?;
@@ -151,7 +143,7 @@ impl Operations {
     }
 
     /// Changes a backend, unless `change` fails. Keys that have expired are removed first.
-    async fn change_backend<T: Send>(
+    pub(super) async fn change_backend<T: Send>(
         &self,
         id: BackendId,
         mut change: impl FnMut(&mut Backend) -> Result<T, Error> + Send,

@@ -47,6 +47,19 @@ struct BackendView {
     /// Its webhook, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     webhook: Option<WebhookState>,
+    /// Its message hook, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message_hook: Option<MessageHookState>,
+}
+
+/// How the message hook of a backend is doing.
+#[derive(Serialize, ToSchema)]
+struct MessageHookState {
+    /// Where its requests go.
+    host: String,
+    /// Why it has failed lately, if it has since it was set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_error: Option<String>,
 }
 
 /// An API key.
@@ -105,7 +118,7 @@ struct KeyRequest {
     responses((status = 200, body = All<BackendView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
     let hooks = rest.records::<FeedWebhook>().list(0).await?;
-    let shown = |(Backend { id, name, created_at, keys, .. }, display_name)| {
+    let shown = |(Backend { id, name, created_at, keys, message_hook, .. }, display_name)| {
         let webhook = hooks.iter().find(|hook| hook.backend == id).map(|hook| WebhookState {
             host: host_of(&hook.receiver),
             failures: hook.failures,
@@ -117,6 +130,10 @@ async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<B
             created_at,
             keys: keys.into_iter().map(KeyView::from).collect(),
             webhook,
+            message_hook: message_hook.map(|hook| MessageHookState {
+                host: host_of(&hook.receiver),
+                last_error: hook.last_failure.map(|(_, error)| error),
+            }),
         }
     };
     Ok(Answer(All { items: rest.backends(caller.into()).await?.into_iter().map(shown).collect() }))

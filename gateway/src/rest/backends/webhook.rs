@@ -66,14 +66,7 @@ async fn put(
     caller: BackendCaller,
     Json(request): Json<BackendWebhookRequest>,
 ) -> Result<Answer<BackendWebhook>, Problem> {
-    let url = rest
-        .integrations
-        .receivers
-        .check_url(&request.url)
-        .map_err(|reason| Problem::field("url", reason))?;
-    if request.secret.as_deref().is_some_and(|secret| !is_secret(secret)) {
-        return Err(Problem::field("secret", "must be whsec_ and 24 to 64 bytes in base64"));
-    }
+    let url = checked_url(&rest, &request.url, request.secret.as_deref())?;
     let after = request.after.map(|text| parse_cursor("after", &text)).transpose()?;
     let (backend, end) = (caller.id, Journal::of(&*rest.store, caller.id).end().await?);
     let replace = |old: Option<FeedWebhook>| {
@@ -106,4 +99,13 @@ async fn show(State(rest): State<Rest>, caller: BackendCaller) -> Result<Answer<
 async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
     rest.records::<FeedWebhook>().delete(Backend::key_of(caller.id)).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// The normal form of a receiver's URL, if that and the secret are valid.
+pub(super) fn checked_url(rest: &Rest, url: &str, secret: Option<&str>) -> Result<String, Problem> {
+    let url = rest.integrations.receivers.check_url(url).map_err(|reason| Problem::field("url", reason))?;
+    if secret.is_some_and(|secret| !is_secret(secret)) {
+        return Err(Problem::field("secret", "must be whsec_ and 24 to 64 bytes in base64"));
+    }
+    Ok(url)
 }
