@@ -8,7 +8,7 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
-    server::{Changed, Latest, Totals},
+    server::{Changed, Latest, ReadReceipt, Totals},
     streamed::StreamedFrame,
 };
 use serde::{Deserialize, Serialize};
@@ -40,6 +40,9 @@ pub trait Outbox: Send + Sync + 'static {
 
     /// Pushes a `changed` as [`FrameClass::Ephemeral`], if the client has asked for these frames.
     fn push_changed(&self, _changed: &Changed) {}
+
+    /// The same for a `receipt`.
+    fn push_receipt(&self, _receipt: ReadReceipt) {}
 
     /// Whether the client has asked for `latest` frames.
     fn wants_latest(&self) -> bool {

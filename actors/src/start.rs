@@ -31,6 +31,7 @@ use crate::{
         last_seen::LastSeenWriter,
         pending_marks::PendingMarks,
         presence::{PresenceActor, PresenceHandle},
+        read_receipts::ReadReceipts,
         threads::ThreadChanges,
         unread::{RoomLookups, UnreadHandle},
     },
@@ -52,6 +53,7 @@ pub struct Actors {
     marking: tokio::task::JoinHandle<()>,
     storing: tokio::task::JoinHandle<()>,
     telling: tokio::task::JoinHandle<()>,
+    announcing: tokio::task::JoinHandle<()>,
     ticking: Option<PeriodicTask>,
 }
 
@@ -84,15 +86,17 @@ impl Actors {
         let rooms = start_rooms(&environment, &parent, audiences, (unread.clone(), presence.clone())).await?;
         // Weak, because rooms hold the handle: otherwise neither would ever be dropped, nor the store.
         unread.ask_rooms_by(Box::new(Arc::downgrade(&rooms.context)));
-        let users = start_users(environment, &parent, remote, presence, unread).await?;
+        let receipts = Arc::new(ReadReceipts::new(Arc::clone(&rooms.context.backends)));
+        let users = start_users(environment, &parent, remote, presence, unread, receipts).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
         let RoomContext { author_marks, pending_marks, .. } = &*rooms.context;
         let marking = tokio::spawn(author_marks.clone().run(users.clone()));
         let storing = tokio::spawn(pending_marks.clone().run(users.clone(), author_marks.clone()));
         let telling = tokio::spawn(rooms.context.threads.clone().run(users.clone()));
+        let announcing = tokio::spawn(users.clone().announce_receipts());
         let inbound = Inbound { rooms: rooms.clone(), users: users.clone() };
         let ticking = inbound.start();
-        Ok(Self { rooms, users, inbound, root, sweeper, marking, storing, telling, ticking })
+        Ok(Self { rooms, users, inbound, root, sweeper, marking, storing, telling, announcing, ticking })
     }
 
     /// Stops everything. What is not durable by then was not acknowledged.
@@ -109,6 +113,7 @@ impl Actors {
         children.drain_children_and_wait(Some(deadline)).await;
         self.marking.abort();
         self.telling.abort();
+        self.announcing.abort();
         let has_told_authors = author_marks.finish(&self.users, deadline).await;
         if has_stored_marks && has_told_heads && has_told_authors {
             self.users.unread.announce_end();
@@ -125,6 +130,7 @@ impl Actors {
         self.marking.abort();
         self.storing.abort();
         self.telling.abort();
+        self.announcing.abort();
         drop(self.ticking);
         self.root.get_cell().kill();
     }
@@ -206,6 +212,7 @@ async fn start_users(
     remote: Arc<RemoteNodes>,
     presence: PresenceHandle,
     unread: UnreadHandle,
+    receipts: Arc<ReadReceipts>,
 ) -> Result<Users, SpawnErr> {
     let (supervisor, _) = Supervisor::spawn_linked(None, Supervisor::of("user"), (), parent.clone()).await?;
     let map = Arc::new(UserMap {
@@ -229,6 +236,7 @@ async fn start_users(
         closed,
         socket_reports,
         author_profiles: Arc::default(),
+        receipts,
     })
 }
 

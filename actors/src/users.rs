@@ -9,6 +9,7 @@ pub(crate) mod last_seen;
 pub(crate) mod pending_marks;
 pub(crate) mod presence;
 mod profiles;
+pub(crate) mod read_receipts;
 mod relay;
 pub(crate) mod sign_in_checks;
 pub(crate) mod socket_reports;
@@ -30,6 +31,7 @@ use self::{
     home::AddedSession,
     presence::{PresenceHandle, PresenceMessage, WatchAccess},
     profiles::AuthorProfiles,
+    read_receipts::ReadReceipts,
     sign_in_checks::SignInChecks,
     socket_reports::SocketReports,
     unread::UnreadHandle,
@@ -57,6 +59,7 @@ pub struct Users {
     pub(crate) unread: UnreadHandle,
     pub(crate) sign_in_checks: Arc<SignInChecks>,
     pub(crate) closed: Arc<ClosedSessions>,
+    pub(crate) receipts: Arc<ReadReceipts>,
     pub(crate) socket_reports: Arc<SocketReports>,
     pub(crate) author_profiles: Arc<AuthorProfiles>,
 }

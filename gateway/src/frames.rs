@@ -6,7 +6,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use protocol::{
     Encoding, ServerFrame,
     limits::Rates,
-    server::{Changed, Latest, Profiles, Totals, Welcome},
+    server::{Changed, Latest, Profiles, ReadReceipt, Totals, Welcome},
     streamed::StreamedFrame,
 };
 
@@ -41,6 +41,10 @@ impl Frames {
     /// The first frame of a session.
     pub(crate) fn welcome(self, welcome: &Welcome, rates: &Rates, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_welcome(welcome, rates))
+    }
+
+    pub(crate) fn receipt(self, receipt: ReadReceipt, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_receipt(receipt))
     }
 
     pub(crate) fn totals(self, totals: Totals, encoding: Encoding) -> Bytes {

@@ -39,7 +39,7 @@ use bytes::Bytes;
 use protocol::{
     CloseCode, Encoding, RoomId, WriterId,
     client::Features,
-    server::{Changed, Totals},
+    server::{Changed, ReadReceipt, Totals},
 };
 use telemetry::Span;
 use tokio::net::TcpStream;
@@ -434,6 +434,13 @@ impl Outbox for SocketOutbox {
 
     fn wants_streamed(&self) -> bool {
         self.lock().features.streamed
+    }
+
+    fn push_receipt(&self, receipt: ReadReceipt) {
+        let is_wanted = self.lock().features.receipts;
+        if is_wanted {
+            let _ = self.push(&[crate::Frames.receipt(receipt, self.encoding)], FrameClass::Ephemeral); // best effort
+        }
     }
 
     fn wants_totals(&self) -> bool {

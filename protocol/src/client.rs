@@ -107,6 +107,9 @@ pub struct Features {
     /// Asks for [`crate::streamed::StreamedFrame`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub streamed: bool,
+    /// Asks for [`crate::server::ReadReceipt`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub receipts: bool,
 }
 
 /// Asks for the profiles of users who are or were in an open room. Answered with [`crate::server::Profiles`].

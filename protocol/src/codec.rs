@@ -22,7 +22,7 @@ use crate::{
     entry::BodyError,
     input,
     limits::{self, Rates},
-    server::{Changed, Latest, Profiles, Totals, Welcome},
+    server::{Changed, Latest, Profiles, ReadReceipt, Totals, Welcome},
     streamed::StreamedFrame,
 };
 
@@ -97,6 +97,17 @@ impl Encoding {
         Some(latest.into_owned())
     }
 
+    /// Encodes a `receipt`.
+    pub fn encode_receipt(self, receipt: ReadReceipt) -> Vec<u8> {
+        self.encode(&OptionalFrame::Receipt(receipt))
+    }
+
+    /// Decodes a `receipt`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_receipt(self, bytes: &[u8]) -> Option<ReadReceipt> {
+        let OptionalFrame::Receipt(receipt) = self.decode(bytes).ok()? else { return None };
+        Some(receipt)
+    }
+
     /// Encodes a `totals`.
     pub fn encode_totals(self, totals: Totals) -> Vec<u8> {
         self.encode(&OptionalFrame::Totals(totals))
@@ -156,7 +167,7 @@ impl Encoding {
     pub fn decode_features(self, identify: &[u8]) -> Features {
         // Clients that ask for none need not be parsed twice.
         let has = |name: &[u8]| identify.windows(name.len()).any(|word| word == name);
-        if has(b"changes") || has(b"latest") || has(b"totals") || has(b"streamed") {
+        if has(b"changes") || has(b"latest") || has(b"totals") || has(b"streamed") || has(b"receipts") {
             self.decode(identify).unwrap_or_default()
         } else {
             Features::default()
@@ -292,6 +303,7 @@ enum OptionalFrame<'a> {
     Latest(Cow<'a, Latest>),
     #[serde(deserialize_with = "input::object")]
     Totals(Totals),
+    Receipt(ReadReceipt),
     #[serde(deserialize_with = "input::object")]
     Profiles(Cow<'a, Profiles>),
 }

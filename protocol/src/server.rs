@@ -368,6 +368,18 @@ impl Totals {
     }
 }
 
+/// Another member's read mark has moved, in a room with read receipts. Best effort, and only for connections that ask for it: see
+/// [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with [`crate::Encoding::decode_receipt`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReadReceipt {
+    /// The room.
+    pub room: RoomId,
+    /// The reader.
+    pub user: UserId,
+    /// They have read everything up to here. An earlier frame may have had a higher number.
+    pub seq: Seq,
+}
+
 /// The answer to [`crate::client::Authors`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
 /// [`crate::Encoding::decode_profiles`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -128,6 +128,9 @@ pub struct Backend {
     /// Checks its users' messages before they are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message_hook: Option<MessageHook>,
+    /// Whether the members of its rooms see each other's read marks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_receipts: bool,
 }
 
 impl Backend {
@@ -388,6 +391,7 @@ mod tests {
             keys: Vec::new(),
             unread_after_s: 60,
             message_hook: None,
+            read_receipts: false,
         }
     }
 

@@ -73,6 +73,7 @@ kinds! {
     Position = "position", UserAndRoom, Permanent;
     UnfinishedMessage = "unfinished_message", Nobody, Expiring;
     InboxEntry = "inbox_entry", User, Expiring;
+    ReceiptConsent = "receipt_consent", ListedUser, Permanent;
     ErasedMessages = "erased_messages", Room, Permanent;
 
     IncomingHook = "incoming_hook", Room, Permanent;

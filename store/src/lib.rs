@@ -88,6 +88,7 @@ pub mod purge;
 pub mod read_state;
 pub mod readable;
 pub mod reader;
+pub mod receipts;
 mod records;
 pub mod restores;
 pub mod retention;

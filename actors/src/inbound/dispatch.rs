@@ -1,6 +1,9 @@
 //! What each message of another node leads to. The `match` has no wildcard, so a new message does not compile without its arm.
 
-use protocol::{CloseCode, server::ThreadHead};
+use protocol::{
+    CloseCode,
+    server::{ReadReceipt, ThreadHead},
+};
 use store::{backends::BackendId, marks::ReadMark};
 use telemetry::TraceContext;
 
@@ -143,6 +146,10 @@ impl Inbound {
             }
             PeerMessage::Overviews { call, answer } => users.unread.overviews_received(peer, call, answer),
             PeerMessage::Announcements(told) => users.unread.announcements_received(peer, told),
+            PeerMessage::ReceiptConsent { user } => users.receipts.note_consent(user.0),
+            PeerMessage::ReadReceipt { to, room, user, seq } => {
+                users.show_receipt(to.0, ReadReceipt { room: room.0, user: user.0, seq });
+            }
             PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
             PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),
             PeerMessage::RequestSocketReport { call, user } => users.send_socket_report(peer, call, user.0),

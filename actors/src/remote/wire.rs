@@ -175,6 +175,10 @@ pub(crate) enum PeerMessage<'a> {
     WatchFeed { backend: u16 },
     /// From the owner, only after finalisation: a [`crate::streamed::StreamedUpdate`] in JSON, which follows the entry `head`.
     Streamed { room: Room, epoch: u64, head: Seq, update: &'a [u8] },
+    /// To all nodes, only after finalisation: this user has switched read receipts on.
+    ReceiptConsent { user: User },
+    /// To the nodes of the user `to`, only after finalisation: `user` has read everything up to `seq`.
+    ReadReceipt { to: User, room: Room, user: User, seq: Seq },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -35,6 +35,7 @@ impl Users {
     /// Sends up to a thousand stored read marks to their users' sessions, with one message for each home.
     pub(crate) fn show_read_marks(&self, marks: &[ReadMark]) {
         self.unread.mark_read(marks.to_vec());
+        self.queue_receipts(marks);
         if self.remote.peers().is_none() {
             return;
         }

@@ -5,6 +5,7 @@ pub(super) mod entries;
 mod followed_threads;
 mod inbox;
 mod pins;
+mod receipts;
 mod search;
 mod threads;
 pub(super) mod timeline;
@@ -17,6 +18,7 @@ pub(super) fn routes() -> Routes {
         .merge(current::routes())
         .merge(timeline::routes())
         .merge(unread::routes())
+        .merge(receipts::routes())
         .merge(pins::routes())
         .merge(threads::routes())
         .merge(followed_threads::routes())

@@ -116,6 +116,7 @@ impl Operations {
             keys: Vec::new(),
             unread_after_s: UNREAD_AFTER_S,
             message_hook: None,
+            read_receipts: false,
         };
         let rule = format!("a server has at most {MAX_BACKENDS} backends");
         self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_BACKENDS, rule)).await?;

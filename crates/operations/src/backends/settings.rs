@@ -24,6 +24,20 @@ impl Operations {
         self.change_backend(caller.id, set).await
     }
 
+    /// Switches read receipts on or off.
+    pub async fn set_read_receipts(&self, caller: &BackendCaller, are_on: bool) -> Result<(), Error> {
+        if are_on {
+            require_finalised(&*self.store, "switching read receipts on").await?;
+        }
+        let set = |backend: &mut Backend| {
+            backend.read_receipts = are_on;
+            Ok(())
+        };
+        self.change_backend(caller.id, set).await?;
+        self.rooms.servers().distribute_settings().await;
+        Ok(())
+    }
+
     /// Replaces the message hook with what `change` makes of it, and returns the result. All servers that can be reached use it by then.
     pub async fn change_message_hook(
         &self,

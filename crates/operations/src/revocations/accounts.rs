@@ -9,10 +9,11 @@ use store::{
     accounts::{AccountKind, AccountState, SignIn, UserRecord},
     backends::{BackendId, ExternalIdentity},
     bots::is_bot,
-    documents::{DocumentKey, Records},
+    documents::{DocumentKey, Record, Records},
     emails::confirmed_email,
     kinds::{Kind, SLOTS},
     paging::Pager,
+    receipts::{self, ReceiptConsent},
 };
 
 use super::{Comparison, PAGE};
@@ -136,6 +137,13 @@ impl Comparison<'_> {
             if store.user(other).await?.is_some() {
                 store.block(user, other).await?;
             }
+        }
+        let consent = ReceiptConsent { user }.key();
+        if Records::<ReceiptConsent>::new(self.replaced).get(consent).await?.is_none()
+            && self.restored.records::<ReceiptConsent>().delete(consent).await?
+        {
+            store.change_preferences(user, &[(receipts::PREFERENCE.to_owned(), None)].into()).await?;
+            self.count("read_receipts");
         }
         self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
     }

@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::{
     StoreError,
+    documents::Record,
     preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
+    receipts::{self, ReceiptConsent},
+    updates::require_finalised,
 };
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -59,7 +62,8 @@ async fn show_preferences(
 
 /// Set and remove preferences. The last write of a name wins.
 ///
-/// You can have 2,000 names. Beyond that the answer is `too_many`, and nothing is changed.
+/// You can have 2,000 names. Beyond that the answer is `too_many`, and nothing is changed. The value `true` for
+/// `read-receipts` switches read receipts on for your conversations.
 #[utoipa::path(patch, path = "/v1/me/preferences", tag = "accounts", operation_id = "update_preferences",
     request_body = PreferenceUpdate, responses((status = 200, body = OwnPreferences)))]
 async fn change_preferences(
@@ -72,9 +76,21 @@ async fn change_preferences(
     if changes.is_empty() {
         return show_preferences(State(rest), caller).await;
     }
+    // The consent goes first and comes last, so that a failure never leaves receipts on while the preference says otherwise.
+    let consent = ReceiptConsent { user: caller.user };
+    let wants_receipts = changes.get(receipts::PREFERENCE).map(|value| value.as_deref() == Some("true"));
+    match wants_receipts {
+        Some(true) => require_finalised(&*rest.store, "switching read receipts on").await?,
+        Some(false) => _ = rest.records::<ReceiptConsent>().delete(consent.key()).await?,
+        None => {}
+    }
     let Some(values) = rest.store.change_preferences(caller.user, &changes).await? else {
         return Err(Problem::new(ErrorCode::TooMany, format!("you can have {MAX_PREFERENCES} preferences")));
     };
+    if wants_receipts == Some(true) {
+        rest.records().create(&consent).await?;
+        rest.users.consented_to_receipts(caller.user);
+    }
     rest.users.preferences_changed(caller.user);
     Ok(Answer(view(values)?))
 }

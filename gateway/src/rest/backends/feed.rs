@@ -38,6 +38,7 @@ pub(super) fn routes() -> Routes {
         .add(routes!(show_cursor), access)
         .add(routes!(advance_cursor), access)
         .add(routes!(put_settings), access)
+        .add(routes!(show_settings), access)
 }
 
 /// Where the feed continues.
@@ -70,11 +71,13 @@ struct KeptCursor {
     cursor: Option<String>,
 }
 
-/// The settings of a backend.
-#[derive(Deserialize, ToSchema)]
+/// The settings of a backend. A field that is left out keeps its value.
+#[derive(Serialize, Deserialize, ToSchema)]
 struct BackendSettings {
     /// After how many seconds an `unread` event says that a user has not read a message: 1 to 86,400. At first it is 60.
-    unread_after_s: u32,
+    unread_after_s: Option<u32>,
+    /// Whether the members of rooms with up to 20 people see how far the others have read. At first it is false.
+    read_receipts: Option<bool>,
 }
 
 /// Read the events of all your rooms. Scope `read`. None is skipped. After a server has crashed, some may come again.
@@ -149,7 +152,17 @@ async fn advance_cursor(
     has_room.then_some(StatusCode::NO_CONTENT).ok_or_else(too_many)
 }
 
-/// Change the settings of your feed. Scope `read`.
+/// Get your settings. Scope `read`.
+#[utoipa::path(get, path = "/v1/backend/settings", tag = "backends", operation_id = "get_backend_settings",
+    security(("api_key" = [])), responses((status = 200, body = BackendSettings)))]
+async fn show_settings(caller: BackendCaller) -> Answer<BackendSettings> {
+    Answer(BackendSettings {
+        unread_after_s: Some(caller.unread_after_s),
+        read_receipts: Some(caller.read_receipts),
+    })
+}
+
+/// Change your settings. Scope `read`.
 #[utoipa::path(put, path = "/v1/backend/settings", tag = "backends", operation_id = "put_backend_settings",
     security(("api_key" = [])), request_body = BackendSettings, responses((status = 204)))]
 async fn put_settings(
@@ -157,7 +170,18 @@ async fn put_settings(
     caller: BackendCaller,
     Json(request): Json<BackendSettings>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_unread_delay(&caller, request.unread_after_s).await?;
+    if request.unread_after_s.is_none() && request.read_receipts.is_none() {
+        return Err(Problem::new(
+            ErrorCode::Invalid,
+            "the request needs `unread_after_s` or `read_receipts`",
+        ));
+    }
+    if let Some(seconds) = request.unread_after_s {
+        rest.set_unread_delay(&caller, seconds).await?;
+    }
+    if let Some(are_on) = request.read_receipts {
+        rest.set_read_receipts(&caller, are_on).await?;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 

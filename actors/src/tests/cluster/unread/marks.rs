@@ -33,6 +33,9 @@ impl Cluster {
 #[tokio::test(start_paused = true)]
 async fn the_marks_of_one_second_cost_one_write_and_no_read() {
     let (cluster, bob, head) = Cluster::with_reader().await;
+    // A node reads once, for all users, who has read receipts on.
+    cluster.at(2).users.show_read_mark(BOB, protocol::RoomId::from_u128(0xdead), 1);
+    sleep(SETTLE).await;
     let read = async {
         for seq in (head - 5..=head - 1).chain([head - 7]) {
             assert!(cluster.at(2).rooms.mark_read_later(BOB, ROOM, seq));
