@@ -123,6 +123,7 @@ fn room(members: usize) -> RoomState {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: NOW.wall,
         created_by: user(0),
         joined: members as u64,

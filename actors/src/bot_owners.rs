@@ -99,6 +99,7 @@ mod tests {
             topic: String::new(),
             slow_mode_s: 0,
             archived: false,
+            permissions: Default::default(),
             created_at: 0,
             created_by: ann,
             joined: 3,

@@ -9,6 +9,7 @@ use protocol::{
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Role, Visibility},
     mentions::Mentions,
+    moderation::{Permitted, RoomPermissions},
     server::{Ack, Gap, Opened, Page, Reset},
     threads::ThreadReply,
 };
@@ -150,6 +151,28 @@ pub enum RoomCommand {
     KeysChanged,
     /// A change for which no role in the room is needed. The caller has checked the rights.
     Administer(AdminCommand),
+    /// Change who may do what. Version 0.2.0 does not know this command.
+    SetPermissions(PermissionChange),
+}
+
+/// New values for the fields of [`RoomPermissions`]; what is `None` stays.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "see `RoomPermissions`")]
+pub struct PermissionChange {
+    pub post: Option<Permitted>,
+    pub pin: Option<Permitted>,
+    pub invite: Option<Permitted>,
+    pub mention_all: Option<Permitted>,
+}
+
+impl PermissionChange {
+    pub(crate) fn applied_to(self, mut permissions: RoomPermissions) -> RoomPermissions {
+        permissions.post = self.post.unwrap_or(permissions.post);
+        permissions.pin = self.pin.unwrap_or(permissions.pin);
+        permissions.invite = self.invite.unwrap_or(permissions.invite);
+        permissions.mention_all = self.mention_all.unwrap_or(permissions.mention_all);
+        permissions
+    }
 }
 
 /// What the administrators of a server can do to any room but direct rooms and group conversations.

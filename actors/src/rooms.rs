@@ -56,8 +56,8 @@ use crate::{
 pub use crate::{
     groups::{GROUP_MEMBERS, group_room, is_group},
     messages::{
-        AdminCommand, CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition,
-        RetentionOutcome, RoomCommand,
+        AdminCommand, CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, PermissionChange,
+        ReadPosition, RetentionOutcome, RoomCommand,
     },
 };
 

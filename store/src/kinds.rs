@@ -82,6 +82,7 @@ kinds! {
     Command = "command", Room, Permanent;
     CommandRun = "command_run", Nobody, Expiring;
     ArchiveLock = "archive_lock", Room, Permanent;
+    OwnArchival = "own_archival", Room, Permanent;
     PreviewSetting = "preview_setting", Room, Permanent;
     Preview = "preview", Nobody, Expiring;
     PreviewPicture = "preview_picture", Nobody, Expiring;

@@ -10,7 +10,7 @@ use protocol::{
     Body, Entry, InviteId, Kind, RoomId, Seq, UserId,
     encryption::COMMIT,
     entry::{Durability, HistoryAccess, Mask, MembershipChange, RoomChange, Visibility},
-    moderation::Archival,
+    moderation::{Archival, PermissionsEntry},
 };
 
 use crate::{
@@ -178,6 +178,8 @@ impl StateReplay {
             self.openings.extend(Opening::of(record, &change, row.seq).filter(|_| is_newer));
             record.apply(&change);
             record.archived = body.parse().map_or(record.archived, |Archival { archived }| archived);
+            record.permissions =
+                body.parse().map_or(record.permissions, |PermissionsEntry { permissions }| permissions);
         } else if row.kind == Kind::Membership {
             let change: MembershipChange = body.parse()?;
             let member =
@@ -212,6 +214,7 @@ fn created(room: RoomId, row: &Row, change: &RoomChange) -> RoomRecord {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: row.at,
         created_by: row.from,
         joined: 0,

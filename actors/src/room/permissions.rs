@@ -115,6 +115,16 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
             needs(at, Role::Owner)?;
             not_archived(at.room)?;
         }
+        RoomCommand::SetPermissions(change) => {
+            needs(at, Role::Admin)?;
+            not_archived(at.room)?;
+            return Ok(change.applied_to(at.room.permissions) != at.room.permissions);
+        }
+        RoomCommand::Invite(_)
+            if at.actor.role == Role::Member && at.actor.is_among(at.room.permissions.invite) =>
+        {
+            may_invite_as_member(at)?;
+        }
         RoomCommand::Invite(_)
         | RoomCommand::Kick(_)
         | RoomCommand::Ban(_)
@@ -148,7 +158,8 @@ fn may_command_in_group(command: &RoomCommand, at: &CommandContext<'_>) -> Resul
     }
     match command {
         RoomCommand::Kick(user) if is_bot(*user) => Ok(()),
-        RoomCommand::SetRole { .. }
+        RoomCommand::SetPermissions(_)
+        | RoomCommand::SetRole { .. }
         | RoomCommand::Kick(_)
         | RoomCommand::Ban(_)
         | RoomCommand::Mute { .. }
@@ -164,6 +175,16 @@ fn may_command_in_group(command: &RoomCommand, at: &CommandContext<'_>) -> Resul
 fn needs(at: &CommandContext<'_>, role: Role) -> Result<(), Refusal> {
     may_open(at.actor).map_err(|code| Refusal::new(code, "only members may do this"))?;
     if at.actor.role >= role { Ok(()) } else { Err(forbidden("your role in this room does not allow this")) }
+}
+
+/// A member can't undo what an administrator has decided.
+fn may_invite_as_member(at: &CommandContext<'_>) -> Result<(), Refusal> {
+    may_send(at.actor, at.now)?;
+    not_archived(at.room)?;
+    if at.subject.is_some_and(|subject| subject.state == MemberState::Kicked) {
+        return Err(forbidden("only administrators may invite a user who was removed"));
+    }
+    Ok(())
 }
 
 /// Whether the invitation links of this member are valid.
@@ -260,6 +281,7 @@ fn may_concern(
         | RoomCommand::Delete
         | RoomCommand::SetAvatar(_)
         | RoomCommand::Commit { .. }
+        | RoomCommand::SetPermissions(_)
         | RoomCommand::KeysChanged
         | RoomCommand::Administer(_) => Ok(true),
     }
@@ -294,6 +316,7 @@ mod tests {
             topic: String::new(),
             slow_mode_s: 0,
             archived: false,
+            permissions: Default::default(),
             created_at: 0,
             created_by: user,
             joined: GROUP_MEMBERS as u64,

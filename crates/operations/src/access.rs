@@ -4,6 +4,7 @@ use actors::rooms::is_group;
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Role, Visibility},
+    moderation::{Permitted, RoomPermissions},
 };
 use store::{
     bots::owner_of,
@@ -78,6 +79,19 @@ impl RoomAccess {
             return Err(Error::new(ErrorCode::Encrypted, format!("{feature} don't work in encrypted rooms")));
         }
         Ok(self)
+    }
+
+    /// Administrators and owners; also those who may send, if the room permits it to its members.
+    pub fn is_permitted(
+        self,
+        permitted: impl Fn(RoomPermissions) -> Permitted,
+        now: Millis,
+    ) -> Result<Self, Error> {
+        if !self.member.administers() && self.member.is_among(permitted(self.room.permissions)) {
+            self.may_send(now)
+        } else {
+            self.may_administer()
+        }
     }
 
     /// Administrators and owners.

@@ -1,12 +1,13 @@
 //! What users do with a room. The room's actor, or the reader of its log, checks each of these requests.
 //!
-//! `members` changes memberships, and `invites` manages invitation links.
+//! `members` changes memberships, `invites` manages invitation links, and `archive` makes a room read-only.
 
+mod archive;
 mod invites;
 mod members;
 
 use actors::{
-    rooms::{NewEntry, RoomCommand},
+    rooms::{NewEntry, PermissionChange, RoomCommand},
     session::Refusal,
 };
 use protocol::{
@@ -17,7 +18,7 @@ use protocol::{
     timeline::{TimelinePage, TimelineQuery},
 };
 use serde::Serialize;
-use store::{backends::BackendId, members::RoomRecord};
+use store::{backends::BackendId, members::RoomRecord, updates::require_finalised};
 use telemetry::TraceContext;
 
 use crate::{
@@ -59,6 +60,26 @@ impl Operations {
         }
         let (visibility, history, slow_mode_s) = (change.visibility, change.history, change.slow_mode_s);
         let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
+        self.change_room(caller, room, command).await
+    }
+
+    /// Changes who may do what in a room that the caller administers.
+    pub async fn set_room_permissions(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+        change: PermissionChange,
+    ) -> Result<RoomRecord, Error> {
+        require_finalised(&*self.store, "changing the permissions of a room").await?;
+        self.change_room(caller, room, RoomCommand::SetPermissions(change)).await
+    }
+
+    async fn change_room(
+        &self,
+        caller: SignedIn,
+        room: RoomId,
+        command: RoomCommand,
+    ) -> Result<RoomRecord, Error> {
         let mut changed = self.rooms.command(room, caller.user, command).await?;
         // The answers of other servers have neither.
         (changed.avatar, changed.encryption) =

@@ -158,6 +158,7 @@ async fn create(store: &SqliteStore, room: RoomId) -> Box<Ownership> {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: START,
         created_by: READER,
         joined: 1,

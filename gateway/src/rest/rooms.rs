@@ -6,6 +6,7 @@ pub(super) mod invites;
 mod listed;
 pub(super) mod management;
 mod members;
+mod permissions;
 mod recent;
 mod strangers;
 
@@ -14,6 +15,7 @@ use super::context::Routes;
 pub(super) fn routes() -> Routes {
     management::routes()
         .merge(recent::routes())
+        .merge(permissions::routes())
         .merge(groups::routes())
         .merge(members::routes())
         .merge(invites::routes())

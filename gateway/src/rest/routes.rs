@@ -4,7 +4,10 @@
 use actors::session::Refusal;
 use http::Method;
 use operations::auth::Rights;
-use protocol::{ErrorCode, UserId};
+use protocol::{
+    ErrorCode, UserId,
+    moderation::{Permitted, RoomPermissions},
+};
 use store::{
     backends::{BackendId, KeyScope},
     bots::Scope,
@@ -83,6 +86,8 @@ pub struct Access {
     scopes: Option<&'static [Scope]>,
     /// What a backend's key needs besides the scope in [`Permission::Backend`].
     pub second_scope: Option<KeyScope>,
+    /// See [`Self::or_members`].
+    pub(crate) room_permission: Option<fn(RoomPermissions) -> Permitted>,
     in_all_rooms: bool,
     skips_queue: bool,
     pub(crate) is_deferred: bool,
@@ -101,6 +106,7 @@ impl Access {
             restricted,
             scopes: None,
             second_scope: None,
+            room_permission: None,
             in_all_rooms: false,
             skips_queue: false,
             is_deferred: false,
@@ -118,6 +124,11 @@ impl Access {
     /// A backend's key needs this scope, too.
     pub(crate) const fn and_scope(self, scope: KeyScope) -> Self {
         Self { second_scope: Some(scope), ..self }
+    }
+
+    /// With [`Permission::Admin`]: also admits members, if this permission of the room includes them.
+    pub(crate) const fn or_members(self, permission: fn(RoomPermissions) -> Permitted) -> Self {
+        Self { room_permission: Some(permission), ..self }
     }
 
     /// Also admits all restricted users.

@@ -351,3 +351,25 @@ pub(crate) struct FeedEvent {
     /// The product's id for the user whom a `membership` or `unread` event is about.
     user: Option<String>,
 }
+
+/// Who may do something in a room.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum Permitted {
+    Default,
+    Members,
+    Admins,
+}
+
+/// Who may do what in a room.
+#[derive(ToSchema)]
+pub(crate) struct RoomPermissions {
+    /// Who may send messages outside threads. Default: members.
+    post: Option<Permitted>,
+    /// Who may pin and unpin messages. Default: administrators.
+    pin: Option<Permitted>,
+    /// Who may invite users. Default: administrators. Only they create invitation links.
+    invite: Option<Permitted>,
+    /// Who may mention everybody. Default: administrators, and members in small rooms.
+    mention_all: Option<Permitted>,
+}

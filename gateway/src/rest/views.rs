@@ -6,6 +6,7 @@ use protocol::{
     DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
     current::CurrentMessage,
     entry::{Durability, HistoryAccess, Role, Visibility},
+    moderation::RoomPermissions,
 };
 use serde::{Deserialize, Serialize};
 use store::{
@@ -321,10 +322,14 @@ pub(crate) struct RoomView {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     encrypted: bool,
-    /// Whether an administrator of the server has made it read-only. Absent otherwise.
+    /// Whether it is read-only. Absent otherwise.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     archived: bool,
+    /// Who may do what, as far as the room has decided that. Absent otherwise.
+    #[serde(skip_serializing_if = "RoomPermissions::are_default")]
+    #[schema(required = false, value_type = schema::RoomPermissions)]
+    permissions: RoomPermissions,
 }
 
 impl From<RoomRecord> for RoomView {
@@ -343,6 +348,7 @@ impl From<RoomRecord> for RoomView {
             avatar: room.avatar,
             encrypted: room.encryption.is_some(),
             archived: room.archived,
+            permissions: room.permissions,
         }
     }
 }

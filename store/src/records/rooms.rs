@@ -3,10 +3,11 @@
 use protocol::{
     FileId, InviteId, Millis, RoomId, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, Role, RoomChange, Visibility},
+    moderation::{Permitted, RoomPermissions},
 };
 use serde::{Deserialize, Serialize};
 
-use crate::{bots::is_bot, groups};
+use crate::{StoreError, bots::is_bot, groups};
 
 /// A room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +29,9 @@ pub struct RoomRecord {
     /// Whether it is read-only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub archived: bool,
+    /// Who may do what.
+    #[serde(default, skip_serializing_if = "RoomPermissions::are_default")]
+    pub permissions: RoomPermissions,
     /// Creation time.
     pub created_at: Millis,
     /// The user who created it.
@@ -47,6 +51,16 @@ pub struct RoomRecord {
 }
 
 impl RoomRecord {
+    /// Null in most rooms.
+    pub(crate) fn permissions_column(&self) -> Option<String> {
+        (!self.permissions.are_default()).then(|| serde_json::json!(self.permissions).to_string())
+    }
+
+    pub(crate) fn permissions_from_column(json: Option<String>) -> Result<RoomPermissions, StoreError> {
+        serde_json::from_str(json.as_deref().unwrap_or("{}"))
+            .map_err(|error| StoreError::Corrupt(format!("the permissions of a room: {error}")))
+    }
+
     /// Applies a room entry.
     pub fn apply(&mut self, change: &RoomChange) {
         if let Some(name) = &change.name {
@@ -125,6 +139,11 @@ impl MemberRecord {
     /// Whether this member may administer the room. A bot never may, whatever its role.
     pub fn administers(&self) -> bool {
         self.is_joined() && self.role >= Role::Admin && !is_bot(self.user)
+    }
+
+    /// Whether this member may do what only administrators may by default, such as pinning.
+    pub fn is_among(&self, permitted: Permitted) -> bool {
+        self.administers() || (permitted == Permitted::Members && self.is_joined() && !is_bot(self.user))
     }
 
     /// The membership of a user's bot as it counts for reading and sending: the bot may do no more than its `owner`. A direct room is

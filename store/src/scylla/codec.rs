@@ -160,6 +160,7 @@ pub(super) struct RoomRow {
     avatar: Option<Vec<u8>>,
     encryption: Option<String>,
     archived: Option<bool>,
+    permissions: Option<String>,
 }
 
 impl Decode for RoomRecord {
@@ -176,6 +177,7 @@ impl Decode for RoomRecord {
             topic: row.topic,
             slow_mode_s: small(row.slow_mode_s & !ARCHIVED_BIT)?,
             archived: row.archived == Some(true) || row.slow_mode_s & ARCHIVED_BIT != 0,
+            permissions: Self::permissions_from_column(row.permissions)?,
             created_at: row.created_at.cast_unsigned(),
             created_by: UserId::decode(row.created_by)?,
             joined: row.joined.cast_unsigned(),

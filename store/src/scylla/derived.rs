@@ -8,7 +8,10 @@ use std::{
 };
 
 use protocol::{FileId, RoomId, Seq, entry::Visibility};
-use scylla::{serialize::row::SerializeRow, statement::prepared::PreparedStatement};
+use scylla::{
+    serialize::{row::SerializeRow, value::SerializeValue},
+    statement::prepared::PreparedStatement,
+};
 use tokio::{sync::Notify, time::timeout};
 
 use super::{
@@ -262,24 +265,26 @@ impl Core {
         self.put_topic(record).await?;
         let is_finalised = self.is_finalised.load(Ordering::Relaxed);
         let old_mark = if record.archived && !is_finalised { ARCHIVED_BIT } else { 0 };
-        let values = (
-            id,
-            record.visibility.name(),
-            record.durability.name(),
-            record.history.name(),
+        // The driver takes tuples of at most 16 values.
+        let values: &[&(dyn SerializeValue + Sync)] = &[
+            &id,
+            &record.visibility.name(),
+            &record.durability.name(),
+            &record.history.name(),
             &record.name,
             &record.topic,
-            i64::from(record.slow_mode_s) | old_mark,
-            int(record.created_at),
-            record.created_by.to_bytes(),
-            int(record.joined),
-            record.deleted,
-            int(record.applied_seq),
-            record.avatar.map(FileId::to_bytes),
-            record.encryption_column(),
-            record.archived && is_finalised,
-            int(record.applied_seq),
-        );
+            &(i64::from(record.slow_mode_s) | old_mark),
+            &int(record.created_at),
+            &record.created_by.to_bytes(),
+            &int(record.joined),
+            &record.deleted,
+            &int(record.applied_seq),
+            &record.avatar.map(FileId::to_bytes),
+            &record.encryption_column(),
+            &(record.archived && is_finalised),
+            &record.permissions_column(),
+            &int(record.applied_seq),
+        ];
         self.upsert(&self.statements.put_room, values).await
     }
 

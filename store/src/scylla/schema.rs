@@ -47,6 +47,7 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("account", "state", "text"),
     ("account", "protected", "boolean"),
     ("room", "archived", "boolean"),
+    ("room", "permissions", "text"),
 ];
 
 /// The rows of `schema_version`.

@@ -151,11 +151,11 @@ statements! {
     // Rooms, members and invitations.
     room: Read =
         "SELECT room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, joined, deleted,
-         applied_seq, avatar, encryption, archived FROM {ks}.room WHERE room = ?";
+         applied_seq, avatar, encryption, archived, permissions FROM {ks}.room WHERE room = ?";
     put_room: Upsert =
         "INSERT INTO {ks}.room (room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by,
-         joined, deleted, applied_seq, avatar, encryption, archived)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
+         joined, deleted, applied_seq, avatar, encryption, archived, permissions)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
     erase_room_texts: Upsert = "UPDATE {ks}.room USING TIMESTAMP ? SET name = '', topic = '' WHERE room = ?";
     rooms_of_slot: Read = "SELECT room FROM {ks}.room_index WHERE slot = ? AND room > ? LIMIT ?";
     put_index: Upsert = "INSERT INTO {ks}.room_index (slot, room) VALUES (?, ?) USING TIMESTAMP 1";

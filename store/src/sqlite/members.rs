@@ -26,12 +26,12 @@ use crate::{
 };
 
 const ROOM: &str = "room.room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, \
-                    joined, deleted, applied_seq, room.avatar, encryption, archived";
+                    joined, deleted, applied_seq, room.avatar, encryption, archived, permissions";
 const MEMBER: &str =
     "member.user, member.state, role, muted_until, blocked, joined_seq, changed_seq, member.invite";
 const INVITE: &str = "room, invite, secret_hash, created_by, created_at, expires_at, max_uses, uses, revoked";
 /// Number of columns in [`ROOM`]. Those of [`MEMBER`] follow them in joined rows.
-const ROOM_COLUMNS: usize = 15;
+const ROOM_COLUMNS: usize = 16;
 
 #[async_trait]
 impl Members for SqliteStore {
@@ -266,6 +266,7 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         topic: row.value(5)?,
         slow_mode_s: row.value(6)?,
         archived: row.value(14)?,
+        permissions: RoomRecord::permissions_from_column(row.value(15)?)?,
         created_at: row.number(7)?,
         created_by: codec::user_id(row, 8)?,
         joined: row.number(9)?,
@@ -357,13 +358,14 @@ pub(super) fn put_derived(
 fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), SqliteError> {
     let mut upsert = db.prepare_cached(
         "INSERT INTO room (room, visibility, durability, history, name, name_key, topic, slow_mode_s, created_at,
-             created_by, joined, deleted, applied_seq, avatar, encryption, archived)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)
+             created_by, joined, deleted, applied_seq, avatar, encryption, archived, permissions)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17)
          ON CONFLICT DO UPDATE SET visibility = excluded.visibility, durability = excluded.durability,
              history = excluded.history, name = excluded.name, name_key = excluded.name_key, topic = excluded.topic,
              slow_mode_s = excluded.slow_mode_s, created_at = excluded.created_at, created_by = excluded.created_by,
              joined = excluded.joined, deleted = excluded.deleted, applied_seq = excluded.applied_seq,
-             avatar = excluded.avatar, encryption = excluded.encryption, archived = excluded.archived
+             avatar = excluded.avatar, encryption = excluded.encryption, archived = excluded.archived,
+             permissions = excluded.permissions
          WHERE excluded.applied_seq > applied_seq OR (excluded.applied_seq = applied_seq AND NOT deleted)",
     )?;
     upsert.execute(params![
@@ -383,6 +385,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
         record.avatar.map(FileId::to_bytes),
         record.encryption_column(),
         record.archived,
+        record.permissions_column(),
     ])?;
     Ok(())
 }

@@ -102,6 +102,7 @@ fn room() -> RoomRecord {
         topic: "Größere Beete".to_owned(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: NOW,
         created_by: FAY,
         joined: 1,

@@ -127,6 +127,7 @@ fn rooms() -> [RoomRecord; 4] {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: NOW,
         created_by: ADA,
         joined: 2,

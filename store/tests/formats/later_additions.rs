@@ -50,6 +50,7 @@ fn rooms() -> [RoomRecord; 2] {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: NOW,
         created_by: IDA,
         joined: 2,

@@ -111,6 +111,7 @@ pub(crate) fn record(room: RoomId, name: &str) -> RoomRecord {
         topic: String::new(),
         slow_mode_s: 0,
         archived: false,
+        permissions: Default::default(),
         created_at: 1_000,
         created_by: ALICE,
         joined: 0,

@@ -136,9 +136,9 @@ impl RoomState {
         }
     }
 
-    /// The user for whom an entry counts in slow mode; `None` if the entry is exempt. A bot's entries count for its owner, and the
-    /// answer to a command for the user who has run it. A streamed message has counted when it was started.
-    pub(super) fn slow_mode_subject(&self, entry: &NewEntry) -> Option<UserId> {
+    /// The user for whom an entry counts in slow mode and in an announcement room; `None` if the entry is exempt. A bot's entries count for
+    /// its owner, and the answer to a command for the user who has run it. A streamed message has counted when it was started.
+    pub(super) fn limited_author(&self, entry: &NewEntry) -> Option<UserId> {
         let is_limited = |user: &UserId| self.limited_member(*user).role < Role::Admin;
         let author = Some(entry.user).filter(is_limited).filter(|_| !self.is_unfinished(entry.writer))?;
         if self.is_room_bot(author) {

@@ -4,6 +4,7 @@ use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, UserId, WriterId,
     encryption::{COMMIT, CommitEntry, KEYS_CHANGED},
     entry::{Membership, MembershipChange, Role, RoomChange, Visibility},
+    moderation::PermissionsEntry,
 };
 use store::{
     members::{MemberRecord, MemberState, RoomRecord},
@@ -50,6 +51,7 @@ impl RoomState {
             topic: new.topic.clone(),
             slow_mode_s: 0,
             archived: false,
+            permissions: Default::default(),
             created_at: now,
             created_by: new.by,
             joined: 0,
@@ -166,6 +168,7 @@ impl RoomState {
             | RoomCommand::SetAvatar(_)
             | RoomCommand::Commit { .. }
             | RoomCommand::KeysChanged
+            | RoomCommand::SetPermissions(_)
             | RoomCommand::Administer(_) => None,
         }
     }
@@ -210,6 +213,12 @@ impl RoomState {
                 let change =
                     RoomChange { name, topic, visibility, history, slow_mode_s, ..RoomChange::default() };
                 return self.enqueue_room(by, &change, now, trace);
+            }
+            RoomCommand::SetPermissions(change) => {
+                let Some(record) = &mut self.record else { return };
+                record.permissions = change.applied_to(record.permissions);
+                let body = to_body(&PermissionsEntry { permissions: record.permissions });
+                return self.enqueue_room_with_body(by, &RoomChange::default(), body, now, trace);
             }
             RoomCommand::SetAvatar(avatar) => {
                 let change = RoomChange { avatar: Some(avatar), ..RoomChange::default() };

@@ -6,8 +6,9 @@ use protocol::{
     files::{MAX_FILES, has_too_many_files},
     limits,
     mentions::{self, Mentions},
-    moderation,
+    moderation::{self, Permitted},
     server::Ack,
+    threads::ThreadReply,
 };
 use store::{
     StoreError,
@@ -180,7 +181,8 @@ impl RoomState {
         // Only the REST API creates these, with bodies of its own. A client could hide text in them from an erasure.
         let moderates = matches!(send.reply, ReplyTo::Request(_))
             && moderation::is_for_administrators(&entry.kind)
-            && member.administers();
+            && (member.administers()
+                || (entry.kind.as_str() == moderation::PINS && member.is_among(record.permissions.pin)));
         if !entry.kind.is_sendable() && !moderates {
             return Err(Refusal::new(ErrorCode::Unsupported, "clients can't send entries of this kind"));
         }
@@ -193,7 +195,8 @@ impl RoomState {
         encryption::check_body(entry, record)?;
         self.check_trusted(send)?;
         self.check_command_claim(entry, now)?;
-        self.check_mentions(entry, &member)?;
+        self.check_posting(record, entry)?;
+        self.check_mentions(record, entry, &member)?;
         if has_too_many_files(&entry.kind, &entry.body) {
             return Err(Refusal::new(ErrorCode::Invalid, format!("a message has at most {MAX_FILES} files")));
         }
@@ -219,7 +222,26 @@ impl RoomState {
         }
     }
 
-    fn check_mentions(&self, entry: &NewEntry, member: &MemberRecord) -> Result<(), Refusal> {
+    /// In an announcement room, members still react, and reply in threads.
+    fn check_posting(&self, record: &RoomRecord, entry: &NewEntry) -> Result<(), Refusal> {
+        if record.permissions.post == Permitted::Admins
+            && ThreadReply::is_room_message(&entry.kind, entry.target, Some(&entry.body))
+            && self.limited_author(entry).is_some()
+        {
+            return Err(Refusal::new(
+                ErrorCode::Forbidden,
+                "only administrators may post here: reply in a thread",
+            ));
+        }
+        Ok(())
+    }
+
+    fn check_mentions(
+        &self,
+        record: &RoomRecord,
+        entry: &NewEntry,
+        member: &MemberRecord,
+    ) -> Result<(), Refusal> {
         let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else { return Ok(()) };
         if mentioned.users.len() > mentions::MAX_USERS {
             return Err(Refusal::new(
@@ -227,8 +249,12 @@ impl RoomState {
                 format!("a message mentions at most {} users", mentions::MAX_USERS),
             ));
         }
-        let is_large = || self.joined_people().nth(mentions::FREE_ROOM_MEMBERS as usize).is_some();
-        if mentioned.room && member.role < Role::Admin && is_large() {
+        let is_reserved = || match record.permissions.mention_all {
+            Permitted::Default => self.joined_people().nth(mentions::FREE_ROOM_MEMBERS as usize).is_some(),
+            Permitted::Members => false,
+            Permitted::Admins => true,
+        };
+        if mentioned.room && member.role < Role::Admin && is_reserved() {
             return Err(Refusal::new(ErrorCode::Forbidden, "only administrators may mention everybody here"));
         }
         Ok(())
@@ -276,7 +302,7 @@ impl RoomState {
 
     pub(super) fn count_for_slow_mode(&mut self, entry: &NewEntry) {
         if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
-            && let Some(user) = self.slow_mode_subject(entry)
+            && let Some(user) = self.limited_author(entry)
         {
             self.last_sent.insert(user, self.uptime);
         }
@@ -287,7 +313,7 @@ impl RoomState {
         if pause == 0 {
             return Ok(());
         }
-        let Some(last) = self.slow_mode_subject(entry).and_then(|user| self.last_sent.get(&user)) else {
+        let Some(last) = self.limited_author(entry).and_then(|user| self.last_sent.get(&user)) else {
             return Ok(());
         };
         let passed = self.uptime.saturating_sub(*last).as_millis() as Millis;

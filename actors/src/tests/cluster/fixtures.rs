@@ -12,6 +12,7 @@ use protocol::{
     client::{HistoryFrom, PresenceStatus},
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Mask, Role, Visibility},
+    moderation::Permitted,
     server::{Ack, Page},
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -23,7 +24,7 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
-    messages::{AdminCommand, NewEntry, NewRoom, RetentionOutcome, RoomCommand},
+    messages::{AdminCommand, NewEntry, NewRoom, PermissionChange, RetentionOutcome, RoomCommand},
     peers::PeerId,
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
@@ -352,6 +353,8 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("feed room changed", PeerMessage::FeedRoomChanged { room }),
         ("watch feed", PeerMessage::WatchFeed { backend: 7 }),
         ("streamed", PeerMessage::Streamed { room, epoch: 3, head: 4, update: b"{}" }),
+        ("receipt consent", PeerMessage::ReceiptConsent { user: RawId(ANN) }),
+        ("read receipt", PeerMessage::ReadReceipt { to: RawId(ANN), room, user: RawId(BOB), seq: 4 }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
@@ -406,6 +409,7 @@ fn room_record() -> RoomRecord {
         topic: "twigs".into(),
         slow_mode_s: 11,
         archived: false,
+        permissions: Default::default(),
         created_at: 12,
         created_by: ANN,
         joined: 13,
@@ -514,6 +518,17 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
                 history: None,
                 slow_mode_s: None,
             }),
+        ),
+        ("announce", administer(AdminCommand::Announce)),
+        ("assign", administer(AdminCommand::Assign(BOB))),
+        (
+            "set permissions",
+            command(RoomCommand::SetPermissions(PermissionChange {
+                post: Some(Permitted::Admins),
+                pin: Some(Permitted::Members),
+                invite: Some(Permitted::Default),
+                mention_all: None,
+            })),
         ),
         ("admit", administer(AdminCommand::Admit)),
         ("add", administer(AdminCommand::Add(BOB))),

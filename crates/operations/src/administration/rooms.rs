@@ -39,7 +39,7 @@ pub struct RoomSummary {
     pub retention: Option<RetentionPolicy>,
 }
 
-/// Marks a room that an administrator has archived, so that the backend which owns it can't reopen it.
+/// Marks a room that an administrator has archived, so that its owner or its backend can't reopen it.
 #[derive(Clone, Serialize, Deserialize)]
 struct ArchiveLock {
     room: RoomId,

@@ -2,10 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
-use actors::rooms::{AdminCommand, RoomCommand, is_group};
+use actors::rooms::{AdminCommand, PermissionChange, RoomCommand, is_group};
 use protocol::{
     Millis, RoomId, UserId,
     entry::{HistoryAccess, Role, Visibility},
+    moderation::RoomPermissions,
 };
 use store::{
     Store,
@@ -105,6 +106,16 @@ impl Comparison<'_> {
                 RoomCommand::Update { name: None, topic: None, visibility, history, slow_mode_s: None };
             self.command("restricted_rooms", room, owner, hide).await?;
         }
+        if later.permissions != record.permissions {
+            let RoomPermissions { post, pin, invite, mention_all, .. } = later.permissions;
+            let change = PermissionChange {
+                post: Some(post),
+                pin: Some(pin),
+                invite: Some(invite),
+                mention_all: Some(mention_all),
+            };
+            self.command("room_permissions", room, owner, RoomCommand::SetPermissions(change)).await?;
+        }
         // The owner last, who may have left an empty room.
         let (owners, others): (Vec<_>, Vec<_>) =
             members.into_iter().partition(|(member, _)| member.user == owner);
@@ -112,6 +123,7 @@ impl Comparison<'_> {
             self.restrict(room, owner, &member, &later).await?;
         }
         self.mirror("archive_locks", store::kinds::Kind::ArchiveLock, (room.as_u128(), 0)).await?;
+        self.mirror("archive_locks", store::kinds::Kind::OwnArchival, (room.as_u128(), 0)).await?;
         if later.archived && !record.archived {
             self.administer("archived_rooms", room, AdminCommand::SetArchived(true)).await?;
         }

@@ -79,6 +79,9 @@ impl Check<'_> {
             }
             Permission::Read => self.room(RoomAccess::may_read).await?,
             Permission::Send => self.room(|access| access.may_send(rest.clock.now())).await?,
+            Permission::Admin if let Some(permission) = self.access.room_permission => {
+                self.room(|access| access.is_permitted(permission, rest.clock.now())).await?;
+            }
             Permission::Admin => self.room(RoomAccess::may_administer).await?,
             Permission::Owner => {
                 self.room(|access| {

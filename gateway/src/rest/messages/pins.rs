@@ -30,8 +30,8 @@ const ATTEMPTS: usize = 5;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(pin), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(unpin), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(pin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
+        .add(routes!(unpin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
 }
 
 /// The pinned messages of a room.

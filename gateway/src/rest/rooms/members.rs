@@ -38,7 +38,7 @@ pub(super) fn routes() -> Routes {
         .add(routes!(join), Access::of(Permission::Enter).deferred().for_bots(&[Scope::Join]))
         .add(routes!(leave), Access::of(Permission::Leave).deferred().for_bots(&[Scope::Join]))
         .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(invite), Access::of(Permission::Admin))
+        .add(routes!(invite), Access::of(Permission::Admin).or_members(|room| room.invite))
         .add(routes!(kick), Access::of(Permission::Admin).deferred().for_restricted())
         .add(routes!(ban), Access::of(Permission::Admin).deferred().for_restricted())
         .add(routes!(unban), Access::of(Permission::Admin).deferred().for_restricted())

@@ -137,6 +137,7 @@ impl Database {
             topic: String::new(),
             slow_mode_s: 0,
             archived: false,
+            permissions: Default::default(),
             created_at: at,
             created_by: AUTHOR,
             joined: room.members(people).len() as u64,

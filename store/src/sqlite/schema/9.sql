@@ -7,6 +7,9 @@ ALTER TABLE account ADD COLUMN protected INTEGER;
 ALTER TABLE room ADD COLUMN archived INTEGER NOT NULL DEFAULT 0;
 UPDATE room SET archived = 1, slow_mode_s = slow_mode_s - (1 << 30) WHERE slow_mode_s & (1 << 30);
 
+-- JSON; null if the room has decided nothing.
+ALTER TABLE room ADD COLUMN permissions TEXT;
+
 -- Where the entries in a bucket of the log are shown, up to `upto`.
 CREATE TABLE timeline_bucket (
     room BLOB NOT NULL,

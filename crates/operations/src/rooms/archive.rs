@@ -1,0 +1,63 @@
+//! Members archive a room and reopen it, but never one that an administrator of the server has archived.
+
+use actors::rooms::{AdminCommand, is_group};
+use protocol::{ErrorCode, RoomId, entry::Visibility};
+use serde::{Deserialize, Serialize};
+use store::{backends::BackendId, documents::Record, kinds::Kind, updates::require_finalised};
+
+use crate::{Error, Operations, SignedIn, access::RoomAccess, audit::Action};
+
+/// Marks a room that a member has archived at some time. Rooms that administrators archived with version 0.2.0 have no lock, and are
+/// recognised by the lack of this mark.
+#[derive(Clone, Serialize, Deserialize)]
+struct OwnArchival {
+    room: RoomId,
+}
+
+impl Record for OwnArchival {
+    const KIND: Kind = Kind::OwnArchival;
+
+    fn key(&self) -> (u128, u128) {
+        (self.room.as_u128(), 0)
+    }
+}
+
+impl Operations {
+    /// Makes a room read-only or writable again, for a caller whose right to do so has been checked.
+    pub async fn archive_as_member(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        archived: bool,
+    ) -> Result<(), Error> {
+        let (room, mark) = (access.id(), OwnArchival { room: access.id() });
+        if access.room.visibility == Visibility::Direct || is_group(room) {
+            return Err(Error::new(
+                ErrorCode::Forbidden,
+                "direct rooms and group conversations can't be archived",
+            ));
+        }
+        require_finalised(&*self.store, "archiving a room").await?;
+        if access.room.archived == archived {
+            return Ok(());
+        }
+        if archived {
+            self.records().create(&mark).await?;
+        } else {
+            self.require_no_archive_lock(room).await?;
+            // A backend archives its rooms without a mark.
+            if BackendId::of_room(room).is_none()
+                && self.records::<OwnArchival>().get(mark.key()).await?.is_none()
+            {
+                return Err(Error::new(
+                    ErrorCode::Forbidden,
+                    "an administrator of the server has archived this room",
+                ));
+            }
+        }
+        self.rooms.administer(room, caller.user, AdminCommand::SetArchived(archived)).await?;
+        self.audit(caller.action(if archived { Action::RoomArchived } else { Action::RoomUnarchived }, room))
+            .await;
+        Ok(())
+    }
+}
