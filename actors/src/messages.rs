@@ -195,6 +195,8 @@ pub enum AdminCommand {
     SetArchived(bool),
     /// Delete the room.
     Delete,
+    /// Add a `room` entry that changes nothing, on which clients read the room again. Version 0.2.0 does not know this command.
+    Announce,
 }
 
 /// Messages and replies that a room has just committed, for those who notify users who are not connected.

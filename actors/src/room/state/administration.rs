@@ -33,7 +33,7 @@ impl RoomState {
             AdminCommand::Remove(user) => self.may_remove(user),
             AdminCommand::SetRole { user, role } => self.may_set_role(user, role),
             AdminCommand::SetArchived(archived) => Ok(record.archived != archived),
-            AdminCommand::Delete => Ok(true),
+            AdminCommand::Announce | AdminCommand::Delete => Ok(true),
         }
     }
 
@@ -93,6 +93,7 @@ impl RoomState {
                 let body = to_body(&Archival { archived });
                 return self.enqueue_room_with_body(by, &RoomChange::default(), body, now, trace);
             }
+            AdminCommand::Announce => return self.enqueue_room(by, &RoomChange::default(), now, trace),
             AdminCommand::Delete => {
                 return self.enqueue_room(
                     by,

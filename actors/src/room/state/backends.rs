@@ -68,13 +68,15 @@ impl RoomState {
     }
 
     /// Refuses an edit that would put other words beside the backend's `trusted`. Released clients keep that field through edits, so
-    /// removing it would not protect their users.
+    /// removing it would not protect their users. Deleting the backend's edit would bring back an earlier value.
     pub(super) fn check_trusted_target(
         &self,
         send: &SendRequest,
         target: TargetEntry,
     ) -> Result<(), Refusal> {
-        if send.entry.kind == Kind::Edit && target.has_trusted && !self.may_write_trusted(send) {
+        let changes_message =
+            send.entry.kind == Kind::Edit || (send.entry.kind == Kind::Deletion && !target.is_message);
+        if changes_message && target.has_trusted && !self.may_write_trusted(send) {
             return Err(Refusal::new(
                 ErrorCode::Forbidden,
                 "only the backend can edit a message with `trusted`",

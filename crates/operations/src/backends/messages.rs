@@ -217,16 +217,15 @@ impl Operations {
 
 /// The body of the edit that follows the `newest` version of a message; `None` if nothing would change.
 fn edited(backend: &Backend, newest: &Entry, change: MessageChange) -> Result<Option<Body>, Error> {
-    if newest.from != backend.id.system_user() {
-        if BackendId::of_user(newest.from) != Some(backend.id) {
-            return Err(Error::new(ErrorCode::Forbidden, "its author is no user of this backend"));
-        }
-        // The author's next edit would bring back the first value.
-        if change.own.trusted.is_some() {
-            return Err(Error::field("trusted", "can be changed only in system messages"));
-        }
+    let is_system = newest.from == backend.id.system_user();
+    if !is_system && BackendId::of_user(newest.from) != Some(backend.id) {
+        return Err(Error::new(ErrorCode::Forbidden, "its author is no user of this backend"));
     }
     let mut before: DataObject = newest.body.as_ref().and_then(|body| body.parse().ok()).unwrap_or_default();
+    // The author can edit all other messages, and could put other words beside it.
+    if change.own.trusted.is_some() && !is_system && !before.contains_key(TRUSTED) {
+        return Err(Error::field("trusted", "can't be added to a user's message that was sent without it"));
+    }
     before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
     let after = changed(before.clone(), change);
     (after != before).then(|| to_body(after)).transpose()

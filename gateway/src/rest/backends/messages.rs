@@ -79,7 +79,7 @@ struct BackendEdit {
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
-    /// Your data that only the backend can write. Only in system messages.
+    /// Your data that only the backend can write. In a user's message, only if that was sent with `trusted`.
     #[schema(value_type = Option<Object>)]
     trusted: Option<DataObject>,
 }
