@@ -197,6 +197,8 @@ pub enum AdminCommand {
     Delete,
     /// Add a `room` entry that changes nothing, on which clients read the room again. Version 0.2.0 does not know this command.
     Announce,
+    /// Make a user a member, for whom earlier messages are unread. For a backend and its staff. Version 0.2.0 does not know this command.
+    Assign(UserId),
 }
 
 /// Messages and replies that a room has just committed, for those who notify users who are not connected.

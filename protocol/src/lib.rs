@@ -51,6 +51,7 @@ pub mod server;
 pub mod streamed;
 pub mod threads;
 pub mod timeline;
+pub mod unread;
 mod value;
 
 pub use client::ClientFrame;

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use protocol::{Entry, RoomId, Seq, UserId, threads::ThreadReply};
+use protocol::{Entry, RoomId, Seq, UserId, threads::ThreadReply, unread::marks_read};
 
 use crate::{Store, StoreError, openings::first_for_member, threads::FollowedThread};
 
@@ -55,7 +55,7 @@ impl<'a> ReadState<'a> {
     /// Moves the room's mark to this entry if it is the member's own message there. The store derives that mark a moment later.
     pub fn note_author(&mut self, entry: &Entry) {
         let is_own = entry.from == self.user && entry.body.is_some();
-        if is_own && ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
+        if is_own && marks_read(&entry.kind, entry.target, entry.body.as_ref()) {
             self.mark = self.mark.max(entry.seq);
         }
     }

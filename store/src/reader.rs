@@ -185,7 +185,7 @@ impl StateReplay {
             let member =
                 self.members.entry(change.user).or_insert_with(|| MemberRecord::non_member(change.user));
             if member.changed_seq < row.seq {
-                member.apply(&change, row.seq);
+                member.apply_entry(&change, body, row.seq);
             }
             if let Some(record) = &mut self.record {
                 record.apply_membership(change.change, row.seq);

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
-use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, threads::ThreadReply};
+use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, unread::marks_read};
 use ractor::ActorRef;
 use store::{
     backends::BackendId,
@@ -178,7 +178,7 @@ impl RoomActor {
     /// Has authors told that they have read these entries, and followers of replies in their threads.
     fn tell_users(&self, entries: &[Entry], derived_upto: Seq) {
         for entry in entries {
-            if ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
+            if marks_read(&entry.kind, entry.target, entry.body.as_ref()) {
                 self.context.author_marks.sent(entry.from, self.id, entry.seq, derived_upto);
             }
             self.context.threads.sent(self.id, entry);

@@ -1,9 +1,10 @@
 //! A room and its members, as of one entry of the log.
 
 use protocol::{
-    FileId, InviteId, Millis, RoomId, Seq, UserId,
+    Body, FileId, InviteId, Millis, RoomId, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, Role, RoomChange, Visibility},
     moderation::{Permitted, RoomPermissions},
+    unread::joins_with_unread,
 };
 use serde::{Deserialize, Serialize};
 
@@ -127,7 +128,7 @@ pub struct MemberRecord {
     pub muted_until: Option<Millis>,
     /// In a direct room: the other user has blocked this one.
     pub blocked: bool,
-    /// The entry with which the user joined last; 0 if never.
+    /// The entry from which the user counts as a member: that with which they joined last, or [`Self::FROM_START`]. 0 if never.
     pub joined_seq: Seq,
     /// The entry that led to this state.
     pub changed_seq: Seq,
@@ -136,6 +137,9 @@ pub struct MemberRecord {
 }
 
 impl MemberRecord {
+    /// The `joined_seq` of a member who was added with earlier messages unread. The first entry of a log is never a membership.
+    pub const FROM_START: Seq = 1;
+
     /// Whether this member may administer the room. A bot never may, whatever its role.
     pub fn administers(&self) -> bool {
         self.is_joined() && self.role >= Role::Admin && !is_bot(self.user)
@@ -195,6 +199,14 @@ impl MemberRecord {
     /// one sees when they are online or typing.
     pub fn has_accepted(&self) -> bool {
         self.is_joined() && self.role == Role::Owner
+    }
+
+    /// As [`Self::apply`], for a `body` that may say more than `change`.
+    pub fn apply_entry(&mut self, change: &MembershipChange, body: &Body, seq: Seq) {
+        self.apply(change, seq);
+        if joins_with_unread(body) {
+            self.joined_seq = Self::FROM_START;
+        }
     }
 
     /// Applies the membership entry `seq`.

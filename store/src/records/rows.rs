@@ -2,7 +2,7 @@
 
 use protocol::{
     Body, Kind, Millis, Seq, UserId, WriterId, encryption::changes_keys, mentions::Mentions,
-    moderation::PINS, threads::ThreadReply,
+    moderation::PINS, threads::ThreadReply, unread::marks_read,
 };
 
 use crate::StoreError;
@@ -116,7 +116,8 @@ impl Row {
     /// they were. A reply without its body may have been in a thread.
     pub fn author_mark(&self) -> Option<AuthorMark> {
         let is_known = self.counts.is_some() && (self.body.is_some() || self.kind == Kind::Message);
-        (is_known && self.is_room_message()).then_some(AuthorMark { user: self.from, seq: self.seq })
+        (is_known && marks_read(&self.kind, self.target, self.body.as_ref()))
+            .then_some(AuthorMark { user: self.from, seq: self.seq })
     }
 
     /// The deletion that this row describes, if it is one.

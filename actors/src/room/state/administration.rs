@@ -4,6 +4,7 @@ use protocol::{
     ErrorCode, Kind, Millis, Seq, UserId,
     entry::{Durability, Membership, MembershipChange, Role, RoomChange},
     moderation::{Archival, BY_ADMINISTRATOR},
+    unread::UNREAD,
 };
 use serde_json::json;
 use store::{
@@ -29,7 +30,7 @@ impl RoomState {
         match command {
             AdminCommand::Admit if self.member(by).is_known() => Ok(false),
             AdminCommand::Admit => self.may_add(record, by),
-            AdminCommand::Add(user) => self.may_add(record, user),
+            AdminCommand::Assign(user) | AdminCommand::Add(user) => self.may_add(record, user),
             AdminCommand::Remove(user) => self.may_remove(user),
             AdminCommand::SetRole { user, role } => self.may_set_role(user, role),
             AdminCommand::SetArchived(archived) => Ok(record.archived != archived),
@@ -85,7 +86,7 @@ impl RoomState {
             AdminCommand::Admit => {
                 return self.enqueue_member(by, &change(by, Membership::Joined, None), now, trace);
             }
-            AdminCommand::Add(user) => change(user, Membership::Joined, None),
+            AdminCommand::Assign(user) | AdminCommand::Add(user) => change(user, Membership::Joined, None),
             AdminCommand::Remove(user) => change(user, Membership::Kicked, None),
             AdminCommand::SetRole { user, role } => change(user, Membership::Role, Some(role)),
             AdminCommand::SetArchived(archived) => {
@@ -104,8 +105,11 @@ impl RoomState {
             }
         };
         let mut fields = json!(change);
-        // A backend owns its rooms, so its changes are ordinary ones.
-        if !is_system_user(by) {
+        if matches!(command, AdminCommand::Assign(_)) {
+            fields[UNREAD] = true.into();
+        } else if !is_system_user(by) {
+            // A backend owns its rooms, so its changes are ordinary ones.
+
             fields[BY_ADMINISTRATOR] = true.into();
         }
         self.enqueue_member_with_body(by, &change, to_body(&fields), now, trace);

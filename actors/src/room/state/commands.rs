@@ -295,7 +295,7 @@ impl RoomState {
     ) {
         let mut member = self.member(change.user);
         let (was_in, invitation) = (member.is_joined(), invitation_of(&member));
-        member.apply(change, self.last_log_seq + 1);
+        member.apply_entry(change, &body, self.last_log_seq + 1);
         self.members.insert(change.user, member);
         if matches!(member.state, MemberState::Kicked | MemberState::Banned) {
             self.removed_at.insert(change.user, now);

@@ -10,7 +10,7 @@ use store::{
     StoreError,
     inbox::InboxUpdate,
     log::Row,
-    members::{MemberState, RoomRecord},
+    members::{MemberRecord, MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
 
@@ -121,10 +121,11 @@ impl RoomState {
         delivery.acks.extend(waiting.replies.into_iter().map(|reply| (reply, ack)));
         if let Some(change) = waiting.change {
             if let Some(member) = change.member {
+                let is_assigned = member.is_joined() && member.joined_seq == MemberRecord::FROM_START;
                 after.push(RoomOutput::MembershipChanged {
                     user: member.user,
                     state: member.state,
-                    head: waiting.seq,
+                    head: if is_assigned { member.joined_seq } else { waiting.seq },
                 });
             }
             // Invited users get no entries. When their invitation is announced again, their clients request the room.

@@ -28,7 +28,12 @@ use protocol::{
     ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId,
     server::{Head, Heads, ReadMark, ThreadHead, Totals},
 };
-use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
+use store::{
+    backends::BackendId,
+    log::LogCounts,
+    members::{MemberRecord, MemberState},
+    unread::DeletedMessages,
+};
 
 use self::{
     latest::Fetch,
@@ -426,6 +431,13 @@ impl UnreadState {
         head: Seq,
         out: &mut Vec<Output>,
     ) {
+        if state == MemberState::Joined
+            && head == MemberRecord::FROM_START
+            && BackendId::of_room(room).is_some()
+        {
+            // Only the store knows how much such a member has read before.
+            return self.outdate_user(user);
+        }
         if !self.is_alone {
             // Two owners of a room may tell of their changes in any order. The store knows the last one.
             self.outdate_user(user);

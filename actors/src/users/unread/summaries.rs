@@ -20,7 +20,7 @@ use futures_util::{
 use protocol::{
     Entry, Kind, RoomId, Seq, UserId,
     entry::{Durability, RoomChange},
-    threads::ThreadReply,
+    unread::marks_read,
 };
 use store::{
     Store, StoreError,
@@ -123,8 +123,7 @@ impl Summaries {
         if !self.is_enabled {
             return;
         }
-        let is_message =
-            |entry: &&Entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref());
+        let moves_mark = |entry: &&Entry| marks_read(&entry.kind, entry.target, entry.body.as_ref());
         let author = |entry: &Entry| AuthorMark { user: entry.from, seq: entry.seq };
         let cache = &mut self.state().cache;
         match (durability, update.head.totals) {
@@ -134,7 +133,7 @@ impl Summaries {
                     head: update.head.seq,
                     total,
                     deleted: update.deletions.messages.iter().copied().collect(),
-                    authors: entries.iter().filter(is_message).map(author).collect(),
+                    authors: entries.iter().filter(moves_mark).map(author).collect(),
                 });
             }
             (Durability::Durable, _) => cache.unsettle(room),

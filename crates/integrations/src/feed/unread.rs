@@ -9,7 +9,9 @@ use std::{
 
 use actors::ChangedRooms;
 use futures_util::{StreamExt, stream};
-use protocol::{Entry, Millis, RoomId, Seq, UserId};
+use protocol::{
+    Entry, Kind, Millis, RoomId, Seq, UserId, entry::MembershipChange, unread::joins_with_unread,
+};
 use store::{
     StoreError,
     backends::{Backend, BackendId},
@@ -140,16 +142,22 @@ async fn check(parts: &OutgoingParts, feed: &FeedRoom, delay: Millis) -> Result<
     let (store, room, now) = (&*parts.store, feed.room, parts.clock.now());
     let is_there = store.room(room).await?.is_some_and(|room| !room.deleted);
     let log = Readable::unrestricted(store, room).await?.filter(|_| is_there);
-    let (newest, waiting) = match log {
-        Some(log) => newest_message(log, feed, now.saturating_sub(delay)).await?,
-        None => (None, None),
+    let Unchecked { newest, waiting, assigned } = match log {
+        Some(log) => read_unchecked(log, feed, now.saturating_sub(delay)).await?,
+        None => Unchecked::default(),
     };
     let mut items = Vec::new();
     if let Some((log, newest)) = log.zip(newest) {
-        let after = feed.checked;
-        let notified = notified_members(Search { store, log, after, upto: newest.seq, now }).await?;
-        let item = |(user, upto)| FeedItem { room, id: feed.id.clone(), after, upto, unread_by: Some(user) };
-        items.extend(notified.into_iter().map(item));
+        let item =
+            |after, (user, upto)| FeedItem { room, id: feed.id.clone(), after, upto, unread_by: Some(user) };
+        for (after, are_assigned) in [(feed.checked, false), (0, true)] {
+            if !are_assigned || !assigned.is_empty() {
+                let search = Search { store, log, after, upto: newest.seq, now };
+                let notified =
+                    notified_members(search, |user| assigned.contains(&user) == are_assigned).await?;
+                items.extend(notified.into_iter().map(|found| item(after, found)));
+            }
+        }
     }
     let checked = (feed.checked, waiting.as_ref().map_or(feed.upto, |message| message.seq - 1));
     let pause = |message: Entry| {
@@ -158,33 +166,51 @@ async fn check(parts: &OutgoingParts, feed: &FeedRoom, delay: Millis) -> Result<
     Ok(Check { checked, again: waiting.map(pause).map(Duration::from_millis), items })
 }
 
-/// The newest unchecked message up to a time, and the first one after it.
-async fn newest_message(
-    log: Readable<'_>,
-    feed: &FeedRoom,
-    until: Millis,
-) -> Result<(Option<Entry>, Option<Entry>), StoreError> {
-    let (mut newest, mut after) = (None, feed.checked);
+/// The messages and assignments of a room that are not checked yet.
+#[derive(Default)]
+struct Unchecked {
+    /// The newest one that is old enough.
+    newest: Option<Entry>,
+    /// The first one that is not.
+    waiting: Option<Entry>,
+    /// The users who were added with earlier messages unread, up to `newest`.
+    assigned: HashSet<UserId>,
+}
+
+async fn read_unchecked(log: Readable<'_>, feed: &FeedRoom, until: Millis) -> Result<Unchecked, StoreError> {
+    let (mut found, mut after) = (Unchecked::default(), feed.checked);
     loop {
         let entries = log.range(after, feed.upto, PAGE).await?;
-        let Some(last) = entries.last() else { return Ok((newest, None)) };
+        let Some(last) = entries.last() else { return Ok(found) };
         after = last.seq;
-        for message in entries.into_iter().filter(|entry| entry.kind.is_message() && entry.body.is_some()) {
-            if message.at > until {
-                return Ok((newest, Some(message)));
+        let counts =
+            |entry: &Entry| (entry.kind.is_message() && entry.body.is_some()) || assigned_by(entry).is_some();
+        for entry in entries.into_iter().filter(counts) {
+            if entry.at > until {
+                return Ok(Unchecked { waiting: Some(entry), ..found });
             }
-            newest = Some(message);
+            found.assigned.extend(assigned_by(&entry));
+            found.newest = Some(entry);
         }
     }
 }
 
+fn assigned_by(entry: &Entry) -> Option<UserId> {
+    let body =
+        entry.body.as_ref().filter(|body| entry.kind == Kind::Membership && joins_with_unread(body))?;
+    body.parse().ok().map(|change: MembershipChange| change.user)
+}
+
 /// The backend's users whom one of these messages notifies, each with the newest such message.
-async fn notified_members(search: Search<'_>) -> Result<Vec<(UserId, Seq)>, StoreError> {
+async fn notified_members(
+    search: Search<'_>,
+    is_wanted: impl Fn(UserId) -> bool,
+) -> Result<Vec<(UserId, Seq)>, StoreError> {
     let (room, mut notified, mut pager) = (search.log.room(), Vec::new(), Pager::default());
     while pager.has_more() {
         let mut members =
             pager.advance(search.store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?);
-        members.retain(|member| BackendId::of_user(member.user).is_some());
+        members.retain(|member| BackendId::of_user(member.user).is_some() && is_wanted(member.user));
         notified.extend(search.run(&members).await?);
     }
     Ok(notified)

@@ -1,17 +1,19 @@
 //! The members of a backend's rooms. They join without an invitation.
 
 use actors::rooms::{AdminCommand, RoomCommand};
-use protocol::{RoomId, entry::Role};
+use protocol::{RoomId, UserId, entry::Role};
 use store::{
     backends::{Backend, ExternalId},
     members::MemberState,
+    updates::require_finalised,
 };
 
 use super::{BackendCaller, users::erased};
 use crate::{audit::Action, context::Operations, error::Error};
 
 impl Operations {
-    /// Makes a user a member, who is created if necessary. Without a `role`, a member keeps theirs.
+    /// Makes a user a member, who is created if necessary. Without a `role`, a member keeps theirs. With `unread`, a new member
+    /// finds earlier messages unread.
     ///
     /// # Errors
     /// `not_found` for the room; `conflict` if the user is banned or erased.
@@ -21,13 +23,14 @@ impl Operations {
         room: &ExternalId,
         user: &ExternalId,
         role: Option<Role>,
+        unread: bool,
     ) -> Result<(), Error> {
         if role == Some(Role::Owner) {
             return Err(Error::field("role", "must be member or admin"));
         }
         let (room, system) = (self.named_room(backend.room(room)).await?.room, backend.id.system_user());
         let user = self.create_user(backend, user, None).await?.ok_or_else(erased)?.user;
-        self.rooms.administer(room, system, AdminCommand::Add(user)).await?;
+        self.add_to_backend_room(room, system, user, unread).await?;
         if let Some(role) = role {
             self.rooms.administer(room, system, AdminCommand::SetRole { user, role }).await?;
         }
@@ -64,6 +67,20 @@ impl Operations {
         self.rooms.command(room, caller.id.system_user(), command).await?;
         self.audit(caller.principal().action(action, user).with_detail(room)).await;
         Ok(())
+    }
+
+    pub(super) async fn add_to_backend_room(
+        &self,
+        room: RoomId,
+        by: UserId,
+        user: UserId,
+        unread: bool,
+    ) -> Result<(), Error> {
+        if unread {
+            require_finalised(&*self.store, "adding a member with unread messages").await?;
+        }
+        let command = if unread { AdminCommand::Assign(user) } else { AdminCommand::Add(user) };
+        Ok(self.rooms.administer(room, by, command).await.map(drop)?)
     }
 
     /// Backends name a room's members in each request for it, and one who is banned or erased must not keep the others out.

@@ -10,12 +10,14 @@ use protocol::{
     entry::BodyError,
     mentions::Mentions,
     threads::ThreadReply,
+    unread::MARK_READ,
 };
 use serde_json::json;
 use store::{
     backends::{ANSWER_ID, Backend, BackendId, DataObject, ExternalId, OwnData},
     bots::ANSWER_PREFIX,
     readable::Readable,
+    updates::require_finalised,
 };
 use telemetry::TraceContext;
 
@@ -37,6 +39,8 @@ pub struct NewMessage {
     pub thread: bool,
     /// Whom it mentions.
     pub mentions: Vec<ExternalId>,
+    /// Whether its author has read the room up to it.
+    pub mark_read: bool,
     /// The product's data.
     pub own: OwnData,
 }
@@ -120,6 +124,10 @@ impl Operations {
         if !message.mentions.is_empty() {
             let users = message.mentions.iter().map(|id| backend.user(id)).collect();
             fields.insert("mentions".to_owned(), json!(Mentions { users, room: false }));
+        }
+        if message.from.is_some() && !message.mark_read {
+            require_finalised(&*self.store, "sending without marking as read").await?;
+            fields.insert(MARK_READ.to_owned(), false.into());
         }
         if message.from.is_some() && id.starts_with(ANSWER_PREFIX) {
             fields.insert(ANSWER_ID.to_owned(), id.into());

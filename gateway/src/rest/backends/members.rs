@@ -42,6 +42,8 @@ struct BackendMemberRequest {
     /// `member` or `admin`. Default: a member keeps their role, and a new one is `member`.
     #[schema(value_type = Option<schema::Role>)]
     role: Option<Role>,
+    /// Whether a new member finds the earlier messages unread, and may read all of them. Default: false.
+    unread: Option<bool>,
 }
 
 /// A member of a backend's room.
@@ -89,7 +91,7 @@ async fn put(
     Path((PathId(room), PathId(user))): Path<(PathId, PathId)>,
     MaybeJson(request): MaybeJson<BackendMemberRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.put_member(&caller, &room, &user, request.role).await?;
+    rest.put_member(&caller, &room, &user, request.role, request.unread == Some(true)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

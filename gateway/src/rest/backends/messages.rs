@@ -56,6 +56,8 @@ struct BackendMessage {
     /// The users whom it mentions.
     #[schema(value_type = Option<Vec<String>>)]
     mentions: Option<Vec<JsonId>>,
+    /// `false` keeps the read mark of `from`, as for an automatic reply. Default: true.
+    mark_read: Option<bool>,
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -161,6 +163,7 @@ async fn send(
         reply_to: request.reply_to,
         thread: request.thread.unwrap_or(false),
         mentions: ids::all(request.mentions),
+        mark_read: request.mark_read != Some(false),
         own: OwnData { data: request.data, trusted: request.trusted },
     };
     Ok(Answer(StoredMessage { seq: rest.send_for_backend(&caller, &room, &id, message).await? }))

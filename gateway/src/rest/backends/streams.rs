@@ -41,6 +41,8 @@ struct BackendStream {
     /// The users whom it mentions.
     #[schema(value_type = Option<Vec<String>>)]
     mentions: Option<Vec<JsonId>>,
+    /// `false` keeps the read mark of `from`, as for an automatic reply. Default: true.
+    mark_read: Option<bool>,
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -65,6 +67,7 @@ async fn start(
         reply_to: request.reply_to,
         thread: request.thread.unwrap_or(false),
         mentions: ids::all(request.mentions),
+        mark_read: request.mark_read != Some(false),
         own: OwnData { data: request.data, trusted: request.trusted },
     };
     let new = rest.stream_of_backend(&caller, (&room, &id), message, request.lease, request.question).await?;
