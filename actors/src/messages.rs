@@ -206,7 +206,7 @@ pub enum AdminCommand {
 pub struct CommittedMessages {
     /// The room.
     pub room: RoomId,
-    /// In a direct room or group conversation: its members. Otherwise empty.
+    /// In a direct room or group conversation: its members. In a backend's room: its staff. Otherwise empty.
     pub people: Vec<UserId>,
     /// The messages, oldest first.
     pub messages: Vec<CommittedMessage>,

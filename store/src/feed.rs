@@ -3,6 +3,7 @@
 //! The journal has no messages, only ranges of entries. Its pages are numbered without gaps: a page is created by compare-and-set after
 //! the one before. A range may be listed twice, but never before all earlier entries of its room. [`JournalWriter`] adds pages.
 
+mod notices;
 mod writer;
 
 use std::{collections::BTreeMap, fmt, num::NonZeroU64, str::FromStr};
@@ -10,7 +11,10 @@ use std::{collections::BTreeMap, fmt, num::NonZeroU64, str::FromStr};
 use protocol::{Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
-pub use self::writer::JournalWriter;
+pub use self::{
+    notices::{FeedNotice, Happening, ReportReason},
+    writer::JournalWriter,
+};
 use crate::{
     Store, StoreError,
     backends::{Backend, BackendId},
@@ -68,6 +72,9 @@ pub struct FeedItem {
     /// deleted, an earlier one takes its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_by: Option<UserId>,
+    /// If set, the item has no entries, so version 0.2.0 passes over it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice: Option<FeedNotice>,
 }
 
 /// A page of the journal. It never changes.
@@ -290,6 +297,13 @@ impl<'a> Journal<'a> {
             .collect())
     }
 
+    async fn raise_end(&self, next: u64) -> Result<(), StoreError> {
+        let backend = self.backend;
+        let raised =
+            |end: Option<FeedEnd>| end.is_none_or(|end| end.next < next).then_some(FeedEnd { backend, next });
+        Records::new(self.store).change(Backend::key_of(backend), raised).await.map(drop)
+    }
+
     fn start(&self) -> FeedCursor {
         FeedCursor { incarnation: self.store.incarnation_offset(), ..FeedCursor::default() }
     }
@@ -315,6 +329,7 @@ mod tests {
             after: 0,
             upto,
             unread_by: None,
+            notice: None,
         }
     }
 

@@ -101,6 +101,7 @@ kinds! {
     ReportedFiles = "reported_files", Nobody, Expiring;
 
     Backend = "backend", Server, Permanent;
+    Staff = "staff", ListedUser, Permanent;
     ExternalIdentity = "external_identity", User, Permanent;
     IdentityOwner = "identity_owner", Server, Permanent;
     ProviderAccess = "provider_access", ListedUser, Permanent;
@@ -113,6 +114,7 @@ kinds! {
     RoomDetails = "room_details", Room, Permanent;
     FeedRoom = "feed_room", Server, Permanent;
     FeedPage = "feed_page", Nobody, Expiring;
+    ReportReason = "report_reason", User, Expiring;
     FeedEnd = "feed_end", Server, Permanent;
     FeedCursors = "feed_cursors", Server, Permanent;
     FeedWebhook = "feed_webhook", Server, Permanent;

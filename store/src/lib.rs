@@ -95,6 +95,7 @@ pub mod retention;
 pub mod scylla;
 mod search;
 pub mod sqlite;
+pub mod staff;
 pub mod strangers;
 pub mod streamed;
 pub mod threads;

@@ -4,6 +4,7 @@ use protocol::{Entry, Millis, RoomId, Seq, UserId, mentions::Mentions, threads::
 
 use crate::{
     Store, StoreError,
+    backends::BackendId,
     notifications::{NotificationLevel, NotificationSettings},
     read_state::ReadState,
 };
@@ -28,12 +29,13 @@ impl NotificationRule {
         Ok(Self { settings, may_receive: account.is_some_and(|account| account.may_receive()), blocked, now })
     }
 
-    /// The level that applies to a room now, after mutes and quiet hours. In a conversation, the default is all messages.
+    /// The level that applies to a room now, after mutes and quiet hours. In a conversation, and in a backend's room, the default
+    /// is all messages.
     pub fn level(&self, room: RoomId, is_conversation: bool) -> NotificationLevel {
         let chosen = self.settings.of_room(room);
         let is_silent = chosen.muted_until > self.now || self.settings.user.quiet.contain(self.now);
         if self.may_receive && !is_silent {
-            chosen.level(is_conversation)
+            chosen.level(is_conversation || BackendId::of_room(room).is_some())
         } else {
             NotificationLevel::Nothing
         }

@@ -8,6 +8,7 @@
 //!   scans ─┘      └─▶ unread ──▲                            └─▶ webhook
 //! ```
 
+mod event;
 mod events;
 mod journal;
 mod recipients;
@@ -19,7 +20,8 @@ mod writers;
 use std::time::Duration;
 
 use actors::{ChangedRooms, FeedVersions};
-pub use events::{FeedBatch, FeedEvent, read_events, read_room};
+pub use event::FeedEvent;
+pub use events::{FeedBatch, read_events, read_room};
 use store::backends::BackendId;
 use tokio::{
     sync::{Notify, watch},

@@ -95,6 +95,8 @@ actions! {
     BotRestored = "bot.restored", "The bot of a webhook or command may write in its room again.";
     KeyCreated = "key.created", "A backend got an API key.";
     KeyRevoked = "key.revoked", "An API key was revoked.";
+    StaffAdded = "staff.added", "An account became staff of a backend.";
+    StaffRemoved = "staff.removed", "An account is no longer staff of a backend.";
     MessageHookSet = "message_hook.set", "A backend set its message hook.";
     MessageHookDeleted = "message_hook.deleted", "A backend deleted its message hook.";
     HookCreated = "hook.created", "An incoming webhook was created.";

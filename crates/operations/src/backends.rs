@@ -3,14 +3,17 @@
 //! Users and rooms are named by the product's own ids, from which [`Backend`] derives ours. So no request can name anything that was not
 //! made through its backend.
 //!
-//! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members`; `messages`.
+//! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
+//! * `messages`; `events`: what the feed says besides entries.
 
+mod events;
 mod keys;
 mod members;
 mod messages;
 mod rooms;
 mod sessions;
 mod settings;
+mod staff;
 mod users;
 
 use std::{net::IpAddr, ops::Deref, sync::Arc};

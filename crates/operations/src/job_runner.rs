@@ -27,6 +27,7 @@ impl Operations {
                 self.admit_to_first_rooms(user, invite, wants_defaults).await
             }
             Job::AnnounceReport { id, author } => self.send_report_notices(id, author).await,
+            Job::DismissStaff { backend, user } => self.dismiss_former_staff(backend, user).await,
             Job::ExpireStream { room, id } => self.expire_stream(room, id).await,
             Job::CleanUpLinks => {
                 self.delete_old_invite_details().await?;

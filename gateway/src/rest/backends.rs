@@ -7,6 +7,7 @@ mod message_hook;
 mod messages;
 mod own_data;
 mod rooms;
+mod staff;
 mod streams;
 mod users;
 mod webhook;
@@ -17,6 +18,7 @@ pub(super) fn routes() -> Routes {
     users::routes()
         .merge(rooms::routes())
         .merge(members::routes())
+        .merge(staff::routes())
         .merge(messages::routes())
         .merge(streams::routes())
         .merge(feed::routes())

@@ -47,6 +47,10 @@ pub enum Permission {
     Admin,
     /// Owners of the room.
     Owner,
+    /// Owners of the room, and members who are staff of its backend.
+    OwnerOrStaff,
+    /// Members who are staff of the room's backend.
+    Staff,
 }
 
 /// What the path of a route with [`Permission::Own`] names.

@@ -324,11 +324,11 @@ pub(crate) struct FeedEvent {
     /// The same each time that this event comes.
     id: String,
     /// The kind of the entry, such as `message`, `reply`, `edit`, `deletion`, `reaction`, `membership` or `room`; or `unread`, with the
-    /// newest message that `user` has not read. Ignore others.
+    /// newest message that `user` has not read; or `report`, `block`, `unblock` or `erasure`. Ignore others.
     r#type: String,
-    /// The product's id for the room.
+    /// The product's id for the room; empty in `block`, `unblock` and `erasure`.
     room: String,
-    /// The entry's sequence number in its room.
+    /// The entry's sequence number in its room; 0 without a room.
     seq: u64,
     /// When it was stored, in milliseconds since 1970.
     at: u64,
@@ -337,7 +337,7 @@ pub(crate) struct FeedEvent {
     from: Option<String>,
     /// The author's id on this server.
     from_id: String,
-    /// Whether the backend has written it as the system.
+    /// Whether the backend has written it as the system. Also true in `report`, `block`, `unblock` and `erasure`.
     system: bool,
     /// True if the backend has sent it in the name of a user, with an id that begins with `answer-`. Absent otherwise.
     answer: Option<bool>,
@@ -348,8 +348,18 @@ pub(crate) struct FeedEvent {
     body: Option<()>,
     /// `deleted` or `erased`, if so.
     masked: Option<String>,
-    /// The product's id for the user whom a `membership` or `unread` event is about.
+    /// The product's id for the user whom a `membership`, `unread` or `erasure` event is about, or who has reported or blocked.
     user: Option<String>,
+    /// The product's id for the user who was reported, blocked or unblocked.
+    other: Option<String>,
+    /// Instead of `from`: the user name of staff.
+    from_staff: Option<String>,
+    /// Instead of `user`: the user name of staff.
+    staff: Option<String>,
+    /// Instead of `other`: the user name of staff.
+    other_staff: Option<String>,
+    /// The reason of a report, if it has one.
+    reason: Option<String>,
 }
 
 /// Who may do something in a room.

@@ -166,6 +166,20 @@ pub(crate) enum AdminRequest {
         /// Id of the key, from list-keys.
         key: String,
     },
+    /// Make an account staff of a backend, which may then add it to its rooms.
+    AddStaff {
+        /// Name of the backend.
+        backend: String,
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Remove an account from the staff of a backend, and from all its rooms.
+    RemoveStaff {
+        /// Name of the backend.
+        backend: String,
+        /// Name or id of the user.
+        user: String,
+    },
     /// List all rooms, including deleted ones.
     ListRooms,
     /// Print the log of a room: one JSON object for each entry, including the sender's writer id and counter.

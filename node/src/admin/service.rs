@@ -160,6 +160,12 @@ impl AdminService {
             }
             AdminRequest::ListKeys => self.list_keys(output).await,
             AdminRequest::RevokeKey { backend, key } => self.revoke_named_key(&backend, &key).await,
+            AdminRequest::AddStaff { backend, user } => {
+                Ok(self.add_staff(Operator, &backend, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::RemoveStaff { backend, user } => {
+                Ok(self.remove_staff(Operator, &backend, self.find(&user).await?.user).await?)
+            }
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,

@@ -13,15 +13,15 @@ use futures_util::future::try_join_all;
 use protocol::{Millis, RoomId, Seq};
 use tokio::time::Instant;
 
-use super::{FeedEnd, FeedItem, FeedPage, FeedRoom, Journal, page_key};
-use crate::{StoreError, backends::Backend, documents::Records};
+use super::{FeedItem, FeedPage, FeedRoom, Journal, page_key};
+use crate::{StoreError, documents::Records};
 
 /// Most items of a page.
 const PAGE_ITEMS: usize = 200;
 /// A position is stored after this time, or after so many further pages. That limits a replay to about 130 reads.
 const POSITION_DELAY: Duration = Duration::from_secs(5 * 60);
 const POSITION_PAGES: u64 = 2_048;
-/// [`FeedEnd`] is stored after this time.
+/// [`super::FeedEnd`] is stored after this time.
 const END_DELAY: Duration = Duration::from_secs(1);
 /// Positions that are stored at the same time.
 const CONCURRENT: usize = 32;
@@ -81,7 +81,7 @@ impl<'a> JournalWriter<'a> {
     ) -> Result<bool, StoreError> {
         let mut parts = items.chunks(PAGE_ITEMS).peekable();
         while let Some(items) = parts.next() {
-            let page = FeedPage {
+            let mut page = FeedPage {
                 backend: self.journal.backend,
                 number: self.next,
                 at: now,
@@ -95,8 +95,14 @@ impl<'a> JournalWriter<'a> {
                     Vec::new()
                 },
             };
-            if !self.journal.pages().create(&page).await? {
-                return Ok(false);
+            while !self.journal.pages().create(&page).await? {
+                // Any server adds notices, which change no position.
+                let taken = self.journal.pages().get(page_key(page.backend, page.number)).await?;
+                if !taken.is_some_and(|taken| taken.items.iter().all(|item| item.notice.is_some())) {
+                    return Ok(false);
+                }
+                self.next += 1;
+                page.number = self.next;
             }
             self.note_page(&page);
             self.next += 1;
@@ -113,11 +119,7 @@ impl<'a> JournalWriter<'a> {
     /// Stores some of what is due at this time.
     pub async fn store_due(&mut self, now: Instant) -> Result<(), StoreError> {
         if self.end_due.is_some_and(|due| due <= now) {
-            let (backend, next) = (self.journal.backend, self.next);
-            let raised = |end: Option<FeedEnd>| {
-                end.is_none_or(|end| end.next < next).then_some(FeedEnd { backend, next })
-            };
-            Records::new(self.journal.store).change(Backend::key_of(backend), raised).await?;
+            self.journal.raise_end(self.next).await?;
             self.end_due = None;
         }
         let due = self.unstored.iter().take(CONCURRENT).take_while(|one| self.due_at_of(one) <= now);
@@ -151,7 +153,10 @@ impl<'a> JournalWriter<'a> {
     }
 
     fn note_page(&mut self, page: &FeedPage) {
-        page.items.iter().for_each(|item| self.note(item.room, (item.upto, 0), page.number));
+        page.items
+            .iter()
+            .filter(|item| item.notice.is_none())
+            .for_each(|item| self.note(item.room, (item.upto, 0), page.number));
         page.checked.iter().for_each(|(room, checked)| self.note(*room, (0, *checked), page.number));
         self.end_due.get_or_insert_with(|| Instant::now() + END_DELAY);
     }
@@ -187,7 +192,7 @@ mod tests {
     }
 
     async fn append(writer: &mut JournalWriter<'_>, room: RoomId, upto: Seq) -> bool {
-        let item = FeedItem { room, id: String::new(), after: upto - 1, upto, unread_by: None };
+        let item = FeedItem { room, id: String::new(), after: upto - 1, upto, unread_by: None, notice: None };
         writer.append(&[item], &[(room, upto - 1)], 0).await.unwrap()
     }
 

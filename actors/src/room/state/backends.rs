@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, mem};
 
-use protocol::{Body, ErrorCode, Kind, Millis, WriterId, current::TRUSTED};
+use protocol::{Body, ErrorCode, Kind, Millis, UserId, WriterId, current::TRUSTED};
 use serde::de::IgnoredAny;
 use store::backends::BackendId;
 
@@ -15,6 +15,9 @@ use crate::{
     messages::{HookState, SendRequest},
     session::Refusal,
 };
+
+/// In a larger room, staff are notified as in any room, because finding them would slow down each commit.
+const CONVERSATION_MEMBERS: usize = 200;
 
 type FieldNames = BTreeMap<String, IgnoredAny>;
 
@@ -53,6 +56,17 @@ impl RoomState {
         for send in attempts {
             self.refuse(send, Refusal { definite, ..refusal.clone() }, out);
         }
+    }
+
+    /// The people in a backend's room who are not its users.
+    pub(super) fn staff(&self) -> Vec<UserId> {
+        if BackendId::of_room(self.id).is_none() || self.members.len() > CONVERSATION_MEMBERS {
+            return Vec::new();
+        }
+        self.joined_people()
+            .map(|member| member.user)
+            .filter(|user| BackendId::of_user(*user).is_none())
+            .collect()
     }
 
     /// Refuses the field `trusted` from anybody else.

@@ -29,10 +29,10 @@ impl RoomState {
         !self.is_direct() && !self.is_group
     }
 
-    /// The members of a direct room or group conversation; nobody in other rooms.
+    /// The members whom every message notifies by default: those of a direct room or group conversation, and the staff in a backend's room.
     pub(crate) fn people(&self) -> Vec<UserId> {
         if self.is_moderated() {
-            return Vec::new();
+            return self.staff();
         }
         self.members.values().filter(|member| member.is_joined()).map(|member| member.user).collect()
     }

@@ -4,59 +4,25 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{
-    Body, Entry, Kind, Millis, RoomId, Seq, UserId,
+    Entry, Kind, Millis, RoomId, Seq, UserId,
     entry::{Mask, MembershipChange},
 };
 use serde::Serialize;
 use store::{
     Store, StoreError,
     backends::Backend,
-    feed::{FeedCursor, FeedItem, Journal},
+    documents::Records,
+    feed::{FeedCursor, FeedItem, FeedNotice, Happening, Journal, ReportReason},
     readable::Readable,
+    staff::Staff,
 };
 
-use super::{CONCURRENT, recipients::Search};
+use super::{CONCURRENT, event::FeedEvent, recipients::Search};
 
 /// A batch ends after so many events or items of the journal.
 const BATCH_EVENTS: usize = 100;
 /// Or after the event that passes so many bytes. Web frameworks often accept only 100 kB.
 const BATCH_BYTES: usize = 64 * 1024;
-/// An estimate of an event's bytes without its ids and body.
-const EVENT_BYTES: usize = 256;
-
-/// An entry of a room, or the news that a user has not read it. The REST API describes the fields.
-#[derive(Debug, Clone, Serialize)]
-pub struct FeedEvent {
-    id: String,
-    #[serde(rename = "type")]
-    kind: String,
-    room: String,
-    seq: Seq,
-    at: Millis,
-    from: Option<String>,
-    from_id: UserId,
-    system: bool,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    answer: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    target: Option<Seq>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    body: Option<Body>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    masked: Option<Mask>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    user: Option<String>,
-}
-
-impl FeedEvent {
-    fn bytes(&self) -> usize {
-        let ids = [Some(&self.room), self.from.as_ref(), self.user.as_ref()].into_iter().flatten();
-        EVENT_BYTES
-            + ids.map(String::len).sum::<usize>()
-            + self.body.as_ref().map_or(0, |body| body.as_json().len())
-    }
-}
-
 /// Some events of a feed.
 #[derive(Debug, Serialize)]
 pub struct FeedBatch {
@@ -88,7 +54,13 @@ pub async fn read_events(
 ) -> Result<FeedBatch, StoreError> {
     let part = Journal::of(store, backend.id).read(cursor).await?;
     let (mut reader, mut cursor) = (EventReader::new(store, backend), part.from);
-    let items: Vec<_> = part.pages.iter().flat_map(|page| &page.items).skip(cursor.item).collect();
+    let items: Vec<_> = part
+        .pages
+        .iter()
+        .flat_map(|page| &page.items)
+        .skip(cursor.item)
+        .filter(|item| item.notice.is_none())
+        .collect();
     reader.read_ahead(&items).await?;
     'pages: for page in &part.pages {
         for item in page.items.iter().skip(cursor.item) {
@@ -115,12 +87,22 @@ pub async fn read_room(
     limit: usize,
 ) -> Result<Vec<FeedEvent>, StoreError> {
     let mut reader = EventReader::new(store, backend);
-    let item = FeedItem { room: backend.room(id), id: id.to_owned(), after, upto: Seq::MAX, unread_by: None };
+    let item = FeedItem {
+        room: backend.room(id),
+        id: id.to_owned(),
+        after,
+        upto: Seq::MAX,
+        unread_by: None,
+        notice: None,
+    };
     for entry in reader.entries(&item, after, limit).await? {
         reader.add(&item, entry).await?;
     }
     Ok(reader.events)
 }
+
+/// The product's id for an account, and its user name if it is staff.
+type Names = (Option<String>, Option<String>);
 
 /// Collects a batch. It looks up each room and each user once.
 struct EventReader<'a> {
@@ -130,7 +112,7 @@ struct EventReader<'a> {
     deleted_rooms: HashSet<RoomId>,
     /// The entries of whole items, by room, `after` and `upto`.
     ahead: HashMap<(RoomId, Seq, Seq), Vec<Entry>>,
-    subjects: HashMap<UserId, Option<String>>,
+    names: HashMap<UserId, Names>,
     events: Vec<FeedEvent>,
     items: usize,
     bytes: usize,
@@ -144,7 +126,7 @@ impl<'a> EventReader<'a> {
             logs: HashMap::new(),
             deleted_rooms: HashSet::new(),
             ahead: HashMap::new(),
-            subjects: HashMap::new(),
+            names: HashMap::new(),
             events: Vec::new(),
             items: 0,
             bytes: 0,
@@ -193,6 +175,12 @@ impl<'a> EventReader<'a> {
 
     /// Adds the entries of an item after `after`. If the batch is full before the item's end, returns the last entry that was read.
     async fn read_item(&mut self, item: &FeedItem, mut after: Seq) -> Result<Option<Seq>, StoreError> {
+        if let Some(notice) = &item.notice {
+            if self.is_full() {
+                return Ok(Some(after));
+            }
+            self.add_notice(item, notice).await?;
+        }
         while after < item.upto {
             if self.is_full() {
                 return Ok(Some(after));
@@ -251,34 +239,64 @@ impl<'a> EventReader<'a> {
 
     async fn add(&mut self, item: &FeedItem, entry: Entry) -> Result<(), StoreError> {
         let answer = self.backend.has_answered_with(item.room, &entry);
-        let Entry { seq, at, from, kind, target, body, masked, .. } = entry;
+        let Entry { seq, at, from: from_id, kind, target, body, masked, .. } = entry;
         let membership =
             body.as_ref().filter(|_| kind == Kind::Membership).and_then(|body| body.parse().ok());
-        let user = match item.unread_by.or(membership.map(|change: MembershipChange| change.user)) {
-            Some(user) => self.subject(user).await?,
-            None => None,
-        };
+        let (user, staff) =
+            self.names(item.unread_by.or(membership.map(|change: MembershipChange| change.user))).await?;
         // With the time: after a backup was restored, a sequence number may belong to another entry.
         let id = format!("{}_{seq}_{at}", item.room);
         let (id, kind) = match item.unread_by {
             // The message was deleted since, or the user was erased.
             Some(_) if body.is_none() || user.is_none() => return Ok(()),
-            Some(reader) => (format!("{id}_{reader}"), "unread".to_owned()),
-            None => (id, kind.as_str().to_owned()),
+            Some(reader) => (format!("{id}_{reader}"), "unread"),
+            None => (id, kind.as_str()),
         };
-        let (room, from_id, system) = (item.id.clone(), from, from == self.backend.id.system_user());
-        let from = self.subject(from_id).await?;
-        let event =
-            FeedEvent { id, kind, room, seq, at, from, from_id, system, answer, target, body, masked, user };
-        self.bytes += event.bytes();
-        self.events.push(event);
+        let (from, from_staff) = self.names(Some(from_id)).await?;
+        let event = FeedEvent::new(id, kind, item, at, from_id);
+        self.push(FeedEvent { seq, from, from_staff, answer, target, body, masked, user, staff, ..event });
         Ok(())
     }
 
-    async fn subject(&mut self, user: UserId) -> Result<Option<String>, StoreError> {
-        if !self.subjects.contains_key(&user) {
-            self.subjects.insert(user, self.backend.subject_of(self.store, user).await?);
+    /// A notice is an event of the system, which the SDKs of version 0.2.0 don't pass to handlers.
+    async fn add_notice(&mut self, item: &FeedItem, notice: &FeedNotice) -> Result<(), StoreError> {
+        let mut event = FeedEvent::new(
+            notice.id.to_string(),
+            notice.what.name(),
+            item,
+            notice.at,
+            self.backend.id.system_user(),
+        );
+        (event.user, event.staff) = self.names(Some(notice.user)).await?;
+        match &notice.what {
+            Happening::Report { seq, author } => {
+                let reason = Records::<ReportReason>::new(self.store)
+                    .get((notice.user.as_u128(), notice.id.as_u128()))
+                    .await?;
+                (event.seq, event.target, event.reason) =
+                    (*seq, Some(*seq), reason.map(|reason| reason.text));
+                (event.other, event.other_staff) = self.names(Some(*author)).await?;
+            }
+            Happening::Block { other } | Happening::Unblock { other } => {
+                (event.other, event.other_staff) = self.names(Some(*other)).await?
+            }
+            Happening::Erasure { subject } => event.user = Some(subject.clone()),
         }
-        Ok(self.subjects[&user].clone())
+        self.push(event);
+        Ok(())
+    }
+
+    fn push(&mut self, event: FeedEvent) {
+        self.bytes += event.bytes();
+        self.events.push(event);
+    }
+
+    async fn names(&mut self, user: Option<UserId>) -> Result<Names, StoreError> {
+        let Some(user) = user else { return Ok((None, None)) };
+        if !self.names.contains_key(&user) {
+            let subject = self.backend.subject_of(self.store, user).await?;
+            self.names.insert(user, (subject, Staff::name_for(self.store, self.backend.id, user).await?));
+        }
+        Ok(self.names[&user].clone())
     }
 }

@@ -65,7 +65,7 @@ async fn append(writers: &Writers<'_>, backend: BackendId, rooms: &[RoomId]) -> 
     let heads: HashMap<RoomId, Seq> = rooms.iter().copied().zip(heads).collect();
     let item = |FeedRoom { room, id, upto: after, .. }| {
         let upto = *heads.get(&room).filter(|head| **head > after)?;
-        Some(FeedItem { room, id, after, upto, unread_by: None })
+        Some(FeedItem { room, id, after, upto, unread_by: None, notice: None })
     };
     let decide = |positions: Vec<FeedRoom>| Addition {
         items: positions.into_iter().filter_map(item).collect(),

@@ -148,8 +148,14 @@ async fn check(parts: &OutgoingParts, feed: &FeedRoom, delay: Millis) -> Result<
     };
     let mut items = Vec::new();
     if let Some((log, newest)) = log.zip(newest) {
-        let item =
-            |after, (user, upto)| FeedItem { room, id: feed.id.clone(), after, upto, unread_by: Some(user) };
+        let item = |after, (user, upto)| FeedItem {
+            room,
+            id: feed.id.clone(),
+            after,
+            upto,
+            unread_by: Some(user),
+            notice: None,
+        };
         for (after, are_assigned) in [(feed.checked, false), (0, true)] {
             if !are_assigned || !assigned.is_empty() {
                 let search = Search { store, log, after, upto: newest.seq, now };

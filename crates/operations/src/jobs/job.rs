@@ -5,6 +5,7 @@ use std::time::Duration;
 use protocol::{InviteId, Millis, RoomId, StreamedId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
+    backends::BackendId,
     documents::Record,
     encryption::CheckSubject,
     integrations::RecordId,
@@ -49,6 +50,8 @@ pub(crate) enum Job {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         author: Option<UserId>,
     },
+    /// Removes former staff from the rooms of a backend.
+    DismissStaff { backend: BackendId, user: UserId },
     /// Ends a streamed message whose writers have failed.
     ExpireStream { room: RoomId, id: StreamedId },
     /// Deletes what is stored of invitations and reset links that have expired.

@@ -145,6 +145,7 @@ impl Comparison<'_> {
             store.change_preferences(user, &[(receipts::PREFERENCE.to_owned(), None)].into()).await?;
             self.count("read_receipts");
         }
+        self.mirror("staff", Kind::Staff, (user.as_u128() % SLOTS, user.as_u128())).await?;
         self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
     }
 

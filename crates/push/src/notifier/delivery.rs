@@ -6,6 +6,7 @@ use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::Serialize;
 use store::{
     StoreError,
+    backends::BackendId,
     members::UserRoom,
     notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
     notify::NotificationRule,
@@ -136,7 +137,7 @@ impl Notifier {
             } else {
                 &author.display_name
             },
-            is_direct: *is_conversation && !is_group(*room),
+            is_direct: *is_conversation && !is_group(*room) && BackendId::of_room(*room).is_none(),
             is_mentioned: message.is_mentioned,
             thread: message.thread,
             text: text.as_deref(),

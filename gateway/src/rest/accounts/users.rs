@@ -10,6 +10,7 @@ use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
 use store::{
     accounts::MAX_BLOCKS,
+    backends::BackendId,
     bots::{Scope, owner_of},
     paging::{first_joined_rooms, joined_rooms},
 };
@@ -157,6 +158,7 @@ async fn block(
     rest.store.block(caller.user, other).await?;
     rest.users.blocked(caller.user);
     rest.in_direct_room(caller.user, other, RoomCommand::Block).await?;
+    rest.tell_backend_of_block(caller.user, other, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -168,6 +170,10 @@ async fn unblock(
     caller: SignedIn,
     Path(other): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
+    // First, because a repeat after a failure would find no block.
+    if BackendId::of_user(caller.user).is_some() && rest.blocks(caller.user, other).await? {
+        rest.tell_backend_of_block(caller.user, other, false).await?;
+    }
     rest.store.unblock(caller.user, other).await?;
     rest.in_direct_room(caller.user, other, RoomCommand::Unblock).await?;
     Ok(StatusCode::NO_CONTENT)

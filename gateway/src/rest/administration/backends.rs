@@ -1,4 +1,4 @@
-//! Backends and their API keys.
+//! Backends, with their API keys and their staff.
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
@@ -7,7 +7,7 @@ use operations::{
     SignedIn,
     backends::{KeyWish, NewKey},
 };
-use protocol::{ErrorCode, Millis};
+use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     backends::{ApiKey, Backend, KeyId, KeyScope},
@@ -22,7 +22,7 @@ use crate::rest::{
     problem::Problem,
     routes::{Access, Permission},
     schema,
-    views::All,
+    views::{All, Profile},
 };
 
 pub(super) fn routes() -> Routes {
@@ -30,6 +30,8 @@ pub(super) fn routes() -> Routes {
         .add(routes!(list), Access::of(Permission::Administrator))
         .add(routes!(create_key), Access::of(Permission::Administrator))
         .add(routes!(revoke_key), Access::of(Permission::Administrator))
+        .add(routes!(add_staff), Access::of(Permission::Administrator))
+        .add(routes!(remove_staff), Access::of(Permission::Administrator))
 }
 
 /// Another product that has its own users and rooms here.
@@ -44,6 +46,9 @@ struct BackendView {
     created_at: Millis,
     /// Its valid keys, oldest first.
     keys: Vec<KeyView>,
+    /// The accounts that it may add to its rooms. Absent on servers of earlier releases.
+    #[schema(required = false)]
+    staff: Vec<Profile>,
     /// Its webhook, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     webhook: Option<WebhookState>,
@@ -118,6 +123,7 @@ struct KeyRequest {
     responses((status = 200, body = All<BackendView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
     let hooks = rest.records::<FeedWebhook>().list(0).await?;
+    let mut staff = rest.all_staff().await?;
     let shown = |(Backend { id, name, created_at, keys, message_hook, .. }, display_name)| {
         let webhook = hooks.iter().find(|hook| hook.backend == id).map(|hook| WebhookState {
             host: host_of(&hook.receiver),
@@ -129,6 +135,7 @@ async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<B
             display_name,
             created_at,
             keys: keys.into_iter().map(KeyView::from).collect(),
+            staff: staff.remove(&id).into_iter().flatten().map(Profile::from).collect(),
             webhook,
             message_hook: message_hook.map(|hook| MessageHookState {
                 host: host_of(&hook.receiver),
@@ -163,6 +170,30 @@ async fn revoke_key(
     Path((name, id)): Path<(String, String)>,
 ) -> Result<StatusCode, Problem> {
     rest.revoke_key(caller.into(), &name, key_id(&id)?).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Make an account staff of a backend, which may then add it to its rooms.
+#[utoipa::path(put, path = "/v1/admin/backends/{name}/staff/{user}", tag = "administration", operation_id = "add_staff",
+    params(("name" = String, Path), ("user" = String, Path)), responses((status = 204)))]
+async fn add_staff(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((name, user)): Path<(String, UserId)>,
+) -> Result<StatusCode, Problem> {
+    rest.add_staff(caller.into(), &name, user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Remove an account from the staff of a backend, and from all its rooms.
+#[utoipa::path(delete, path = "/v1/admin/backends/{name}/staff/{user}", tag = "administration", operation_id = "remove_staff",
+    params(("name" = String, Path), ("user" = String, Path)), responses((status = 204)))]
+async fn remove_staff(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((name, user)): Path<(String, UserId)>,
+) -> Result<StatusCode, Problem> {
+    rest.remove_staff(caller.into(), &name, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

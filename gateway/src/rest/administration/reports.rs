@@ -210,6 +210,7 @@ async fn report(
     if to_server == Added::New {
         rest.announce_report(message.from).await;
     }
+    rest.tell_backend_of_report(&told).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use store::{
     backends::{KeyScope, is_system_user},
     members::MemberState,
+    staff::Staff,
 };
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -49,9 +50,12 @@ struct BackendMemberRequest {
 /// A member of a backend's room.
 #[derive(Serialize, ToSchema)]
 struct BackendMember {
-    /// Your id for the user; null if the user is erased, or is an account that an administrator of the server has added.
+    /// Your id for the user; null if the user is erased, or is not one of yours.
     #[schema(required)]
     user: Option<String>,
+    /// The user name, if the member is staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    staff: Option<String>,
     /// The user's id on this server.
     #[schema(value_type = String)]
     user_id: UserId,
@@ -74,9 +78,12 @@ async fn list(
     page.items.retain(|member| !is_system_user(member.user));
     let subjects =
         try_join_all(page.items.iter().map(|member| caller.subject_of(&*rest.store, member.user))).await?;
-    let members = page.items.iter().zip(subjects);
+    let staff =
+        try_join_all(page.items.iter().map(|member| Staff::name_for(&*rest.store, caller.id, member.user)))
+            .await?;
+    let members = page.items.iter().zip(subjects).zip(staff);
     let items = members
-        .map(|(member, user)| BackendMember { user, user_id: member.user, role: member.role })
+        .map(|((member, user), staff)| BackendMember { user, staff, user_id: member.user, role: member.role })
         .collect();
     Ok(Answer(Items { items, next: page.next }))
 }

@@ -10,7 +10,10 @@ use operations::{
     access::{DeferredRoom, RoomAccess, require_not_banned, require_room_role},
 };
 use protocol::{ErrorCode, RoomId, UserId, entry::Role};
-use store::{backends::ExternalId, members::MemberState};
+use store::{
+    backends::{BackendId, ExternalId},
+    members::MemberState,
+};
 
 use super::checked::{grant, parameter};
 use crate::rest::{
@@ -83,6 +86,7 @@ impl Check<'_> {
                 self.room(|access| access.is_permitted(permission, rest.clock.now())).await?;
             }
             Permission::Admin => self.room(RoomAccess::may_administer).await?,
+            Permission::OwnerOrStaff | Permission::Staff => self.staff().await?,
             Permission::Owner => {
                 self.room(|access| {
                     require_room_role(&access.member, Role::Owner).and(access.may_administer())
@@ -131,6 +135,21 @@ impl Check<'_> {
         let (room, user) = self.room_and_user().await?;
         let access = self.rest.access(room, user).await?;
         self.grant_room(rule(access)?);
+        Ok(())
+    }
+
+    async fn staff(&mut self) -> Result<(), Problem> {
+        let (room, user) = self.room_and_user().await?;
+        let access = self.rest.access(room, user).await?;
+        let as_owner = require_room_role(&access.member, Role::Owner);
+        if self.access.permission == Permission::OwnerOrStaff
+            && (as_owner.is_ok() || BackendId::of_room(room).is_none())
+        {
+            as_owner?;
+        } else {
+            grant(&mut self.parts, self.rest.require_staff(&access).await?);
+        }
+        self.grant_room(access);
         Ok(())
     }
 

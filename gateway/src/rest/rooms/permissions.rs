@@ -20,7 +20,7 @@ use crate::rest::{
 };
 
 pub(super) fn routes() -> Routes {
-    let owner = Access::of(Permission::Owner).for_guests();
+    let owner = Access::of(Permission::OwnerOrStaff).for_guests();
     Routes::default()
         .add(routes!(update), Access::of(Permission::Admin).deferred().for_guests())
         .add(routes!(archive), owner)
@@ -39,7 +39,7 @@ async fn update(
     Ok(Answer(rest.set_room_permissions(caller, room, change).await?.into()))
 }
 
-/// Make a room read-only.
+/// Make a room read-only. For its owners, and for staff who close a conversation.
 #[utoipa::path(put, path = "/v1/rooms/{room}/archive", tag = "rooms", operation_id = "archive_own_room",
     params(("room" = String, Path)), responses((status = 204)))]
 async fn archive(

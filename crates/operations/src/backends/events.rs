@@ -1,0 +1,67 @@
+//! Tells backends of reports, blocks and erasures. Each function does nothing if no backend is concerned.
+
+use protocol::UserId;
+use store::{
+    backends::{BackendId, ExternalIdentity, RoomDetails},
+    feed::{FeedNotice, Happening, Journal, ReportReason},
+    integrations::RecordId,
+    people::Report,
+};
+
+use crate::{Error, Operations};
+
+impl Operations {
+    /// A repeated report has the same event id.
+    pub async fn tell_backend_of_report(&self, report: &Report) -> Result<(), Error> {
+        let &Report { room, seq, reporter: user, author, at, .. } = report;
+        let Some(backend) = BackendId::of_room(room) else { return Ok(()) };
+        let Some(backend) = self.auth.backend(backend).await? else { return Ok(()) };
+        let id = RecordId::from_u128(
+            backend.derive("report", &[&room.to_bytes(), &seq.to_be_bytes(), &user.to_bytes()]),
+        );
+        if !report.reason.is_empty() {
+            self.records()
+                .create(&ReportReason { user, notice: id, at, text: report.reason.clone() })
+                .await?;
+        }
+        let notice = FeedNotice { id, at, user, what: Happening::Report { seq, author } };
+        self.tell_backend(backend.id, notice, self.room_details(room).await?).await
+    }
+
+    /// Only the blocks that a backend's own users set or lift concern it.
+    pub async fn tell_backend_of_block(
+        &self,
+        user: UserId,
+        other: UserId,
+        is_blocked: bool,
+    ) -> Result<(), Error> {
+        let Some(backend) = BackendId::of_user(user) else { return Ok(()) };
+        let what = if is_blocked { Happening::Block { other } } else { Happening::Unblock { other } };
+        let notice =
+            FeedNotice { id: RecordId::from_u128(self.random.bits()), at: self.clock.now(), user, what };
+        self.tell_backend(backend, notice, None).await
+    }
+
+    /// Call this before the identity is deleted, so that a repeat after a crash still finds it.
+    pub(crate) async fn tell_backend_of_erasure(&self, identity: &ExternalIdentity) -> Result<(), Error> {
+        let (user, what) = (identity.user, Happening::Erasure { subject: identity.subject.clone() });
+        let Some(backend) = BackendId::of_user(user) else { return Ok(()) };
+        self.tell_backend(
+            backend,
+            FeedNotice { id: RecordId::from_u128(user.as_u128()), at: self.clock.now(), user, what },
+            None,
+        )
+        .await
+    }
+
+    async fn tell_backend(
+        &self,
+        backend: BackendId,
+        notice: FeedNotice,
+        room: Option<RoomDetails>,
+    ) -> Result<(), Error> {
+        Journal::of(&*self.store, backend).add_notice(notice, room).await?;
+        self.rooms.servers().feed_changed(backend);
+        Ok(())
+    }
+}

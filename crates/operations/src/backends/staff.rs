@@ -1,0 +1,204 @@
+//! [Staff](store::staff). Administrators name them; the backend and their colleagues add them to its rooms.
+
+use std::collections::BTreeMap;
+
+use actors::rooms::AdminCommand;
+use protocol::{ErrorCode, RoomId, UserId};
+use store::{
+    accounts::UserRecord,
+    backends::{Backend, BackendId, ExternalId},
+    documents::Record,
+    members::revoke_invites_of,
+    paging::joined_rooms,
+    staff::Staff,
+    updates::require_finalised,
+};
+
+use crate::{
+    Error, Operations, Principal, SignedIn,
+    access::{RoomAccess, require_joined},
+    audit::Action,
+    jobs::Job,
+};
+
+impl Operations {
+    /// Makes an account staff of a backend.
+    ///
+    /// # Errors
+    /// `not_found`; `conflict` for a disabled account, and for the user of a backend.
+    pub async fn add_staff(&self, by: Principal, name: &str, user: UserId) -> Result<(), Error> {
+        let backend = self.administered_backend(by, name).await?;
+        self.enabled_person(user).await?;
+        let add = |stored: Option<Staff>| {
+            let mut staff = stored.unwrap_or(Staff::none(user));
+            staff.known_to.insert(backend);
+            staff.backends.insert(backend).then_some(staff)
+        };
+        self.records().change(Staff::none(user).key(), add).await?;
+        self.try_audit(by.action(Action::StaffAdded, user).with_detail(name)).await
+    }
+
+    /// Ends that, and removes the account from all rooms of the backend.
+    pub async fn remove_staff(&self, by: Principal, name: &str, user: UserId) -> Result<(), Error> {
+        let backend = self.administered_backend(by, name).await?;
+        if !Staff::of(&*self.store, user).await?.known_to.contains(&backend) {
+            return Ok(());
+        }
+        let remove = |stored: Option<Staff>| {
+            let mut staff = stored?;
+            staff.backends.remove(&backend).then_some(staff)
+        };
+        let removal = async {
+            self.records().change(Staff::none(user).key(), remove).await?;
+            let recorded = self.try_audit(by.action(Action::StaffRemoved, user).with_detail(name)).await;
+            self.dismiss_former_staff(backend, user).await.and(recorded)
+        };
+        self.jobs.run_now(Job::DismissStaff { backend, user }, Box::pin(removal)).await
+    }
+
+    /// Removes an account from the rooms of a backend, unless it is staff.
+    pub(crate) async fn dismiss_former_staff(&self, backend: BackendId, user: UserId) -> Result<(), Error> {
+        if self.is_staff(backend, user).await? {
+            return Ok(());
+        }
+        for joined in
+            joined_rooms(&*self.store, user, |one| BackendId::of_room(one.room.room) == Some(backend)).await?
+        {
+            match self.unassign(backend, joined.room.room, user).await {
+                // The room is deleted, or an administrator has made the account its owner.
+                Err(Error::Refused(refusal))
+                    if matches!(refusal.code, ErrorCode::NotFound | ErrorCode::Conflict) => {}
+                removed => removed?,
+            }
+        }
+        Ok(())
+    }
+
+    /// The staff of each backend by name, including those who can't sign in.
+    pub async fn all_staff(&self) -> Result<BTreeMap<BackendId, Vec<UserRecord>>, Error> {
+        let listed: BTreeMap<_, _> =
+            Staff::all(&*self.store).await?.into_iter().map(|staff| (staff.user, staff.backends)).collect();
+        let mut accounts = self.store.users(&Vec::from_iter(listed.keys().copied())).await?;
+        accounts.sort_by(|one, other| one.name.cmp(&other.name));
+        let mut grouped: BTreeMap<BackendId, Vec<UserRecord>> = BTreeMap::new();
+        for account in accounts {
+            listed[&account.user]
+                .iter()
+                .for_each(|backend| grouped.entry(*backend).or_default().push(account.clone()));
+        }
+        Ok(grouped)
+    }
+
+    /// The staff of a backend who can sign in.
+    pub async fn active_staff(&self, backend: BackendId) -> Result<Vec<UserRecord>, Error> {
+        Ok(self
+            .all_staff()
+            .await?
+            .remove(&backend)
+            .into_iter()
+            .flatten()
+            .filter(UserRecord::may_act)
+            .collect())
+    }
+
+    /// Adds staff to a room, by their user name or id.
+    ///
+    /// # Errors
+    /// `not_found` for all other accounts, as if they did not exist; `conflict` if the account can't sign in.
+    pub async fn put_staff_member(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        staff: &str,
+        unread: bool,
+    ) -> Result<(), Error> {
+        let (room, user) =
+            (self.named_room(backend.room(room)).await?.room, self.known_staff(backend.id, staff).await?);
+        self.assign(backend.id, room, backend.id.system_user(), user, unread).await
+    }
+
+    /// Removes staff from a room, if they are a member.
+    pub async fn remove_staff_member(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        staff: &str,
+    ) -> Result<(), Error> {
+        self.unassign(backend.id, backend.room(room), self.known_staff(backend.id, staff).await?).await
+    }
+
+    /// Adds a colleague to the caller's room, who finds its messages unread.
+    pub async fn bring_in_colleague(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        colleague: UserId,
+    ) -> Result<(), Error> {
+        let backend = self.require_staff(&access).await?;
+        self.assign(backend, access.id(), caller.user, colleague, true).await
+    }
+
+    /// Refuses everybody but the members who are staff of the room's backend, and returns that.
+    pub async fn require_staff(&self, access: &RoomAccess) -> Result<BackendId, Error> {
+        require_joined(access.member.state)?;
+        match BackendId::of_room(access.id()) {
+            Some(backend) if self.is_staff(backend, access.member.user).await? => Ok(backend),
+            Some(_) | None => {
+                Err(Error::new(ErrorCode::Forbidden, "only the staff of this room's backend may do this"))
+            }
+        }
+    }
+
+    async fn assign(
+        &self,
+        backend: BackendId,
+        room: RoomId,
+        by: UserId,
+        user: UserId,
+        unread: bool,
+    ) -> Result<(), Error> {
+        if !self.is_staff(backend, user).await? {
+            return Err(no_staff());
+        }
+        if !self.person(user).await?.may_act() {
+            return Err(Error::new(ErrorCode::Conflict, "this account is disabled or suspended"));
+        }
+        self.add_to_backend_room(room, by, user, unread).await?;
+        // A removal from the staff may have listed the account's rooms meanwhile.
+        if !self.is_staff(backend, user).await? {
+            return self.unassign(backend, room, user).await.and(Err(no_staff()));
+        }
+        Ok(())
+    }
+
+    async fn unassign(&self, backend: BackendId, room: RoomId, user: UserId) -> Result<(), Error> {
+        self.rooms.administer(room, backend.system_user(), AdminCommand::Remove(user)).await?;
+        Ok(revoke_invites_of(&*self.store, room, user, self.clock.now()).await?)
+    }
+
+    async fn is_staff(&self, backend: BackendId, user: UserId) -> Result<bool, Error> {
+        Ok(Staff::of(&*self.store, user).await?.backends.contains(&backend))
+    }
+
+    async fn known_staff(&self, backend: BackendId, name_or_id: &str) -> Result<UserId, Error> {
+        let user = match name_or_id.parse() {
+            Ok(user) => user,
+            Err(_) => self.store.user_by_name(name_or_id).await?.ok_or_else(no_staff)?.user,
+        };
+        Staff::of(&*self.store, user).await?.known_to.contains(&backend).then_some(user).ok_or_else(no_staff)
+    }
+
+    async fn administered_backend(&self, by: Principal, name: &str) -> Result<BackendId, Error> {
+        self.require_administrator(by).await?;
+        require_finalised(&*self.store, "changing the staff of a backend").await?;
+        let backend = self.auth.backend_named(name).await?;
+        Ok(backend.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such backend"))?.id)
+    }
+}
+
+fn no_staff() -> Error {
+    Error::new(
+        ErrorCode::NotFound,
+        "no such staff: an administrator of the server has to name the account first",
+    )
+}
