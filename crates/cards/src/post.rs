@@ -40,7 +40,7 @@ pub struct Post {
 
 impl Post {
     /// A message whose `text` has the words of the lead and of the cards.
-    pub(crate) fn new(lead: Option<String>, cards: Vec<Card>) -> Self {
+    pub fn new(lead: Option<String>, cards: Vec<Card>) -> Self {
         let mut message = CardMessage::default();
         let words = lead.iter().cloned().chain(cards.iter().map(words_of));
         message.text = words.collect::<Vec<_>>().join("\n\n");

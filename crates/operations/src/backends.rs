@@ -4,8 +4,9 @@
 //! made through its backend.
 //!
 //! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
-//! * `messages`; `events`: what the feed says besides entries.
+//! * `messages`, with `attachments`; `events`: what the feed says besides entries.
 
+mod attachments;
 mod events;
 mod keys;
 mod members;
@@ -18,6 +19,7 @@ mod users;
 
 use std::{net::IpAddr, ops::Deref, sync::Arc};
 
+pub use attachments::Attachments;
 pub use keys::{KeyWish, NewKey};
 pub use messages::{MessageChange, NewMessage};
 pub use rooms::{BackendRoom, RoomChange, UnreadRoom};

@@ -1,6 +1,7 @@
 //! The API of backends, and the few routes that only their users have. `ids` reads the product's own ids.
 
 mod feed;
+mod files;
 mod ids;
 mod members;
 mod message_hook;
@@ -20,6 +21,7 @@ pub(super) fn routes() -> Routes {
         .merge(members::routes())
         .merge(staff::routes())
         .merge(messages::routes())
+        .merge(files::routes())
         .merge(streams::routes())
         .merge(feed::routes())
         .merge(webhook::routes())

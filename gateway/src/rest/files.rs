@@ -1,7 +1,7 @@
 //! Files in messages, and pictures of users and rooms.
 
 mod avatars;
-mod downloads;
+pub(super) mod downloads;
 mod links;
 mod reported;
 pub(super) mod uploads;

@@ -40,6 +40,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "rookery-operations",
         &[
             "rookery-protocol",
+            "rookery-cards",
             "rookery-credentials",
             "rookery-identity",
             "rookery-encryption",

@@ -8,6 +8,7 @@ use protocol::{
     Body, Entry, ErrorCode, Kind, LeaseId, RoomId, Seq, UserId, WriterId,
     current::{TRUSTED, UNEDITABLE},
     entry::BodyError,
+    files::files_of,
     mentions::Mentions,
     threads::ThreadReply,
     unread::MARK_READ,
@@ -16,11 +17,13 @@ use serde_json::json;
 use store::{
     backends::{ANSWER_ID, Backend, BackendId, DataObject, ExternalId, OwnData},
     bots::ANSWER_PREFIX,
+    files::FileRecord,
     readable::Readable,
     updates::require_finalised,
 };
 use telemetry::TraceContext;
 
+use super::Attachments;
 use crate::{context::Operations, error::Error, streamed::NewStream};
 
 /// How often an edit is made again because another one came first.
@@ -41,6 +44,8 @@ pub struct NewMessage {
     pub mentions: Vec<ExternalId>,
     /// Whether its author has read the room up to it.
     pub mark_read: bool,
+    /// What it shows besides its text.
+    pub attachments: Attachments,
     /// The product's data.
     pub own: OwnData,
 }
@@ -50,6 +55,8 @@ pub struct NewMessage {
 pub struct MessageChange {
     /// Its text.
     pub text: Option<String>,
+    /// What it shows besides its text.
+    pub attachments: Attachments,
     /// The product's data.
     pub own: OwnData,
 }
@@ -107,10 +114,7 @@ impl Operations {
         id: &str,
         message: NewMessage,
     ) -> Result<(UserId, Option<Seq>, DataObject), Error> {
-        let user = match &message.from {
-            Some(from) => self.author(backend, room, from).await?,
-            None => backend.id.system_user(),
-        };
+        let user = self.author_for_backend(backend, room, message.from.as_ref()).await?;
         let (mut fields, mut target) = (DataObject::new(), message.reply_to);
         if message.thread {
             let answered = target.ok_or_else(|| Error::field("thread", "needs `reply_to`"))?;
@@ -132,7 +136,9 @@ impl Operations {
         if message.from.is_some() && id.starts_with(ANSWER_PREFIX) {
             fields.insert(ANSWER_ID.to_owned(), id.into());
         }
-        Ok((user, target, changed(fields, MessageChange { text: Some(message.text), own: message.own })))
+        let change =
+            MessageChange { text: Some(message.text), attachments: message.attachments, own: message.own };
+        Ok((user, target, changed(fields, user, change)?))
     }
 
     /// Edits a message of the system or of one of the backend's users, in the name of its author.
@@ -202,9 +208,25 @@ impl Operations {
             .await?)
     }
 
-    /// The room checks the rest, after it has looked for a repeat.
-    async fn author(&self, backend: &Backend, room: RoomId, id: &ExternalId) -> Result<UserId, Error> {
-        let user = backend.user(id);
+    /// Whether a message, or one of its edits, shows this file of its author.
+    pub async fn shows_file(&self, seq: Seq, file: &FileRecord) -> Result<bool, Error> {
+        let entry = self.backend_entry(file.room, seq).await?;
+        let (versions, _) =
+            store::timeline::versions(&self.backend_log(file.room).await?, seq, Seq::MAX).await?;
+        let shows = |entry: &Entry| {
+            entry.body.as_ref().is_some_and(|body| files_of(&entry.kind, body).contains(&file.file))
+        };
+        Ok(entry.from == file.user && (shows(&entry) || versions.iter().any(shows)))
+    }
+
+    /// The user `from`, or else the system. The room checks the rest, after it has looked for a repeat.
+    pub async fn author_for_backend(
+        &self,
+        backend: &Backend,
+        room: RoomId,
+        from: Option<&ExternalId>,
+    ) -> Result<UserId, Error> {
+        let Some(user) = from.map(|id| backend.user(id)) else { return Ok(backend.id.system_user()) };
         if self.store.member(room, user).await?.is_none() {
             self.named_room(room).await?;
             return Err(Error::new(ErrorCode::NotAMember, "`from` is not a member of this room"));
@@ -235,15 +257,19 @@ fn edited(backend: &Backend, newest: &Entry, change: MessageChange) -> Result<Op
         return Err(Error::field("trusted", "can't be added to a user's message that was sent without it"));
     }
     before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
-    let after = changed(before.clone(), change);
+    let after = changed(before.clone(), newest.from, change)?;
     (after != before).then(|| to_body(after)).transpose()
 }
 
-fn changed(mut fields: DataObject, MessageChange { text, own }: MessageChange) -> DataObject {
-    fields.extend(text.map(|text| ("text".to_owned(), text.into())));
+fn changed(
+    mut fields: DataObject,
+    author: UserId,
+    MessageChange { text, attachments, own }: MessageChange,
+) -> Result<DataObject, Error> {
+    attachments.apply(&mut fields, author, text)?;
     fields.extend(own.data.map(|data| ("data".to_owned(), data.into())));
     fields.extend(own.trusted.map(|trusted| (TRUSTED.to_owned(), trusted.into())));
-    fields
+    Ok(fields)
 }
 
 fn to_body(fields: DataObject) -> Result<Body, Error> {

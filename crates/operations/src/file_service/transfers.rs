@@ -34,7 +34,7 @@ const CHUNKS: usize = 2;
 const IDLE: Duration = Duration::from_secs(60);
 
 /// The part of a user's id that limits count by. It is in addresses of files, too.
-pub(crate) fn part_of(user: UserId) -> u32 {
+pub fn part_of(user: UserId) -> u32 {
     (user.as_u128() >> 96) as u32
 }
 

@@ -5,8 +5,9 @@ use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::feed::{FeedEvent, read_room};
 use operations::backends::{BackendCaller, MessageChange, NewMessage};
-use protocol::Seq;
+use protocol::{Seq, cards::Card};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use store::{
     backends::{DataObject, KeyScope, OwnData},
     readable::Readable,
@@ -14,7 +15,10 @@ use store::{
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use super::ids::{self, JsonId, PathId};
+use super::{
+    files::attachments,
+    ids::{self, JsonId, PathId},
+};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
@@ -44,7 +48,7 @@ pub(super) fn routes() -> Routes {
 /// A new message. Its body has at most 16 KiB.
 #[derive(Deserialize, ToSchema)]
 struct BackendMessage {
-    /// Its text, with Markdown. It may be left out if there is `data` or `trusted`.
+    /// Its text, with Markdown. It may be left out if there are `files`, `cards`, `data` or `trusted`.
     text: Option<String>,
     /// The member in whose name it is sent. Default: the system.
     #[schema(value_type = Option<String>)]
@@ -58,6 +62,13 @@ struct BackendMessage {
     mentions: Option<Vec<JsonId>>,
     /// `false` keeps the read mark of `from`, as for an automatic reply. Default: true.
     mark_read: Option<bool>,
+    /// At most 10 files that you have uploaded to this room with the same `from`, by their ids.
+    #[schema(value_type = Option<Vec<String>>)]
+    files: Option<Vec<Value>>,
+    /// Cards, as those of bots. Only in system messages.
+    #[schema(value_type = Option<Vec<Object>>)]
+    cards: Option<Vec<Card>>,
+
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -78,6 +89,13 @@ struct StoredMessage {
 struct BackendEdit {
     /// Its text.
     text: Option<String>,
+    /// At most 10 files that you have uploaded to this room with the same `from`, by their ids.
+    #[schema(value_type = Option<Vec<String>>)]
+    files: Option<Vec<Value>>,
+    /// Cards, as those of bots. Only in system messages.
+    #[schema(value_type = Option<Vec<Object>>)]
+    cards: Option<Vec<Card>>,
+
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -164,6 +182,7 @@ async fn send(
         thread: request.thread.unwrap_or(false),
         mentions: ids::all(request.mentions),
         mark_read: request.mark_read != Some(false),
+        attachments: attachments(&rest, caller.room(&room), request.files, request.cards).await?,
         own: OwnData { data: request.data, trusted: request.trusted },
     };
     Ok(Answer(StoredMessage { seq: rest.send_for_backend(&caller, &room, &id, message).await? }))
@@ -177,10 +196,16 @@ async fn edit(
     State(rest): State<Rest>,
     caller: BackendCaller,
     Path((PathId(room), seq)): Path<(PathId, Seq)>,
-    Json(BackendEdit { text, data, trusted }): Json<BackendEdit>,
+    Json(BackendEdit { text, files, cards, data, trusted }): Json<BackendEdit>,
 ) -> Result<StatusCode, Problem> {
-    rest.edit_for_backend(&caller, &room, seq, MessageChange { text, own: OwnData { data, trusted } })
-        .await?;
+    let attachments = attachments(&rest, caller.room(&room), files, cards).await?;
+    rest.edit_for_backend(
+        &caller,
+        &room,
+        seq,
+        MessageChange { text, attachments, own: OwnData { data, trusted } },
+    )
+    .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

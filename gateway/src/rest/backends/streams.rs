@@ -3,13 +3,17 @@
 use actors::session::Refusal;
 use axum::{Json as Answer, extract::State};
 use operations::backends::{BackendCaller, NewMessage};
-use protocol::{ErrorCode, LeaseId, Seq};
+use protocol::{ErrorCode, LeaseId, Seq, cards::Card};
 use serde::Deserialize;
+use serde_json::Value;
 use store::backends::{BackendId, DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::ids::{self, JsonId, PathId};
+use super::{
+    files::attachments,
+    ids::{self, JsonId, PathId},
+};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
@@ -43,6 +47,13 @@ struct BackendStream {
     mentions: Option<Vec<JsonId>>,
     /// `false` keeps the read mark of `from`, as for an automatic reply. Default: true.
     mark_read: Option<bool>,
+    /// At most 10 files that you have uploaded to this room with the same `from`, by their ids.
+    #[schema(value_type = Option<Vec<String>>)]
+    files: Option<Vec<Value>>,
+    /// Refused: add cards with an edit when the message has ended.
+    #[schema(value_type = Option<Vec<Object>>)]
+    cards: Option<Vec<Card>>,
+
     /// Your data.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -61,6 +72,9 @@ async fn start(
     Path((PathId(room), PathId(id))): Path<(PathId, PathId)>,
     Json(request): Json<BackendStream>,
 ) -> Result<Answer<StartedStream>, Problem> {
+    if request.cards.is_some_and(|cards| !cards.is_empty()) {
+        return Err(Problem::field("cards", "can be added only when a streamed message has ended"));
+    }
     let message = NewMessage {
         text: String::new(),
         from: request.from.map(|JsonId(id)| id),
@@ -68,6 +82,7 @@ async fn start(
         thread: request.thread.unwrap_or(false),
         mentions: ids::all(request.mentions),
         mark_read: request.mark_read != Some(false),
+        attachments: attachments(&rest, caller.room(&room), request.files, None).await?,
         own: OwnData { data: request.data, trusted: request.trusted },
     };
     let new = rest.stream_of_backend(&caller, (&room, &id), message, request.lease, request.question).await?;

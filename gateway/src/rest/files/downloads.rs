@@ -157,7 +157,7 @@ impl Requested {
 }
 
 /// The value of `Content-Disposition`. Old clients get the name in ASCII, others as it is (RFC 6266).
-fn disposition(shown: &str, name: &str) -> String {
+pub(crate) fn disposition(shown: &str, name: &str) -> String {
     let dot = name.rfind('.').filter(|dot| name.len() - dot <= EXTENSION_BYTES);
     let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
     let name =

@@ -375,7 +375,7 @@ fn require_version(headers: &HeaderMap) -> Result<(), Problem> {
     Err(problem.with_status(StatusCode::PRECONDITION_FAILED))
 }
 
-fn number(headers: &HeaderMap, name: &HeaderName) -> Result<u64, Problem> {
+pub(crate) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<u64, Problem> {
     let text = headers.get(name).and_then(|value| value.to_str().ok());
     text.and_then(|text| text.parse().ok())
         .ok_or_else(|| Problem::new(ErrorCode::Invalid, format!("the header {name} must be a number")))
