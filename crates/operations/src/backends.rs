@@ -4,11 +4,12 @@
 //! made through its backend.
 //!
 //! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
-//! * `messages`, with `attachments`; `events`: what the feed says besides entries.
+//! * `messages`, with `attachments`; `lists`: all users and rooms; `events`: what the feed says besides entries.
 
 mod attachments;
 mod events;
 mod keys;
+mod lists;
 mod members;
 mod messages;
 mod rooms;

@@ -6,6 +6,7 @@ pub(super) mod invites;
 mod listed;
 pub(super) mod management;
 mod members;
+mod people;
 mod permissions;
 mod recent;
 mod strangers;
@@ -15,6 +16,7 @@ use super::context::Routes;
 pub(super) fn routes() -> Routes {
     management::routes()
         .merge(recent::routes())
+        .merge(people::routes())
         .merge(permissions::routes())
         .merge(groups::routes())
         .merge(members::routes())

@@ -5,21 +5,29 @@ use http::StatusCode;
 use operations::backends::{BackendCaller, BackendRoom, RoomChange};
 use protocol::{Millis, RoomId, input};
 use serde::{Deserialize, Serialize};
-use store::backends::{DataObject, ExternalId, KeyScope, OwnData};
+use store::backends::{DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::ids::{self, JsonId, PathId};
+use super::{
+    ids::{self, JsonId, PathId},
+    users::CursorQuery,
+};
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{MaybeJson, Path},
+    extract::{MaybeJson, Path, Query},
     problem::Problem,
     routes::{Access, Permission},
+    views::Items,
 };
 
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Rooms));
-    Routes::default().add(routes!(put), access).add(routes!(show), access).add(routes!(delete), access)
+    Routes::default()
+        .add(routes!(list), access.compressed())
+        .add(routes!(put), access)
+        .add(routes!(show), access)
+        .add(routes!(delete), access)
 }
 
 /// What a backend says about a room. A field that is left out keeps its value.
@@ -71,9 +79,9 @@ struct BackendRoomView {
 }
 
 impl BackendRoomView {
-    fn new(id: &ExternalId, BackendRoom { record, own }: BackendRoom) -> Self {
+    fn new(id: &str, BackendRoom { record, own }: BackendRoom) -> Self {
         Self {
-            id: id.to_string(),
+            id: id.to_owned(),
             room_id: record.room,
             name: record.name,
             topic: record.topic,
@@ -83,6 +91,19 @@ impl BackendRoomView {
             trusted: own.trusted,
         }
     }
+}
+
+/// List your rooms, in no particular order. Scope `rooms`. A page may be empty, and still not be the last.
+#[utoipa::path(get, path = "/v1/backend/rooms", tag = "backends", operation_id = "list_backend_rooms",
+    security(("api_key" = [])), params(CursorQuery), responses((status = 200, body = Items<BackendRoomView>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Query(query): Query<CursorQuery>,
+) -> Result<Answer<Items<BackendRoomView>>, Problem> {
+    let page = rest.backend_rooms(&caller, query.cursor.as_deref()).await?;
+    let items = page.items.into_iter().map(|(id, room)| BackendRoomView::new(&id, room)).collect();
+    Ok(Answer(Items { items, next: page.next }))
 }
 
 /// Create or change a room. Scope `rooms`. The answer is `conflict` if the room is deleted.

@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::backends::{BackendCaller, BackendUser, UnreadRoom, UserChange};
 use protocol::{UserId, input};
 use serde::{Deserialize, Serialize};
-use store::backends::{DataObject, ExternalId, KeyScope, OwnData};
+use store::backends::{DataObject, KeyScope, OwnData};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -20,6 +20,7 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
+        .add(routes!(list), Access::of(Permission::Backend(KeyScope::Users)).compressed())
         .add(routes!(put), Access::of(Permission::Backend(KeyScope::Users)))
         .add(routes!(show), Access::of(Permission::Backend(KeyScope::Users)))
         .add(routes!(erase), Access::of(Permission::Backend(KeyScope::Erase)))
@@ -71,9 +72,9 @@ struct BackendUserView {
 }
 
 impl BackendUserView {
-    fn new(id: &ExternalId, BackendUser { account, details }: BackendUser) -> Self {
+    fn new(id: &str, BackendUser { account, details }: BackendUser) -> Self {
         Self {
-            id: id.to_string(),
+            id: id.to_owned(),
             user_id: account.user,
             disabled: account.is_closed(),
             name: account.display_name,
@@ -102,6 +103,19 @@ struct UnreadRoomView {
     unread: u64,
     /// Those of them that mention the user.
     mentions: u64,
+}
+
+/// List your users, in no particular order. Scope `users`. A page may be empty, and still not be the last.
+#[utoipa::path(get, path = "/v1/backend/users", tag = "backends", operation_id = "list_backend_users",
+    security(("api_key" = [])), params(CursorQuery), responses((status = 200, body = Items<BackendUserView>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Query(query): Query<CursorQuery>,
+) -> Result<Answer<Items<BackendUserView>>, Problem> {
+    let page = rest.backend_users(&caller, query.cursor).await?;
+    let items = page.items.into_iter().map(|(id, user)| BackendUserView::new(&id, user)).collect();
+    Ok(Answer(Items { items, next: page.next }))
 }
 
 /// Create or change a user. Scope `users`. The answer is `conflict` if the user is erased.
