@@ -72,6 +72,7 @@ kinds! {
     Exemption = "exemption", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
     UnfinishedMessage = "unfinished_message", Nobody, Expiring;
+    Scheduled = "scheduled", User, Permanent;
     InboxEntry = "inbox_entry", User, Expiring;
     ReceiptConsent = "receipt_consent", ListedUser, Permanent;
     ErasedMessages = "erased_messages", Room, Permanent;

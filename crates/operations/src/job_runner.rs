@@ -28,6 +28,7 @@ impl Operations {
             }
             Job::AnnounceReport { id, author } => self.send_report_notices(id, author).await,
             Job::DismissStaff { backend, user } => self.dismiss_former_staff(backend, user).await,
+            Job::SendScheduled { user, id, at } => self.send_scheduled(user, id, at).await,
             Job::ExpireStream { room, id } => self.expire_stream(room, id).await,
             Job::CleanUpLinks => {
                 self.delete_old_invite_details().await?;

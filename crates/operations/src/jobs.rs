@@ -48,7 +48,7 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-pub(crate) use self::job::Job;
+pub(crate) use self::job::{Job, JobHandle};
 use self::{job::StoredJob, timers::Timers};
 use crate::error::Error;
 
@@ -60,6 +60,9 @@ const LEASE: Duration = Duration::from_secs(30);
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 /// The longest wait of a job that runs once. A later due time comes from a clock that was ahead.
 const LONGEST_WAIT: Duration = Duration::from_secs(10 * 60);
+/// A job for a chosen time gets its timer from one of the last three scans before it.
+const HORIZON: Duration = scans::IDLE_INTERVAL.saturating_mul(3);
+
 /// How often a waiting job looks whether the clock is trusted.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(15);
 
@@ -101,6 +104,20 @@ impl JobQueue {
     /// Stores a job, which is due after `delay`.
     pub(crate) async fn enqueue(&self, job: Job, delay: Duration) -> Result<(), StoreError> {
         self.insert_new(job, delay).await.map(drop)
+    }
+
+    /// Stores a job that is due at a time which a user has chosen.
+    pub(crate) async fn enqueue_at(&self, job: Job, at: Millis) -> Result<JobHandle, StoreError> {
+        let StoredJob { id, shared_key, .. } = self.insert_new(job, self.until(at)).await?;
+        Ok(JobHandle { id, shared_key })
+    }
+
+    /// Deletes a job that would find nothing to do. So a failure does no harm.
+    pub(crate) async fn cancel(&self, job: JobHandle) {
+        match self.records().delete_if(job.key(), |stored| stored.id == job.id).await {
+            Ok(_) => self.timers().remove(job.id),
+            Err(error) => tracing::debug!(%error, "a cancelled job stays until it is due"),
+        }
     }
 
     /// Stores a job, and makes the first attempt with `work`, for a caller who wants its result.
@@ -241,7 +258,16 @@ impl JobQueue {
     }
 
     fn set_timer(&self, stored: StoredJob) {
-        let wait = Duration::from_millis(stored.due_at.saturating_sub(self.clock.now()));
+        let wait = self.until(stored.due_at);
+        if let Job::SendScheduled { at, .. } = stored.job
+            && at > self.clock.now()
+        {
+            // Timers are limited, and a scan finds a later job in time.
+            if wait <= HORIZON {
+                self.set_timer_after(stored, wait);
+            }
+            return;
+        }
         self.set_timer_after(stored, wait.min(stored.job.interval().unwrap_or(LONGEST_WAIT)));
     }
 
@@ -251,6 +277,10 @@ impl JobQueue {
             self.timers().set(stored, Instant::now() + wait);
             self.changed.notify_one();
         }
+    }
+
+    fn until(&self, at: Millis) -> Duration {
+        Duration::from_millis(at.saturating_sub(self.clock.now()))
     }
 
     fn timers(&self) -> MutexGuard<'_, Timers> {

@@ -11,7 +11,7 @@
 //! * [`mail`]: the outgoing queue; [`digest`]: mails about unread messages; `notices`: direct messages from the server;
 //! * [`rooms`]: their settings, members and invitation links;
 //! * `bots`, with webhooks and commands; [`backends`]: the users, rooms and messages of other products;
-//! * [`streamed`]: messages that bots and backends write bit by bit;
+//! * [`streamed`]: messages that bots and backends write bit by bit; [`scheduled`]: messages and reminders for later;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `encrypted_rooms`, on top of `key_service`: public keys and MLS commits;
 //! * [`administration`]; [`deletion`]: erasure of users, retention, and deleted rooms; `revocations`: repeats them after a restore;
@@ -49,6 +49,7 @@ pub mod rate_limits;
 mod revocations;
 mod rights;
 pub mod rooms;
+pub mod scheduled;
 pub mod server;
 pub mod sign_in;
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use actors::rooms::{NewEntry, NewRoom, RoomCommand, direct_room};
 use protocol::{
-    Body, Kind, UserId, WriterId,
+    Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
 };
 use serde::Serialize;
@@ -11,6 +11,7 @@ use store::{
     accounts::{AccountKind, UserRecord},
     bots::bot_id,
     emails::confirmed_email,
+    integrations::RecordId,
     notifications::MAX_BROWSERS,
 };
 use telemetry::TraceContext;
@@ -67,6 +68,19 @@ pub(crate) enum Notice {
     },
     PushLimit {
         limit: usize,
+    },
+    Reminder {
+        room: RoomId,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        seq: Option<Seq>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        note: Option<String>,
+    },
+    /// A scheduled message was refused.
+    NotSent {
+        room: RoomId,
+        id: RecordId,
+        code: ErrorCode,
     },
     SecondFactorAdded,
     SecondFactorReset {
@@ -141,6 +155,11 @@ impl Notice {
         };
         match self {
             Self::Report => format!("A message was reported. Review it at {public_url}/#/admin/reports"),
+            Self::Reminder { note: Some(note), .. } => format!("Reminder: {note}\n\n{public_url}/#/later"),
+            Self::Reminder { .. } => format!("You have asked for a reminder: {public_url}/#/later"),
+            Self::NotSent { .. } => {
+                format!("A message that you scheduled could not be sent. Its text is at {public_url}/#/later")
+            }
             Self::ResetLink { by } => format!(
                 "{} has created a link to reset your password. Whoever opens it within 24 hours can take over your account. If you \
                  did not ask for it, change your password now: that makes the link invalid.",

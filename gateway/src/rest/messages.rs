@@ -6,6 +6,7 @@ mod followed_threads;
 mod inbox;
 mod pins;
 mod receipts;
+mod scheduled;
 mod search;
 mod threads;
 pub(super) mod timeline;
@@ -23,5 +24,6 @@ pub(super) fn routes() -> Routes {
         .merge(threads::routes())
         .merge(followed_threads::routes())
         .merge(inbox::routes())
+        .merge(scheduled::routes())
         .merge(search::routes())
 }

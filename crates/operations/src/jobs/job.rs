@@ -52,6 +52,8 @@ pub(crate) enum Job {
     },
     /// Removes former staff from the rooms of a backend.
     DismissStaff { backend: BackendId, user: UserId },
+    /// Sends a user's scheduled message or reminder, if that is still due at this time.
+    SendScheduled { user: UserId, id: RecordId, at: Millis },
     /// Ends a streamed message whose writers have failed.
     ExpireStream { room: RoomId, id: StreamedId },
     /// Deletes what is stored of invitations and reset links that have expired.
@@ -119,6 +121,20 @@ impl From<CheckSubject> for Job {
     }
 }
 
+/// Names a stored job, so that it can be cancelled. Its JSON is a stored format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct JobHandle {
+    pub(crate) id: RecordId,
+    pub(super) shared_key: Option<u64>,
+}
+
+impl JobHandle {
+    pub(super) fn key(self) -> (u128, u128) {
+        let key = self.shared_key.map_or(self.id.as_u128(), u128::from);
+        (key % SLOTS, key)
+    }
+}
+
 /// A job in the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredJob {
@@ -139,7 +155,6 @@ impl Record for StoredJob {
     const KIND: Kind = Kind::Job;
 
     fn key(&self) -> (u128, u128) {
-        let key = self.shared_key.map_or(self.id.as_u128(), u128::from);
-        (key % SLOTS, key)
+        JobHandle { id: self.id, shared_key: self.shared_key }.key()
     }
 }

@@ -11,7 +11,7 @@ use super::{JobQueue, job::RECURRING};
 /// How often a server looks, in memory, whether the cluster has changed.
 const TICK: Duration = Duration::from_secs(2);
 /// Between two scans of a slot while the cluster does not change.
-const IDLE_INTERVAL: Duration = Duration::from_secs(10 * 60);
+pub(super) const IDLE_INTERVAL: Duration = Duration::from_secs(10 * 60);
 /// Before the first run of a recurring job, in a database that has never had it.
 const FIRST_RUN: Duration = Duration::from_secs(10 * 60);
 

@@ -208,6 +208,22 @@ async fn a_server_that_has_lost_its_lease_spares_the_next_job_with_that_key() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_job_for_a_chosen_time_is_found_by_a_scan_and_never_runs_early() {
+    const DUE_S: u64 = 3 * 3_600 + 7;
+    // A new installation does not trust its clock for a week.
+    let cluster = Cluster::new(Duration::MAX);
+    let (queue, _runner) = cluster.start(Duration::ZERO).await;
+    let at = cluster.clock.now() + DUE_S * 1_000;
+    let job = Job::SendScheduled { user: UserId::from_u128(1), id: RecordId::from_u128(1), at };
+    queue.enqueue_at(job, at).await.unwrap();
+    for _ in 0..20 {
+        sleep(super::scans::IDLE_INTERVAL).await;
+        queue.scan((0..SLOTS).collect()).await.unwrap();
+    }
+    assert_eq!(cluster.times_of(job), [DUE_S]);
+}
+
 #[test]
 fn a_stored_job_keeps_its_format() {
     let stored = StoredJob {

@@ -18,7 +18,8 @@ use store::{
 
 use super::{Comparison, PAGE};
 use crate::{
-    audit::Action, error::Error, principal::Principal::Operator, sign_in::sso::identities::IdentityOwner,
+    audit::Action, error::Error, principal::Principal::Operator, scheduled::Scheduled,
+    sign_in::sso::identities::IdentityOwner,
 };
 
 impl Comparison<'_> {
@@ -145,6 +146,9 @@ impl Comparison<'_> {
             store.change_preferences(user, &[(receipts::PREFERENCE.to_owned(), None)].into()).await?;
             self.count("read_receipts");
         }
+        // What was changed or cancelled must not be sent as it was.
+        self.update("scheduled_items", user.as_u128(), |_, later: Scheduled| later).await?;
+        self.restored.enqueue_scheduled_again(user).await?;
         self.mirror("staff", Kind::Staff, (user.as_u128() % SLOTS, user.as_u128())).await?;
         self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
     }

@@ -1,0 +1,264 @@
+//! Messages and reminders for later. Each is a document of its user, and has a [job](crate::jobs) for its time. `sending` is that job.
+//!
+//! ```text
+//!   waiting ──job──▶ sending ──┬──▶ deleted (a message is in its room)
+//!      ▲                       ├──▶ failed  (its room has refused it)
+//!      └────── a new time ─────┴─── due     (a reminder)
+//! ```
+
+mod sending;
+
+use protocol::{
+    Body, ErrorCode, Kind as EntryKind, Millis, RoomId, Seq, UserId, WriterId,
+    entry::Durability,
+    files::{files_of, text_of},
+    markup::is_blank,
+};
+use serde::{Deserialize, Serialize};
+use store::{documents::Record, integrations::RecordId, kinds::Kind, updates::require_finalised};
+
+use crate::{
+    Error, Operations, SignedIn,
+    jobs::{Job, JobHandle},
+};
+
+/// Most items of one user, in all states.
+const MAX_ITEMS: usize = 200;
+
+/// How far ahead an item can be.
+const MAX_AHEAD: Millis = 366 * 24 * 60 * 60_000;
+
+/// Most characters of a reminder's note.
+const NOTE_CHARS: usize = 256;
+
+/// By how much the clocks of servers may differ.
+const CLOCK_MARGIN: Millis = 60_000;
+
+/// A message or reminder for later. Its JSON is a stored format.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Scheduled {
+    user: UserId,
+    /// The id that the client has chosen.
+    pub id: RecordId,
+    /// What is to happen, and when.
+    pub plan: Plan,
+    /// How far it is.
+    pub state: ScheduledState,
+    job: JobHandle,
+    /// The message's idempotency key. It outlasts changes, because a failure may follow an attempt that has stored the message.
+    writer: WriterId,
+}
+
+impl Record for Scheduled {
+    const KIND: Kind = Kind::Scheduled;
+
+    fn key(&self) -> (u128, u128) {
+        key_of(self.user, self.id)
+    }
+}
+
+/// What a user has asked for.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Plan {
+    /// The room.
+    pub room: RoomId,
+    /// The message that it answers, or reminds of.
+    pub target: Option<Seq>,
+    /// When it is due.
+    pub at: Millis,
+    /// The message or the reminder.
+    pub content: Content,
+}
+
+/// What is sent.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Content {
+    /// A message to the room.
+    Message(Body),
+    /// A notice to the user, with this note, which may be empty.
+    Reminder(String),
+}
+
+/// See the top of this file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ScheduledState {
+    /// Its time has not come.
+    Waiting,
+    /// It may have been sent, so it can't be changed.
+    Sending,
+    /// The message was refused, with this code and description.
+    Failed(ErrorCode, String),
+    /// The user was reminded.
+    Due,
+}
+
+impl Operations {
+    /// The caller's items, by their time.
+    pub async fn scheduled(&self, caller: SignedIn) -> Result<Vec<Scheduled>, Error> {
+        let mut items = self.records::<Scheduled>().list(caller.user.as_u128()).await?;
+        items.sort_by_key(|item| item.plan.at);
+        Ok(items)
+    }
+
+    /// Creates an item, or returns the one that has this id and plan.
+    ///
+    /// # Errors
+    /// `invalid`, `too_many`, `encrypted`, the refusals of a user who may not send or read now, and `conflict` if the id is in use.
+    pub async fn schedule(&self, caller: SignedIn, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
+        let user = caller.user;
+        require_finalised(&*self.store, "scheduling a message or a reminder").await?;
+        if self.records::<Scheduled>().get(key_of(user, id)).await?.is_none() {
+            if plan.at <= self.clock.now() {
+                return Err(Error::field("at", "must be in the future, in milliseconds since 1970"));
+            }
+            let new = self.waiting_item(user, id, plan.clone()).await?;
+            let rule = format!("you can have {MAX_ITEMS} scheduled messages and reminders");
+            match self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_ITEMS, rule)).await {
+                Ok(true) => return self.announce_stored(new).await,
+                // It may be stored, and then needs its job.
+                Err(Error::Store(error)) => return Err(error.into()),
+                refused => {
+                    self.jobs.cancel(new.job).await;
+                    refused?;
+                }
+            }
+        }
+        let earlier =
+            self.records::<Scheduled>().get(key_of(user, id)).await?.filter(|earlier| earlier.plan == plan);
+        earlier.ok_or_else(|| Error::new(ErrorCode::Conflict, "another item has this id"))
+    }
+
+    /// Changes an item. With a time, it waits again, whatever has become of it.
+    ///
+    /// # Errors
+    /// As [`Self::schedule`] and [`Self::cancel_scheduled`].
+    pub async fn change_scheduled(
+        &self,
+        caller: SignedIn,
+        id: RecordId,
+        at: Option<Millis>,
+        content: Option<Content>,
+    ) -> Result<Scheduled, Error> {
+        let old = self.changeable_item(caller.user, id).await?;
+        let plan = Plan { content: content.unwrap_or_else(|| old.plan.content.clone()), ..old.plan };
+        if std::mem::discriminant(&plan.content) != std::mem::discriminant(&old.plan.content) {
+            return Err(Error::new(
+                ErrorCode::Invalid,
+                "a message has a `body`, and a reminder has a `note`",
+            ));
+        }
+        let new = if let Some(at) = at {
+            let plan = Plan { at: at.max(self.clock.now()), ..plan };
+            Scheduled { writer: old.writer, ..self.waiting_item(caller.user, id, plan).await? }
+        } else {
+            self.check_plan(caller.user, &plan).await?;
+            Scheduled { plan, ..old.clone() }
+        };
+        let stored = self
+            .records()
+            .change(old.key(), |stored| (stored.as_ref() == Some(&old)).then(|| new.clone()))
+            .await?;
+        if new.job != old.job {
+            self.jobs.cancel(if stored.is_some() { old.job } else { new.job }).await;
+        }
+        self.announce_stored(stored.ok_or_else(changed_meanwhile)?).await
+    }
+
+    /// Deletes an item. After a success, it is not sent.
+    ///
+    /// # Errors
+    /// `not_found`, also if the message was sent; `conflict` while it is being sent.
+    pub async fn cancel_scheduled(&self, caller: SignedIn, id: RecordId) -> Result<(), Error> {
+        let old = self.changeable_item(caller.user, id).await?;
+        if !self.records().delete_if(old.key(), |stored: Scheduled| stored == old).await? {
+            return Err(changed_meanwhile());
+        }
+        self.jobs.cancel(old.job).await;
+        self.users.preferences_changed(caller.user);
+        Ok(())
+    }
+
+    /// After a restore, an item may have a newer time than its job.
+    pub(crate) async fn enqueue_scheduled_again(&self, user: UserId) -> Result<(), Error> {
+        for item in self.records::<Scheduled>().list(user.as_u128()).await? {
+            self.enqueue_sending(user, item.id, item.plan.at).await?;
+        }
+        Ok(())
+    }
+
+    /// The job comes first, so that no crash leaves an item without one.
+    async fn waiting_item(&self, user: UserId, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
+        self.check_plan(user, &plan).await?;
+        let job = self.enqueue_sending(user, id, plan.at).await?;
+        Ok(Scheduled {
+            user,
+            id,
+            plan,
+            state: ScheduledState::Waiting,
+            job,
+            writer: WriterId::from_u128(self.random.bits()),
+        })
+    }
+
+    async fn announce_stored(&self, item: Scheduled) -> Result<Scheduled, Error> {
+        // Its job may have run before the item was stored.
+        if item.state == ScheduledState::Waiting && item.plan.at <= self.clock.now() + CLOCK_MARGIN {
+            self.enqueue_sending(item.user, item.id, item.plan.at).await?;
+        }
+        self.users.preferences_changed(item.user);
+        Ok(item)
+    }
+
+    async fn enqueue_sending(&self, user: UserId, id: RecordId, at: Millis) -> Result<JobHandle, Error> {
+        Ok(self.jobs.enqueue_at(Job::SendScheduled { user, id, at }, at).await?)
+    }
+
+    async fn changeable_item(&self, user: UserId, id: RecordId) -> Result<Scheduled, Error> {
+        match self.records::<Scheduled>().get(key_of(user, id)).await? {
+            None => Err(Error::new(ErrorCode::NotFound, "no such item: it may have been sent")),
+            Some(item) if item.state == ScheduledState::Sending => Err(changed_meanwhile()),
+            Some(item) => Ok(item),
+        }
+    }
+
+    /// The room decides when the message is sent. This only refuses early what can't work.
+    async fn check_plan(&self, user: UserId, plan: &Plan) -> Result<(), Error> {
+        if plan.at > self.clock.now() + MAX_AHEAD {
+            return Err(Error::field("at", "must be within 366 days"));
+        }
+        let access = self.access(plan.room, user).await?.may_read()?;
+        match &plan.content {
+            Content::Reminder(note) if note.is_empty() => Ok(()),
+            Content::Reminder(note) if note.chars().count() > NOTE_CHARS => {
+                Err(Error::field("note", "must have at most 256 characters"))
+            }
+            Content::Reminder(_) => access.not_encrypted("the notes of reminders").map(drop),
+            // Such a room does not recognise a repeat.
+            Content::Message(_) if access.room.durability == Durability::Ephemeral => Err(Error::new(
+                ErrorCode::Invalid,
+                "the messages of this room are not stored, so they can't be scheduled",
+            )),
+            // An upload that no message shows is deleted after a day.
+            Content::Message(body) if !files_of(&EntryKind::Message, body).is_empty() => {
+                Err(Error::field("body", "can't have files"))
+            }
+            Content::Message(body) => {
+                access.not_encrypted("scheduled messages")?.may_send(plan.at)?;
+                text_of(body)
+                    .filter(|text| !is_blank(text))
+                    .map(drop)
+                    .ok_or_else(|| Error::field("body", "must have a text"))
+            }
+        }
+    }
+}
+
+const fn key_of(user: UserId, id: RecordId) -> (u128, u128) {
+    (user.as_u128(), id.as_u128())
+}
+
+fn changed_meanwhile() -> Error {
+    Error::new(ErrorCode::Conflict, "this item is being sent, or was changed on another device")
+}

@@ -1,0 +1,100 @@
+//! Sends an item when its time has come. The job may run several times, even at once: rooms recognise the repeats by their writer.
+
+use actors::{rooms::NewEntry, session::Refusal};
+use protocol::{Body, ErrorCode, Kind, Millis, UserId, unread::MARK_READ};
+use serde_json::Value;
+use store::{documents::Record, integrations::RecordId, members::UserRoom};
+use telemetry::TraceContext;
+
+use super::{Content, Plan, Scheduled, ScheduledState, key_of};
+use crate::{Error, Operations, error::may_succeed_later, notices::Notice};
+
+/// If a room asks for a longer wait, the message fails.
+const MAX_DELAY: Millis = 5 * 60_000;
+
+impl Operations {
+    pub(crate) async fn send_scheduled(&self, user: UserId, id: RecordId, at: Millis) -> Result<(), Error> {
+        let claim = |stored: Option<Scheduled>| {
+            let is_due = |item: &Scheduled| {
+                item.plan.at == at && matches!(item.state, ScheduledState::Waiting | ScheduledState::Sending)
+            };
+            Some(Scheduled { state: ScheduledState::Sending, ..stored.filter(is_due)? })
+        };
+        let Some(item) = self.records().change(key_of(user, id), claim).await? else { return Ok(()) };
+        let Plan { room, target: seq, .. } = item.plan;
+        let (state, notice) = match &item.plan.content {
+            Content::Reminder(note) => (
+                ScheduledState::Due,
+                Notice::Reminder { room, seq, note: (!note.is_empty()).then(|| note.clone()) },
+            ),
+            Content::Message(body) => match self.post_scheduled(&item, body).await? {
+                Some(Refusal { code, message, .. }) => {
+                    (ScheduledState::Failed(code, message), Notice::NotSent { room, id, code })
+                }
+                None => return self.forget_sent(&item).await,
+            },
+        };
+        // The id of the job is random, and new for each time.
+        self.send_notice(user, item.job.id.as_u128(), &notice).await?;
+        let settle = |stored: Option<Scheduled>| {
+            Some(Scheduled { state: state.clone(), ..stored.filter(|stored| *stored == item)? })
+        };
+        self.records().change(item.key(), settle).await?;
+        self.users.preferences_changed(user);
+        Ok(())
+    }
+
+    /// Returns why the message will never be stored; `None` if it is stored. After an error, the job is repeated.
+    async fn post_scheduled(&self, item: &Scheduled, body: &Body) -> Result<Option<Refusal>, Error> {
+        let (user, Plan { room, target, .. }) = (item.user, &item.plan);
+        if !self.store.user(user).await?.is_some_and(|account| account.may_act()) {
+            return Ok(Some(Refusal::new(ErrorCode::Disabled, "your account was disabled or suspended")));
+        }
+        let body = if self.has_unread(item).await? { without_marking(body) } else { body.clone() };
+        let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
+
+        match self
+            .rooms
+            .post(
+                *room,
+                NewEntry {
+                    user,
+                    writer: item.writer,
+                    n: 1,
+                    kind,
+                    target: *target,
+                    body,
+                    trace: TraceContext::NONE,
+                },
+            )
+            .await
+        {
+            // An earlier attempt has stored it.
+            Ok(_) | Err(Refusal { code: ErrorCode::Stored | ErrorCode::Conflict, .. }) => Ok(None),
+            // Slow mode can last for hours, in which the user could neither change nor cancel the message.
+            Err(refusal) if refusal.retry_after_ms > Some(MAX_DELAY) => Ok(Some(refusal)),
+            Err(refusal) if may_succeed_later(&refusal) => Err(refusal.into()),
+            Err(refusal) => Ok(Some(refusal)),
+        }
+    }
+
+    async fn has_unread(&self, item: &Scheduled) -> Result<bool, Error> {
+        let (room, member) =
+            tokio::try_join!(self.store.room(item.plan.room), self.store.member(item.plan.room, item.user))?;
+        let Some((room, member)) = room.zip(member) else { return Ok(false) };
+        Ok(self.rooms.read_position(item.user, &UserRoom { room, member }).await?.unread > 0)
+    }
+
+    async fn forget_sent(&self, item: &Scheduled) -> Result<(), Error> {
+        self.records::<Scheduled>().delete(item.key()).await?;
+        self.users.preferences_changed(item.user);
+        Ok(())
+    }
+}
+
+/// The author is not there, and so has not read what came before. A body at the size limit stays as it is.
+fn without_marking(body: &Body) -> Body {
+    let mut fields: Value = body.parse().unwrap_or_default();
+    fields[MARK_READ] = false.into();
+    Body::new(&fields).unwrap_or_else(|_| body.clone())
+}

@@ -1,0 +1,192 @@
+//! Your messages and reminders for later.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use operations::{
+    SignedIn,
+    scheduled::{Content, Plan, Scheduled, ScheduledState},
+};
+use protocol::{Body, ErrorCode, Millis, RoomId, Seq, input};
+use serde::{Deserialize, Serialize};
+use store::integrations::RecordId;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path},
+    problem::Problem,
+    routes::{Access, Permission},
+    views::All,
+};
+
+pub(super) fn routes() -> Routes {
+    // Not for the users of backends: the text would be stored before their hook has seen it.
+    let access = Access::of(Permission::SignedIn).for_guests();
+    Routes::default()
+        .add(routes!(list), access)
+        .add(routes!(create), access)
+        .add(routes!(update), access)
+        .add(routes!(cancel), access)
+}
+
+/// `message`: it is sent to the room in your name. `reminder`: you get a notice from the server.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum ScheduledType {
+    Message,
+    Reminder,
+}
+
+/// A message or reminder for later.
+#[derive(Deserialize, ToSchema)]
+struct ScheduleRequest {
+    /// What it is.
+    r#type: ScheduledType,
+    /// The room's id.
+    #[schema(value_type = String)]
+    room: RoomId,
+    /// When it is due, in milliseconds since 1970: within 366 days.
+    at: Millis,
+    /// The message that it answers, or reminds of.
+    target: Option<Seq>,
+    /// The body of a message, without files. Not in encrypted and ephemeral rooms.
+    #[schema(value_type = Option<Object>)]
+    body: Option<Body>,
+    /// The note of a reminder: at most 256 characters. Not in encrypted rooms.
+    note: Option<String>,
+}
+
+/// Changes to an item. A field that is left out keeps its value.
+#[derive(Deserialize, ToSchema)]
+struct ScheduledUpdate {
+    /// A new time, also for an item that has failed or is due. One in the past means now.
+    at: Option<Millis>,
+    /// The body of a message.
+    #[schema(value_type = Option<Object>)]
+    body: Option<Body>,
+    /// The note of a reminder. An empty string removes it.
+    #[serde(default, deserialize_with = "input::any_text")]
+    note: Option<String>,
+}
+
+/// A message or reminder for later.
+#[derive(Serialize, ToSchema)]
+struct ScheduledItem {
+    /// The id that you have chosen.
+    #[schema(value_type = String)]
+    id: RecordId,
+    /// What it is.
+    r#type: ScheduledType,
+    /// The room's id.
+    #[schema(value_type = String)]
+    room: RoomId,
+    /// When it is due, in milliseconds since 1970.
+    at: Millis,
+    /// `waiting` or `sending`; then `failed` for a message that was refused, and `due` for a reminder. A message that was sent is no longer listed.
+    state: &'static str,
+    /// The message that it answers, or reminds of.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    target: Option<Seq>,
+    /// The body of a message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    body: Option<Body>,
+    /// The note of a reminder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    note: Option<String>,
+    /// With `failed`: why.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<ScheduledError>,
+}
+
+/// Why a scheduled message was refused.
+#[derive(Serialize, ToSchema)]
+struct ScheduledError {
+    /// The error code.
+    #[schema(value_type = String)]
+    code: ErrorCode,
+    /// The reason for people. The text may change.
+    message: String,
+}
+
+impl From<Scheduled> for ScheduledItem {
+    fn from(Scheduled { id, plan: Plan { room, target, at, content }, state, .. }: Scheduled) -> Self {
+        let (r#type, body, note) = match content {
+            Content::Message(body) => (ScheduledType::Message, Some(body), None),
+            Content::Reminder(note) => (ScheduledType::Reminder, None, (!note.is_empty()).then_some(note)),
+        };
+        let (state, error) = match state {
+            ScheduledState::Waiting => ("waiting", None),
+            ScheduledState::Sending => ("sending", None),
+            ScheduledState::Failed(code, message) => ("failed", Some(ScheduledError { code, message })),
+            ScheduledState::Due => ("due", None),
+        };
+        Self { id, r#type, room, at, state, target, body, note, error }
+    }
+}
+
+/// List your scheduled messages and reminders, by their time. Each change sends `changed` with `preferences` to your connections.
+#[utoipa::path(get, path = "/v1/me/scheduled", tag = "entries", operation_id = "list_scheduled",
+    responses((status = 200, body = All<ScheduledItem>)))]
+async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<ScheduledItem>>, Problem> {
+    Ok(Answer(All { items: rest.scheduled(caller).await?.into_iter().map(ScheduledItem::from).collect() }))
+}
+
+/// Schedule a message or a reminder. Choose 32 random hexadecimal digits as its id, so that you can repeat the request. You can have 200
+/// items. The room checks your rights when the message is sent.
+#[utoipa::path(put, path = "/v1/me/scheduled/{item}", tag = "entries", operation_id = "create_scheduled",
+    params(("item" = String, Path)), request_body = ScheduleRequest, responses((status = 200, body = ScheduledItem)))]
+async fn create(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(id): Path<RecordId>,
+    Json(ScheduleRequest { r#type, room, at, target, body, note }): Json<ScheduleRequest>,
+) -> Result<Answer<ScheduledItem>, Problem> {
+    let content = match (r#type, unless_empty(body), note) {
+        (ScheduledType::Message, Some(body), None) => Content::Message(body),
+        (ScheduledType::Reminder, None, note) => Content::Reminder(note.unwrap_or_default()),
+        _ => return Err(wrong_content()),
+    };
+    if caller.rights.is_restricted() {
+        rest.require_own_room(caller.user, room, false).await?;
+    }
+    Ok(Answer(rest.schedule(caller, id, Plan { room, target, at, content }).await?.into()))
+}
+
+/// Change an item. The answer is `conflict` while it is being sent, and `not_found` afterwards.
+#[utoipa::path(patch, path = "/v1/me/scheduled/{item}", tag = "entries", operation_id = "update_scheduled",
+    params(("item" = String, Path)), request_body = ScheduledUpdate, responses((status = 200, body = ScheduledItem)))]
+async fn update(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(id): Path<RecordId>,
+    Json(ScheduledUpdate { at, body, note }): Json<ScheduledUpdate>,
+) -> Result<Answer<ScheduledItem>, Problem> {
+    let body = unless_empty(body);
+    if body.is_some() && note.is_some() {
+        return Err(wrong_content());
+    }
+    let content = body.map(Content::Message).or(note.map(Content::Reminder));
+    Ok(Answer(rest.change_scheduled(caller, id, at, content).await?.into()))
+}
+
+/// Delete an item, which is then certainly not sent. The answer is `conflict` while it is being sent, and `not_found` afterwards.
+#[utoipa::path(delete, path = "/v1/me/scheduled/{item}", tag = "entries", operation_id = "delete_scheduled",
+    params(("item" = String, Path)), responses((status = 204)))]
+async fn cancel(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(id): Path<RecordId>,
+) -> Result<StatusCode, Problem> {
+    rest.cancel_scheduled(caller, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn unless_empty(body: Option<Body>) -> Option<Body> {
+    body.filter(|body| *body != Body::empty())
+}
+
+fn wrong_content() -> Problem {
+    Problem::new(ErrorCode::Invalid, "a message has a `body`, and a reminder has a `note`")
+}
