@@ -95,6 +95,7 @@ channels:
       server.changed: { $ref: '#/components/messages/server.changed' }
       server.latest: { $ref: '#/components/messages/server.latest' }
       server.totals: { $ref: '#/components/messages/server.totals' }
+      server.receipt: { $ref: '#/components/messages/server.receipt' }
       server.streamed: { $ref: '#/components/messages/server.streamed' }
       server.streamed_text: { $ref: '#/components/messages/server.streamed_text' }
       server.streamed_end: { $ref: '#/components/messages/server.streamed_end' }
@@ -211,6 +212,7 @@ operations:
       - { $ref: '#/channels/socket/messages/server.changed' }
       - { $ref: '#/channels/socket/messages/server.latest' }
       - { $ref: '#/channels/socket/messages/server.totals' }
+      - { $ref: '#/channels/socket/messages/server.receipt' }
       - { $ref: '#/channels/socket/messages/server.streamed' }
       - { $ref: '#/channels/socket/messages/server.streamed_text' }
       - { $ref: '#/channels/socket/messages/server.streamed_end' }
@@ -235,6 +237,7 @@ components:
           latest: { type: boolean, description: Asks for the frame `latest`. }
           previews: { type: boolean, description: "With `latest`: asks for short, less frequent previews of large rooms." }
           totals: { type: boolean, description: Asks for the frame `totals`. }
+          receipts: { type: boolean, description: Asks for the frame `receipt`. }
           streamed: { type: boolean, description: Asks for the frames about unfinished messages. }
           resume:
             type: object
@@ -598,6 +601,17 @@ components:
           unread_rooms: { type: integer, minimum: 0 }
           unread: { type: integer, minimum: 0 }
           mentions: { type: integer, minimum: 0 }
+    server.receipt:
+      name: receipt
+      summary: Another member has read a room up to `seq`. Only after `identify` with `receipts`, in rooms with read receipts.
+      payload:
+        type: object
+        required: [type, room, user, seq]
+        properties:
+          type: { const: receipt }
+          room: { $ref: '#/components/schemas/RoomId' }
+          user: { $ref: '#/components/schemas/UserId' }
+          seq: { type: integer, minimum: 0 }
     server.streamed:
       name: streamed
       summary: An unfinished message in an open room, with its text so far. Only after `identify` with `streamed`.
@@ -888,3 +902,4 @@ components:
         - internal
         - encrypted
         - stale_keys
+        - rejected

@@ -156,6 +156,16 @@ fn latest_is_an_optional_frame_too() {
 }
 
 #[test]
+fn a_receipt_is_written_as_it_was_read() {
+    let ([.., fixture, _, _, _], json) = (optional_fixtures(), Encoding::Json);
+    let receipt = json.decode_receipt(fixture.text.as_bytes()).unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&json.encode_receipt(receipt)).unwrap(), fixture.json());
+    for encoding in Encoding::ALL {
+        assert_eq!(encoding.decode_receipt(&encoding.encode_receipt(receipt)), Some(receipt));
+    }
+}
+
+#[test]
 fn totals_authors_and_profiles_are_written_as_they_were_read() {
     let ([.., totals, authors, profiles], json) = (optional_fixtures(), Encoding::Json);
     assert!(json.decode_features(br#"{"type":"identify","totals":true}"#).totals);

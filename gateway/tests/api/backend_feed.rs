@@ -202,3 +202,57 @@ async fn only_the_answers_of_the_backend_are_marked_as_such() {
     let messages = events["items"].as_array().unwrap().iter().filter(|event| event["type"] == "message");
     assert_eq!(json!(messages.map(|event| &event["answer"]).collect::<Vec<_>>()), json!([true, null, null]));
 }
+
+#[tokio::test]
+async fn an_agent_who_is_assigned_after_the_delay_gets_an_unread_event() {
+    let server = server().await;
+    let (shop, mut cursor) = (server.backend("shop").await, String::new());
+    shop.room("ticket", &["42", "early"]).await;
+    shop.done("PUT rooms/ticket/messages/1", json!({ "text": "Help", "from": "42" })).await;
+    for agent in ["early", "late"] {
+        shop.done(&format!("PUT rooms/ticket/members/{agent}"), json!({ "unread": true })).await;
+        server.clock.advance(61_000);
+        let _feeds = run_feeds(&server);
+        let event = read(&shop, &mut cursor, (1, "unread")).await.pop().unwrap();
+        assert_eq!(json!([event["user"], event["body"]["text"]]), json!([agent, "Help"]));
+    }
+}
+
+#[tokio::test]
+async fn reports_blocks_and_erasures_are_events_between_the_entries() {
+    let server = server().await;
+    let (shop, mut cursor, _feeds) = (server.backend("shop").await, String::new(), run_feeds(&server));
+    let (room, buyer, seller) = (
+        shop.room("item", &["buyer", "seller"]).await,
+        shop.sign_in("buyer").await,
+        shop.sign_in("seller").await,
+    );
+    let seq = server.send_message(&seller, room, "Pay me elsewhere").await;
+    read(&shop, &mut cursor, (1, "message")).await;
+    server
+        .post(&format!("/v1/rooms/{room}/entries/{seq}/report"))
+        .by(&buyer)
+        .json(json!({ "reason": "Fraud" }))
+        .send()
+        .await
+        .expect(204);
+    let block = format!("/v1/me/blocks/{}", seller.id);
+    server.put(&block).by(&buyer).send().await.expect(204);
+    server.delete(&block).by(&buyer).send().await.expect(204);
+    server.send_message(&seller, room, "Sorry").await;
+    let events = read(&shop, &mut cursor, (1, "message")).await;
+    let told: Vec<_> = events
+        .iter()
+        .map(|event| json!([event["type"], event["room"], event["user"], event["other"]]))
+        .collect();
+    assert_eq!(
+        told[..3],
+        [("report", "item"), ("block", ""), ("unblock", "")]
+            .map(|(kind, room)| json!([kind, room, "buyer", "seller"]))
+    );
+    assert_eq!(json!([events.len(), events[0]["target"], events[0]["reason"]]), json!([4, seq, "Fraud"]));
+
+    shop.done("DELETE users/buyer", Value::Null).await;
+    assert_eq!(read(&shop, &mut cursor, (1, "erasure")).await.pop().unwrap()["user"], "buyer");
+    assert!(!shop.get("feed").await.to_string().contains("Fraud"));
+}

@@ -20,11 +20,13 @@ use crate::support::{
 #[tokio::test]
 async fn each_scope_allows_its_routes_and_a_key_opens_no_route_of_users() {
     let server = server().await;
-    let users = "PUT users/{user}, GET users/{user}";
-    let rooms = "PUT ROOM, GET ROOM, DELETE ROOM, GET ROOM/members, PUT ROOM/members/{user}, DELETE ROOM/members/{user}, \
-        PUT ROOM/bans/{user}, DELETE ROOM/bans/{user}";
-    let write = "PUT ROOM/messages/{id}, PATCH ROOM/entries/{seq}, DELETE ROOM/entries/{seq}, PUT ROOM/streams/{id}, POST streams";
-    let read = "GET users/{user}/unread, GET ROOM/entries, GET ROOM/timeline, GET feed, GET cursors/{name}, PUT cursors/{name}, PUT settings, \
+    let users = "GET users, PUT users/{user}, GET users/{user}";
+    let rooms = "GET rooms, PUT ROOM, GET ROOM, DELETE ROOM, GET ROOM/members, PUT ROOM/members/{user}, DELETE ROOM/members/{user}, \
+        PUT ROOM/bans/{user}, DELETE ROOM/bans/{user}, GET staff, PUT ROOM/staff/{staff}, DELETE ROOM/staff/{staff}";
+    let write = "PUT ROOM/messages/{id}, PATCH ROOM/entries/{seq}, DELETE ROOM/entries/{seq}, POST ROOM/files, \
+        PUT ROOM/streams/{id}, POST streams";
+    let read = "GET users/{user}/unread, GET ROOM/entries, GET ROOM/timeline, GET ROOM/entries/{seq}/files/{file}, \
+        GET feed, GET cursors/{name}, PUT cursors/{name}, PUT settings, GET settings, \
         PUT webhook, GET webhook, DELETE webhook";
     for (scope, expected) in
         KeyScope::ALL.into_iter().zip(["", users, "DELETE users/{user}", rooms, write, read])

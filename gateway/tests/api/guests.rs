@@ -2,7 +2,7 @@
 
 use operations::Principal;
 use protocol::{RoomId, codec::client_kinds};
-use rookery_gateway::rest::routes::Permission;
+use rookery_gateway::rest::routes::Permission::{self, OwnerOrStaff, Staff};
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -27,7 +27,7 @@ async fn open_routes(server: &RestServer, user: &SignedInUser, room: RoomId) -> 
         );
         if matches!(
             route.access.permission,
-            SignedIn | Own(_) | Admin | Owner | Administrator | LimitedAdministrator
+            SignedIn | Own(_) | Admin | Owner | OwnerOrStaff | Staff | Administrator | LimitedAdministrator
         ) {
             // It would end the session.
             let caller = if name == "DELETE sessions" && !user.refresh.is_empty() {
@@ -48,22 +48,23 @@ async fn open_routes(server: &RestServer, user: &SignedInUser, room: RoomId) -> 
 async fn restricted_users_have_these_routes_and_no_others() {
     const ALL: &str = "DELETE ROOM/avatar, DELETE ROOM/pins/{seq}, DELETE ROOM/reports/{seq}, DELETE me/blocks/{user}, \
         DELETE uploads/{upload}, GET ROOM/commands/{command}/runs/{run}, GET ROOM/reports, GET external-rooms/{id}, \
-        GET inbox, GET me, GET me/blocks, GET me/preferences, GET me/rooms, \
-        GET rooms, GET search, GET threads, GET uploads/{upload}, \
-        GET users/{user}, HEAD uploads/{upload}, PATCH ROOM, PATCH me/preferences, \
-        PATCH uploads/{upload}, POST ROOM/members/{user}/ban, POST ROOM/members/{user}/kick, POST ROOM/members/{user}/mute, \
-        POST ROOM/members/{user}/unban, POST ROOM/members/{user}/unmute, POST feed, POST users/query, \
-        PUT ROOM/avatar, PUT ROOM/data, PUT ROOM/pins/{seq}, PUT ROOM/previews/settings, \
-        PUT me/blocks/{user}, PUT me/data, PUT me/status";
-    const GUESTS: &str = "DELETE ROOM, DELETE device-codes/{code}, DELETE me/avatar, DELETE me/identities/{provider}, \
-        DELETE me/passkeys/{passkey}, DELETE me/push/{subscription}, DELETE me/totp, DELETE sessions, \
-        DELETE sessions/{device}, GET device-codes/{code}, GET me/email, GET me/keys, GET me/keys/rooms, \
-        GET me/notifications, GET me/push, GET me/sign-in, GET sessions, GET users/{user}/rooms, \
-        PATCH me, POST device-codes/{code}/approval, POST me/confirmation, POST me/keys/packages, POST me/recovery-codes, \
-        POST me/second-factor-setups, POST me/sso/responses, POST me/sso/{provider}/authorizations, \
-        POST streams, POST tickets, PUT ROOM/members/{user}/role, PUT direct/{user}, PUT me/avatar, PUT me/digest, PUT me/email, \
-        PUT me/keys, PUT me/keys/approvals, PUT me/notifications, PUT me/password, \
-        PUT me/push";
+        GET inbox, GET me, GET me/blocks, GET me/preferences, GET me/rooms, GET rooms, GET search, GET threads, \
+        GET uploads/{upload}, GET users/{user}, HEAD uploads/{upload}, PATCH ROOM, PATCH me/preferences, \
+        PATCH uploads/{upload}, POST ROOM/members/{user}/ban, POST ROOM/members/{user}/kick, \
+        POST ROOM/members/{user}/mute, POST ROOM/members/{user}/unban, POST ROOM/members/{user}/unmute, POST feed, \
+        POST rooms/people, POST users/query, PUT ROOM/avatar, PUT ROOM/data, PUT ROOM/pins/{seq}, \
+        PUT ROOM/previews/settings, PUT me/blocks/{user}, PUT me/data, PUT me/status";
+    const GUESTS: &str = "DELETE ROOM, DELETE ROOM/archive, DELETE device-codes/{code}, DELETE me/avatar, \
+        DELETE me/identities/{provider}, DELETE me/passkeys/{passkey}, DELETE me/push/{subscription}, \
+        DELETE me/scheduled/{item}, DELETE me/totp, DELETE sessions, DELETE sessions/{device}, GET ROOM/staff, \
+        GET device-codes/{code}, GET me/email, GET me/keys, GET me/keys/rooms, GET me/notifications, GET me/push, \
+        GET me/scheduled, GET me/sign-in, GET sessions, GET users/{user}/rooms, PATCH ROOM/permissions, PATCH me, \
+        PATCH me/scheduled/{item}, POST device-codes/{code}/approval, POST me/confirmation, POST me/keys/packages, \
+        POST me/recovery-codes, POST me/second-factor-setups, POST me/sso/responses, \
+        POST me/sso/{provider}/authorizations, POST streams, POST tickets, PUT ROOM/archive, \
+        PUT ROOM/members/{user}/role, PUT ROOM/staff/{user}, PUT direct/{user}, PUT me/avatar, PUT me/digest, \
+        PUT me/email, PUT me/keys, PUT me/keys/approvals, PUT me/notifications, PUT me/password, PUT me/push, \
+        PUT me/scheduled/{item}";
     let server = server().await;
     let (shop, (ann, room)) = (server.backend("shop").await, server.ann_and_room().await);
     let of_customer =

@@ -20,6 +20,7 @@ use store::{
 
 use crate::support::{
     Caller,
+    fakes::START,
     rest::{PASSWORD, PICTURE, ROUTES, RestServer, SignedInUser, TestRequest, TestResponse, server},
 };
 
@@ -43,6 +44,8 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
         (Permission::Administrator | Permission::LimitedAdministrator, _) => return Err(&["forbidden"]),
         // It belongs to somebody else here.
         (Permission::Own(_), _) => return Err(&["not_found"]),
+        // The room has no backend: `backend_staff` has one that does.
+        (Permission::Staff, Caller::Owner) => return Err(&["forbidden"]),
         (Permission::SignedIn, _) | (_, Caller::Owner) => return Ok(()),
         // The users' handle answers a banned user like anybody who is not a member.
         (Permission::Member, Caller::Banned) => return Err(&["banned", "not_a_member"]),
@@ -65,7 +68,9 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
         (Permission::Send, Caller::Muted) => Err(&["muted"]),
         (Permission::Send, _) => Ok(()),
         (Permission::Admin, Caller::Admin) => Ok(()),
-        (Permission::Admin | Permission::Owner, _) => Err(&["forbidden"]),
+        (Permission::Admin | Permission::Owner | Permission::OwnerOrStaff | Permission::Staff, _) => {
+            Err(&["forbidden"])
+        }
         (
             Permission::Anyone
             | Permission::Proof
@@ -264,6 +269,9 @@ impl Scene {
             .replace("{code}", "guessed")
             .replace("{passkey}", &"0".repeat(32))
             .replace("{id}", "1")
+            .replace("{item}", &"0".repeat(32))
+            .replace("{file}", &self.file.to_string())
+            .replace("{staff}", "owner")
             + match (route.method.as_str(), route.path.as_str()) {
                 ("GET", "/v1/rooms/{room}/threads") => "?from=1&to=9",
                 ("GET", "/v1/rooms/{room}/messages") => "?seqs=1,3",
@@ -317,6 +325,12 @@ impl Scene {
             ("PUT", "/v1/direct/{user}") => return None,
             ("PUT", "/v1/groups") => json!({ "users": [self.outsider.id, self.subject.id] }),
             ("POST", "/v1/rooms") => json!({ "name": "Mine", "visibility": "private" }),
+            ("POST", "/v1/rooms/people") => json!({ "rooms": [self.room] }),
+            ("PUT" | "PATCH", "/v1/me/scheduled/{item}") => {
+                json!({ "type": "reminder", "room": "0".repeat(32), "at": START + 1 })
+            }
+            ("PATCH", "/v1/rooms/{room}/permissions") => json!({ "post": "admins" }),
+            ("PUT", "/v1/rooms/{room}/archive" | "/v1/rooms/{room}/staff/{user}") => return None,
             ("PATCH", "/v1/rooms/{room}") => json!({ "topic": "news" }),
             ("POST", "/v1/rooms/{room}/join") | ("POST", "/v1/rooms/{room}/leave") => return None,
             ("POST", "/v1/rooms/{room}/members/{user}/invite")
@@ -421,6 +435,10 @@ fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
             Err(&["blocked"])
         }
         Permission::Proof => sign_in::expected(route).and(expected_of_proof(route, caller)),
+        // Neither the item nor its room exists.
+        permission if route.path.ends_with("{item}") => {
+            expected(permission, caller, kind).and(Err(&["not_found"]))
+        }
         // Only the users and rooms of backends have data.
         _ if route.path == "/v1/me/data" => {
             expected(Permission::SignedIn, caller, kind).and(Err(&["forbidden"]))

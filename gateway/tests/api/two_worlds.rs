@@ -155,6 +155,7 @@ async fn nobody_notices_what_is_hidden_from_them() {
                 | Permission::LimitedAdministrator
                 | Permission::Admin
                 | Permission::Owner
+                | Permission::OwnerOrStaff
                 | Permission::Own(_)
         )
     };

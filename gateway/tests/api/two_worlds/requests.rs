@@ -77,13 +77,15 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         path if path.starts_with("/v1/admin/") => "refuses all viewers before it reads anything of a room",
         path if path.starts_with("/v1/backend/")
             || path.starts_with("/v1/external-rooms/")
-            || path.ends_with("/data") =>
+            || path.ends_with("/data")
+            || path.contains("/staff") =>
         {
             "is about the users and rooms of backends, which no world has"
         }
         path if path.contains("/streams") => {
             "is about an unfinished message, and takes its question from a page of the log"
         }
+        path if path.starts_with("/v1/me/scheduled") => "is about the caller's own items, and reads no entry",
         path if path.starts_with("/v1/bots") => "is about the caller's own bots",
         path if path.contains("hooks") || path.contains("command") => {
             "passes between administrators and other servers, and reads no entry"
@@ -126,6 +128,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         | "GET ROOM"
         | "GET ROOM/notifications"
         | "GET ROOM/pins"
+        | "GET ROOM/receipts"
         | "GET ROOM/invites"
         | "GET ROOM/reports"
         | "GET ROOM/uploads"
@@ -160,6 +163,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
             searches(room).into_iter().map(|query| (format!("{path}?{query}"), Value::Null)).collect()
         }
 
+        "POST /v1/rooms/people" => with(json!({ "rooms": [room, lobby] })),
         "POST /v1/users/query" => with(json!({ "ids": [ann, bob] })),
         "PUT /v1/groups" => with(json!({ "users": [ann, bob] })),
         "POST /v1/invites/preview" | "POST /v1/invites/check" => {
@@ -187,9 +191,11 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         | "DELETE /v1/reports/{room}/{seq}" => each(Value::Null),
         "PATCH ROOM" => with(json!({ "history": "all" })),
         "PUT ROOM/members/{user}/role" => with(json!({ "role": "member" })),
-        "PUT ROOM/notifications" | "POST ROOM/invites" => with(json!({})),
+        "PATCH ROOM/permissions" | "PUT ROOM/notifications" | "POST ROOM/invites" => with(json!({})),
         "PUT /v1/direct/{user}"
         | "DELETE ROOM"
+        | "PUT ROOM/archive"
+        | "DELETE ROOM/archive"
         | "POST ROOM/join"
         | "POST ROOM/leave"
         | "POST ROOM/members/{user}/invite"
@@ -245,7 +251,8 @@ fn is_read(route: &Route) -> bool {
     route.method.is_safe()
         || matches!(
             route.path.as_str(),
-            "/v1/users/query"
+            "/v1/rooms/people"
+                | "/v1/users/query"
                 | "/v1/invites/preview"
                 | "/v1/invites/check"
                 | "/v1/rooms/{room}/links"

@@ -1,0 +1,162 @@
+//! Messages and reminders for later. Nothing is sent before a test starts the jobs, so most items are due at once.
+
+use protocol::RoomId;
+use serde_json::{Value, json};
+use store::{
+    accounts::AccountState::{Active, Suspended},
+    documents::DocumentKey,
+};
+
+use crate::support::{
+    administrators::column,
+    eventually_async,
+    fakes::START,
+    rest::{RestServer, SignedInUser, TestResponse, server},
+};
+
+const DAY: u64 = 24 * 3_600_000;
+
+fn path(id: u128) -> String {
+    format!("/v1/me/scheduled/{id:032x}")
+}
+
+async fn schedule(server: &RestServer, by: &SignedInUser, id: u128, item: Value) -> TestResponse {
+    server.put(&path(id)).by(by).json(item).send().await
+}
+
+fn message(room: RoomId, after: u64, text: &str) -> Value {
+    json!({ "type": "message", "room": room, "at": START + after, "body": { "text": text } })
+}
+
+async fn items(server: &RestServer, user: &SignedInUser) -> Value {
+    server.get("/v1/me/scheduled").by(user).send().await.expect(200).json()["items"].take()
+}
+
+async fn await_states(server: &RestServer, user: &SignedInUser, states: &[&str]) {
+    eventually_async(&format!("the items are {states:?}"), async || {
+        column(&items(server, user).await, "/state") == states
+    })
+    .await;
+}
+
+async fn texts(server: &RestServer, reader: &SignedInUser, room: RoomId) -> Vec<String> {
+    column(&server.entries_of_kind(reader, room, "message").await.into(), "/body/text")
+}
+
+#[tokio::test]
+async fn a_message_is_sent_once_as_it_was_last_changed_and_marks_nothing_as_read() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let (bob, socket) = (server.new_member(&ann, room, "bob").await, server.connect(&ann).await);
+    for (id, text) in [(1, "Draft"), (1, "Draft"), (2, "Cancelled"), (3, "Postponed")] {
+        schedule(&server, &ann, id, message(room, 1, text)).await.expect(200);
+    }
+    schedule(&server, &ann, 1, message(room, 1, "Other")).await.refused("conflict");
+    server.delete(&path(1)).by(&bob).send().await.refused("not_found");
+    server.patch(&path(1)).by(&ann).json(json!({ "body": { "text": "Final" } })).send().await.expect(200);
+    server.delete(&path(2)).by(&ann).send().await.expect(204);
+    server.patch(&path(3)).by(&ann).json(json!({ "at": START + DAY })).send().await.expect(200);
+    assert_eq!(socket.changes().len(), 6);
+    let key = DocumentKey { kind: "scheduled", parent: ann.id.as_u128(), id: 1 };
+    let document = server.store.document(key).await.unwrap().unwrap();
+    server.send_message(&bob, room, "Meanwhile").await;
+    server.run_jobs();
+    await_states(&server, &ann, &["waiting"]).await;
+    server.delete(&path(1)).by(&ann).send().await.refused("not_found");
+    assert_eq!(server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json()["unread"], 2);
+
+    // As after a crash between the message and the deletion of its item.
+    server.store.replace_document(key, None, &document, None).await.unwrap();
+    server.patch(&path(1)).by(&ann).json(json!({ "at": 0 })).send().await.expect(200);
+    await_states(&server, &ann, &["waiting"]).await;
+    assert_eq!(texts(&server, &bob, room).await, ["Meanwhile", "Final"]);
+}
+
+#[tokio::test]
+async fn rights_are_checked_at_the_time_and_a_failure_keeps_the_text() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let mut users = Vec::new();
+    for loss in ["mute", "kick", "ban", "suspend"] {
+        let user = server.new_member(&ann, room, loss).await;
+        schedule(&server, &user, 1, message(room, 1, loss)).await.expect(200);
+        match loss {
+            "suspend" => assert!(server.store.change_state(user.id, Active, Suspended).await.unwrap()),
+            _ => _ = server.moderate(&ann, room, user.id, loss).await.expect(204),
+        }
+        users.push(user);
+    }
+    server.run_jobs();
+    let key = DocumentKey { kind: "scheduled", parent: users[3].id.as_u128(), id: 1 };
+    eventually_async("it fails", async || {
+        server.store.document(key).await.unwrap().unwrap().contains("failed")
+    })
+    .await;
+    server.store.change_state(users[3].id, Suspended, Active).await.unwrap();
+    for (user, code) in users.iter().zip(["muted", "not_a_member", "banned", "disabled"]) {
+        await_states(&server, user, &["failed"]).await;
+        let item = items(&server, user).await[0].take();
+        assert_eq!(json!([item["error"]["code"], item["body"]["text"]]), json!([code, user.name]));
+        assert_eq!(
+            server.notices(user).await,
+            [json!({ "type": "not_sent", "room": room, "id": item["id"], "code": code })]
+        );
+    }
+    server.moderate(&ann, room, users[0].id, "unmute").await.expect(204);
+    server.patch(&path(1)).by(&users[0]).json(json!({ "at": 0 })).send().await.expect(200);
+    await_states(&server, &users[0], &[]).await;
+    assert_eq!(texts(&server, &ann, room).await, ["mute"]);
+}
+
+#[tokio::test]
+async fn a_reminder_gives_one_notice_for_each_time_and_stays_in_the_list() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    server.run_jobs();
+    schedule(
+        &server,
+        &ann,
+        1,
+        json!({ "type": "reminder", "room": room, "target": 2, "note": "Call", "at": START + 1 }),
+    )
+    .await
+    .expect(200);
+    await_states(&server, &ann, &["due"]).await;
+    server.patch(&path(1)).by(&ann).json(json!({ "at": START + 2 })).send().await.expect(200);
+    await_states(&server, &ann, &["due"]).await;
+    assert_eq!(
+        server.notices(&ann).await,
+        vec![json!({ "type": "reminder", "room": room, "seq": 2, "note": "Call" }); 2]
+    );
+}
+
+#[tokio::test]
+async fn what_can_not_work_is_refused_and_changes_leave_no_jobs_behind() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let ephemeral = server
+        .create_room(&ann, json!({ "name": "Live", "visibility": "public", "durability": "ephemeral" }))
+        .await;
+    let mut with_file = message(room, DAY, "Plan");
+    with_file["body"]["files"] = json!([{ "id": room }]);
+    for item in [
+        message(room, 0, "Now"),
+        message(room, 367 * DAY, "Late"),
+        message(room, DAY, " "),
+        message(ephemeral, DAY, "Hi"),
+        with_file,
+    ] {
+        schedule(&server, &ann, 1, item).await.refused("invalid");
+    }
+    schedule(&server, &server.sign_up("eve").await, 1, message(room, DAY, "Hi")).await.refused("not_found");
+    for id in 0..=200 {
+        schedule(&server, &ann, id, message(room, DAY, "Hi")).await.expect(if id < 200 { 200 } else { 409 });
+    }
+    server.patch(&path(1)).by(&ann).json(json!({ "at": START + 2 * DAY })).send().await.expect(200);
+    server.delete(&path(2)).by(&ann).send().await.expect(204);
+    let mut jobs = Vec::new();
+    for slot in 0..store::kinds::SLOTS {
+        jobs.extend(server.store.documents("job", slot, 0).await.unwrap());
+    }
+    assert_eq!(jobs.iter().filter(|(_, job)| job.contains("send_scheduled")).count(), 199);
+}
