@@ -11,6 +11,7 @@
   import Icon from "../parts/Icon.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
+  import { roomTexts } from "../texts/rooms.js";
   import AvatarField from "./AvatarField.svelte";
   import GroupMembers from "./GroupMembers.svelte";
   import RoomIntegrations from "./RoomIntegrations.svelte";
@@ -43,10 +44,10 @@
   <section class="form" aria-label={t.people}>
     <GroupMembers {room} />
     {#if added}
-      <div class="note form" role="group" aria-label={t.addNamed(added.display_name)}>
-        <p>{t.howToAdd(added.display_name)}</p>
-        <button class="choice" type="button" onclick={() => beginAnew(added!)}><strong>{t.beginAnew}</strong><span class="soft tiny">{t.beginAnewHelp(added.display_name)}</span></button>
-        <button class="choice" type="button" onclick={() => addHere(added!)}><strong>{t.addHere}</strong><span class="soft tiny">{t.addHereHelp(added.display_name)}</span></button>
+      <div class="note form" role="group" aria-label={roomTexts.addNamed(added.display_name)}>
+        <p>{roomTexts.howToAdd(added.display_name)}</p>
+        <button class="choice" type="button" onclick={() => beginAnew(added!)}><strong>{roomTexts.beginAnew}</strong><span class="soft tiny">{roomTexts.beginAnewHelp(added.display_name)}</span></button>
+        <button class="choice" type="button" onclick={() => addHere(added!)}><strong>{roomTexts.addHere}</strong><span class="soft tiny">{roomTexts.addHereHelp(added.display_name)}</span></button>
         <div class="line end"><button class="button" type="button" onclick={() => (added = null)}>{t.cancel}</button></div>
       </div>
     {:else if adding}<PeopleSearch act={t.add} without={people.map(({ id }) => id)} onchoose={(profile) => (added = profile)} />
@@ -56,7 +57,7 @@
   </section>
   {#if room.role !== "member"}<div class="line part"><RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} /></div>{/if}
   <form class="line part" onsubmit={rename}>
-    <div class="field grow"><label for="group-name">{t.conversationName} <span class="soft">{t.optional}</span></label><input class="input" id="group-name" bind:value={name} maxlength="64" autocomplete="off" /></div>
+    <div class="field grow"><label for="group-name">{roomTexts.conversationName} <span class="soft">{t.optional}</span></label><input class="input" id="group-name" bind:value={name} maxlength="64" autocomplete="off" /></div>
     <button class="button low" disabled={!name.trim()}>{t.save}</button>
   </form>
   <RoomNotifications {room} />

@@ -7,6 +7,7 @@
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
+  import { roomTexts } from "../texts/rooms.js";
   import ConfirmDialog from "./ConfirmDialog.svelte";
 
   let { room, onclose }: { room: ListedRoom; onclose: () => void } = $props();
@@ -46,20 +47,20 @@
   });
 </script>
 
-<Dialog title={t.inviteTo(chat.title(room))} {onclose} wide>
-  <section aria-label={t.invitePerson}><PeopleSearch act={t.invite} onchoose={invite} /></section>
+<Dialog title={roomTexts.inviteTo(chat.title(room))} {onclose} wide>
+  <section aria-label={roomTexts.invitePerson}><PeopleSearch act={t.invite} onchoose={invite} /></section>
   {#if managesLinks}
-    <section class="form" aria-label={t.inviteByLink}>
-      <h3>{t.inviteByLink}</h3>
+    <section class="form" aria-label={roomTexts.inviteByLink}>
+      <h3>{roomTexts.inviteByLink}</h3>
       {#if made}
         <div class="line">
           <input class="input grow" readonly value={url} aria-label={t.invitationLink} onfocus={(event) => event.currentTarget.select()} />
           <button class="button" type="button" onclick={copy}>{t.copy}</button>
         </div>
-        <p class="soft tiny">{t.validUntil(moment(made.expires_at))}{made.max_uses ? t.linkOnce : ""}{t.shownOnce}</p>
+        <p class="soft tiny">{t.validUntil(moment(made.expires_at))}{made.max_uses ? roomTexts.linkOnce : ""}{roomTexts.shownOnce}</p>
       {:else}
         <div class="line">
-          <label class="line grow"><input type="checkbox" bind:checked={once} />{t.onePersonOnly}</label>
+          <label class="line grow"><input type="checkbox" bind:checked={once} />{roomTexts.onePersonOnly}</label>
           <button class="button primary" type="button" onclick={make}>{t.createLink}</button>
         </div>
       {/if}

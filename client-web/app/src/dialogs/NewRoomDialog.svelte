@@ -5,6 +5,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
+  import { roomTexts } from "../texts/rooms.js";
 
   let { onclose }: { onclose: () => void } = $props();
   let name = $state("");
@@ -38,10 +39,10 @@
     </div>
     <fieldset>
       <legend>{t.visibility}</legend>
-      <label><input type="radio" bind:group={visibility} value="public" disabled={encrypts} /><span><strong>{t.public}</strong><br /><span class="soft tiny">{t.publicHelp}</span></span></label>
-      <label><input type="radio" bind:group={visibility} value="private" /><span><strong>{t.private}</strong><br /><span class="soft tiny">{t.privateHelp}</span></span></label>
+      <label><input type="radio" bind:group={visibility} value="public" disabled={encrypts} /><span><strong>{t.public}</strong><br /><span class="soft tiny">{roomTexts.publicHelp}</span></span></label>
+      <label><input type="radio" bind:group={visibility} value="private" /><span><strong>{t.private}</strong><br /><span class="soft tiny">{roomTexts.privateHelp}</span></span></label>
     </fieldset>
-    <label class="check"><input type="checkbox" bind:checked={wholeHistory} /><span>{t.newMembersRead}</span></label>
+    <label class="check"><input type="checkbox" bind:checked={wholeHistory} /><span>{roomTexts.newMembersRead}</span></label>
     <label class="check"><input type="checkbox" bind:checked={encrypts} onchange={() => (visibility = "private")} /><span>{t.encrypt}</span></label>
     <Failure error={attempt.failure} />
     <div class="line end">

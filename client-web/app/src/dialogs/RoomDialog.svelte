@@ -11,6 +11,7 @@
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/permissions.js";
+  import { roomTexts } from "../texts/rooms.js";
   import AvatarField from "./AvatarField.svelte";
   import Reports from "./Reports.svelte";
   import RoomIntegrations from "./RoomIntegrations.svelte";
@@ -45,11 +46,11 @@
   const questions = $derived({
     leave: { text: direct ? t.askLeaveDirect : t.askLeave, act: t.leave, run: leave },
     archive: { text: words.askArchive, act: words.archive, run: archive },
-    delete: { text: t.askDeleteRoom, act: t.delete, run: remove },
+    delete: { text: roomTexts.askDeleteRoom, act: t.delete, run: remove },
   });
   const block = () => attempt.run(async () => {
     await rest.block(room.peer!.id);
-    chat.tell(t.isBlocked(room.peer!.display_name));
+    chat.tell(roomTexts.isBlocked(room.peer!.display_name));
   });
 </script>
 
@@ -65,7 +66,7 @@
         <select class="input" id="visibility" disabled={room.encrypted || (chat.isRestricted && room.visibility !== "public")} bind:value={visibility}><option value="public">{t.public}</option><option value="private">{t.private}</option></select>
       </div>
       <div class="field">
-        <label for="slow">{t.slowMode}</label>
+        <label for="slow">{roomTexts.slowMode}</label>
         <select class="input" id="slow" bind:value={slow}>
           {#each [0, 5, 15, 60, 300, 3600] as seconds (seconds)}<option value={seconds}>{seconds === 0 ? t.off : t.duration(seconds)}</option>{/each}
         </select>
@@ -74,9 +75,9 @@
     </form>
   {:else if !direct}
     <p>{room.topic || t.hasNoTopic}</p>
-    <p class="soft tiny">{room.visibility === "private" ? t.privateLong : t.publicLong}</p>
+    <p class="soft tiny">{room.visibility === "private" ? roomTexts.privateLong : roomTexts.publicLong}</p>
   {:else}
-    <p class="soft">{isNotices(room) ? t.noticesNote : t.onlyTwo}</p>
+    <p class="soft">{isNotices(room) ? t.noticesNote : roomTexts.onlyTwo}</p>
   {/if}
   {#if admin}<Reports {room} onleave={onclose} />{/if}
   <RoomNotifications {room} />
@@ -94,7 +95,7 @@
     </div>
   {:else}
     <div class="line actions">
-      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
+      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{roomTexts.block(room.peer?.display_name ?? "")}</button>{/if}
       <button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>
       {#if owner}<button class="button" type="button" onclick={room.archived ? unarchive : () => (asking = "archive")}><Icon name="archive" size={18} />{room.archived ? words.unarchive : words.archive}</button>{/if}
       {#if owner && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}

@@ -1,0 +1,56 @@
+/** The texts of the dialogs that create a room, change it, and invite to it. The sign-in page does not load them. */
+import { inLanguage } from "../lib/settings/language.svelte.js";
+
+const en = {
+  inviteTo: (room: string) => `Invite to ${room}`,
+  invitePerson: "Invite a person",
+  inviteByLink: "Invite by link",
+  linkOnce: ", for one person",
+  shownOnce: ". It is not shown again.",
+  onePersonOnly: "Valid for one person only",
+  publicHelp: "Everybody can find and join it.",
+  privateHelp: "Only invited people can join it.",
+  newMembersRead: "New members can read earlier messages",
+  slowMode: "Slow mode: time between two messages of a member",
+  privateLong: "Private: only invited people can join.",
+  publicLong: "Public: everybody can find and join it.",
+  onlyTwo: "Nobody else can join this conversation.",
+  askDeleteRoom: "Delete this room and all its messages?",
+  block: (name: string) => `Block ${name}`,
+  isBlocked: (name: string) => `${name} is blocked.`,
+  addNamed: (name: string) => `Add ${name}`,
+  howToAdd: (name: string) => `How should ${name} take part?`,
+  beginAnew: "Start a new conversation",
+  beginAnewHelp: (name: string) => `With everybody here and ${name}. This one stays as it is.`,
+  addHere: "Add here",
+  addHereHelp: (name: string) => `${name} reads messages from now on.`,
+  conversationName: "Name of the conversation",
+};
+
+const de: typeof en = {
+  inviteTo: (room) => `In ${room} einladen`,
+  invitePerson: "Eine Person einladen",
+  inviteByLink: "Mit einem Link einladen",
+  linkOnce: ", für eine Person",
+  shownOnce: ". Er wird nicht noch einmal gezeigt.",
+  onePersonOnly: "Nur für eine Person gültig",
+  publicHelp: "Alle können ihn finden und beitreten.",
+  privateHelp: "Nur eingeladene Personen können beitreten.",
+  newMembersRead: "Neue Mitglieder können frühere Nachrichten lesen",
+  slowMode: "Langsamer Modus: Zeit zwischen zwei Nachrichten eines Mitglieds",
+  privateLong: "Privat: Nur eingeladene Personen können beitreten.",
+  publicLong: "Öffentlich: Alle können ihn finden und beitreten.",
+  onlyTwo: "Niemand sonst kann dieser Unterhaltung beitreten.",
+  askDeleteRoom: "Diesen Raum mit allen Nachrichten löschen?",
+  block: (name) => `${name} blockieren`,
+  isBlocked: (name) => `${name} ist blockiert.`,
+  addNamed: (name) => `${name} hinzufügen`,
+  howToAdd: (name) => `Wie soll ${name} teilnehmen?`,
+  beginAnew: "Eine neue Unterhaltung beginnen",
+  beginAnewHelp: (name) => `Mit allen hier und ${name}. Diese bleibt, wie sie ist.`,
+  addHere: "Hier hinzufügen",
+  addHereHelp: (name) => `${name} liest Nachrichten ab jetzt.`,
+  conversationName: "Name der Unterhaltung",
+};
+
+export const roomTexts = inLanguage({ en, de });
