@@ -44,6 +44,8 @@ pub struct Scheduled {
     pub plan: Plan,
     /// How far it is.
     pub state: ScheduledState,
+    /// Orders the items that have the same time, by when they got it.
+    rank: u64,
     job: JobHandle,
     /// The message's idempotency key. It outlasts changes, because a failure may follow an attempt that has stored the message.
     writer: WriterId,
@@ -95,10 +97,10 @@ pub enum ScheduledState {
 }
 
 impl Operations {
-    /// The caller's items, by their time.
-    pub async fn scheduled(&self, caller: SignedIn) -> Result<Vec<Scheduled>, Error> {
-        let mut items = self.records::<Scheduled>().list(caller.user.as_u128()).await?;
-        items.sort_by_key(|item| item.plan.at);
+    /// A user's items, in the order in which they are sent.
+    pub async fn scheduled(&self, user: UserId) -> Result<Vec<Scheduled>, Error> {
+        let mut items = self.records::<Scheduled>().list(user.as_u128()).await?;
+        items.sort_by_key(|item| (item.plan.at, item.rank));
         Ok(items)
     }
 
@@ -191,12 +193,14 @@ impl Operations {
     /// The job comes first, so that no crash leaves an item without one.
     async fn waiting_item(&self, user: UserId, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
         self.check_plan(user, &plan).await?;
+        let rank = self.scheduled(user).await?.iter().map(|item| item.rank + 1).max().unwrap_or(0);
         let job = self.enqueue_sending(user, id, plan.at).await?;
         Ok(Scheduled {
             user,
             id,
             plan,
             state: ScheduledState::Waiting,
+            rank,
             job,
             writer: WriterId::from_u128(self.random.bits()),
         })

@@ -160,3 +160,16 @@ async fn what_can_not_work_is_refused_and_changes_leave_no_jobs_behind() {
     }
     assert_eq!(jobs.iter().filter(|(_, job)| job.contains("send_scheduled")).count(), 199);
 }
+
+#[tokio::test]
+async fn messages_for_the_same_time_keep_their_order() {
+    let server = server().await;
+    let ((ann, room), parts) = (server.ann_and_room().await, ["5", "1", "6", "3", "2", "4"]);
+    for part in parts {
+        schedule(&server, &ann, part.parse().unwrap(), message(room, 1, part)).await.expect(200);
+    }
+    assert_eq!(column(&items(&server, &ann).await, "/body/text"), parts);
+    server.run_jobs();
+    await_states(&server, &ann, &[]).await;
+    assert_eq!(texts(&server, &ann, room).await, parts);
+}

@@ -14,10 +14,22 @@ const MAX_DELAY: Millis = 5 * 60_000;
 
 impl Operations {
     pub(crate) async fn send_scheduled(&self, user: UserId, id: RecordId, at: Millis) -> Result<(), Error> {
+        let items = self.scheduled(user).await?;
+        let Some(place) = items.iter().position(|item| (item.id, item.plan.at) == (id, at)) else {
+            return Ok(());
+        };
+        // Jobs run in any order, so each first sends what comes before its item in that room.
+        for item in
+            items[..=place].iter().filter(|item| item.plan.room == items[place].plan.room && is_pending(item))
+        {
+            self.send_item(user, item.id, item.plan.at).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_item(&self, user: UserId, id: RecordId, at: Millis) -> Result<(), Error> {
         let claim = |stored: Option<Scheduled>| {
-            let is_due = |item: &Scheduled| {
-                item.plan.at == at && matches!(item.state, ScheduledState::Waiting | ScheduledState::Sending)
-            };
+            let is_due = |item: &Scheduled| item.plan.at == at && is_pending(item);
             Some(Scheduled { state: ScheduledState::Sending, ..stored.filter(is_due)? })
         };
         let Some(item) = self.records().change(key_of(user, id), claim).await? else { return Ok(()) };
@@ -90,6 +102,10 @@ impl Operations {
         self.users.preferences_changed(item.user);
         Ok(())
     }
+}
+
+fn is_pending(item: &Scheduled) -> bool {
+    matches!(item.state, ScheduledState::Waiting | ScheduledState::Sending)
 }
 
 /// The author is not there, and so has not read what came before. A body at the size limit stays as it is.

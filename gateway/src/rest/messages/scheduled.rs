@@ -130,7 +130,9 @@ impl From<Scheduled> for ScheduledItem {
 #[utoipa::path(get, path = "/v1/me/scheduled", tag = "entries", operation_id = "list_scheduled",
     responses((status = 200, body = All<ScheduledItem>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<ScheduledItem>>, Problem> {
-    Ok(Answer(All { items: rest.scheduled(caller).await?.into_iter().map(ScheduledItem::from).collect() }))
+    Ok(Answer(All {
+        items: rest.scheduled(caller.user).await?.into_iter().map(ScheduledItem::from).collect(),
+    }))
 }
 
 /// Schedule a message or a reminder. Choose 32 random hexadecimal digits as its id, so that you can repeat the request. You can have 200
