@@ -16,12 +16,13 @@ use bytes::Bytes;
 use futures_util::future::{BoxFuture, try_join};
 use http::Response;
 use outbound::RequestError;
-use protocol::{Body, ErrorCode, Kind, RoomId, current::REPLACED};
+use protocol::{Body, ErrorCode, Kind, RoomId, current::REPLACED, files::files_of};
 use serde_json::{Value, json};
 use store::{
     Store, StoreError,
     backends::{Backend, BackendId, DataObject, RoomDetails},
     documents::Records,
+    files::FileRecord,
     integrations::RecordId,
 };
 
@@ -33,6 +34,9 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// Most characters of a reason. A longer one ends with "…".
 const REASON_CHARS: usize = 256;
+
+/// Most characters of a file's name, as for an upload.
+const FILE_NAME_CHARS: usize = 150;
 
 /// A server records one failure of a hook in this time.
 const FAILURE_INTERVAL: Duration = Duration::from_secs(10);
@@ -59,7 +63,7 @@ impl HookCaller for MessageHooks {
     fn call(&self, backend: Arc<Backend>, room: RoomId, entry: NewEntry) -> BoxFuture<'_, Verdict> {
         Box::pin(async move {
             self.ask(&backend, room, &entry).await.unwrap_or_else(|error| {
-                tracing::warn!(%error, "can't prepare the request to a message hook");
+                tracing::warn!(%error, "a message hook waits for the database");
                 try_again(ErrorCode::Unavailable, "the database is not available")
             })
         })
@@ -94,6 +98,9 @@ impl MessageHooks {
             Err(error) => Err(Failure::Undecided(reason(&error))),
         };
         let (error, is_accepted) = match outcome {
+            Ok(Verdict::Replace(body)) => {
+                return self.rename_files(entry, &body).await.map(|()| Verdict::Replace(body));
+            }
             Ok(verdict) => return Ok(verdict),
             Err(Failure::Undecided(error)) => (error, hook.accepts_on_failure),
             Err(Failure::BadReplacement(error)) => (format!("its replacement is invalid: {error}"), false),
@@ -126,6 +133,33 @@ impl MessageHooks {
             request["target"] = target.into();
         }
         Ok(Some(request.to_string()))
+    }
+
+    /// Gives the sender's files the names that they have in a replacement. A download would otherwise reveal the original ones.
+    async fn rename_files(&self, entry: &NewEntry, replacement: &Body) -> Result<(), StoreError> {
+        let ids = files_of(&entry.kind, replacement);
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let fields: Value = replacement.parse().unwrap_or_default();
+        for file in self.store.files(&ids).await?.into_iter().flatten().filter(|file| file.user == entry.user)
+        {
+            let listed = fields["files"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find(|listed| listed["id"] == json!(file.file));
+            // An empty name would mark the file as encrypted.
+            let name = listed
+                .and_then(|listed| listed["name"].as_str())
+                .filter(|name| !name.is_empty())
+                .unwrap_or("file");
+            let name: String = name.chars().take(FILE_NAME_CHARS).collect();
+            if name != file.name && !self.store.change_file(&FileRecord { name, ..file }).await? {
+                return Err(StoreError::Unavailable("a file was changed while it was renamed".to_owned()));
+            }
+        }
+        Ok(())
     }
 
     /// Tells the operator and the backend's developer.

@@ -186,3 +186,19 @@ async fn the_repeat_of_a_replaced_message_is_acknowledged_also_by_the_next_owner
     }
     assert_eq!(hook.received().len(), 1);
 }
+
+#[tokio::test]
+async fn a_file_loses_the_name_that_the_hook_has_replaced() {
+    let rename = |request: &Received| {
+        let mut body = serde_json::from_str::<Value>(&request.body).unwrap()["body"].take();
+        body["files"][0]["name"] = "hidden.txt".into();
+        json!({ "action": "replace", "body": body }).to_string().into_response()
+    };
+    let (server, hook) = (server().await, OtherServer::start(rename).await);
+    let (_, room, buyer) = market(&server, &hook).await;
+    let file = server.upload(&buyer, room, "555-0123.txt", b"Hi").await;
+    let seq = server.send_files(&buyer, room, &[&file]).await;
+    let url = server.links(&buyer, room, &[(seq, &file)]).await[0]["url"].take();
+    let download = server.get(url.as_str().unwrap()).send().await.expect(200);
+    assert!(download.headers["content-disposition"].to_str().unwrap().contains("hidden.txt"));
+}

@@ -6,7 +6,7 @@
 use actors::{rooms::NewEntry, streamed::WriteAccess};
 use protocol::{
     Body, Entry, ErrorCode, Kind, LeaseId, RoomId, Seq, UserId, WriterId,
-    current::{TRUSTED, UNEDITABLE},
+    current::{REPLACED, TRUSTED, UNEDITABLE},
     entry::BodyError,
     files::files_of,
     mentions::Mentions,
@@ -257,6 +257,9 @@ fn edited(backend: &Backend, newest: &Entry, change: MessageChange) -> Result<Op
         return Err(Error::field("trusted", "can't be added to a user's message that was sent without it"));
     }
     before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
+    if change.text.is_some() {
+        before.remove(REPLACED);
+    }
     let after = changed(before.clone(), newest.from, change)?;
     (after != before).then(|| to_body(after)).transpose()
 }
