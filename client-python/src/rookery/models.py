@@ -179,7 +179,7 @@ class Event:
     masked: str | None = None
     """Why the body is empty: `deleted` or `erased`."""
     user: str | None = None
-    """Whose membership has changed, who has not read the message, who has reported or blocked, or who was erased."""
+    """Whose membership has changed, who has not read the message, or who has reported or blocked."""
     staff: str | None = None
     """Instead of `user`, for staff: the user name."""
     other: str | None = None
@@ -188,6 +188,8 @@ class Event:
     """Instead of `other`, for staff: the user name."""
     reason: str | None = None
     """Why the message was reported."""
+    user_id: str | None = None
+    """In `erasure`: the user's id on the server. Your own id is erased with them."""
 
     @property
     def files(self) -> list[File]:

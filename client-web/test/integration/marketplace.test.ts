@@ -63,8 +63,9 @@ test("an automatic answer has a file and stays unread, and the handler hears of 
   const eventOf = (type: string) => until(() => heard.find((event) => event.type === type), `the ${type}`);
   expect(await eventOf("report")).toMatchObject({ room: "item", target: answer.seq, user: "buyer", other: "seller", reason: "Spam" });
   expect(await eventOf("block")).toMatchObject({ user: "buyer", other: "seller" });
+  const { user_id } = await chat.getUser("seller");
   await chat.eraseUser("seller");
-  expect(await eventOf("erasure")).toMatchObject({ user: "seller" });
+  expect(await eventOf("erasure")).toMatchObject({ user_id });
 });
 
 test("a backend lists its rooms and users, and changes one setting", async () => {

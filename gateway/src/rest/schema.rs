@@ -348,8 +348,10 @@ pub(crate) struct FeedEvent {
     body: Option<()>,
     /// `deleted` or `erased`, if so.
     masked: Option<String>,
-    /// The product's id for the user whom a `membership`, `unread` or `erasure` event is about, or who has reported or blocked.
+    /// The product's id for the user whom a `membership` or `unread` event is about, or who has reported or blocked.
     user: Option<String>,
+    /// In `erasure`: the user's id on this server. The product's id is erased, too.
+    user_id: Option<String>,
     /// The product's id for the user who was reported, blocked or unblocked.
     other: Option<String>,
     /// Instead of `from`: the user name of staff.

@@ -253,6 +253,6 @@ async fn reports_blocks_and_erasures_are_events_between_the_entries() {
     assert_eq!(json!([events.len(), events[0]["target"], events[0]["reason"]]), json!([4, seq, "Fraud"]));
 
     shop.done("DELETE users/buyer", Value::Null).await;
-    assert_eq!(read(&shop, &mut cursor, (1, "erasure")).await.pop().unwrap()["user"], "buyer");
+    assert_eq!(read(&shop, &mut cursor, (1, "erasure")).await.pop().unwrap()["user_id"], json!(buyer.id));
     assert!(!shop.get("feed").await.to_string().contains("Fraud"));
 }

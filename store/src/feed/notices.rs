@@ -42,8 +42,8 @@ pub enum Happening {
     Block { other: UserId },
     /// That has ended.
     Unblock { other: UserId },
-    /// The user whom the product calls `subject` is being erased.
-    Erasure { subject: String },
+    /// The user is being erased. So is the product's id for them, which may be an e-mail address.
+    Erasure,
 }
 
 impl Happening {
@@ -53,7 +53,7 @@ impl Happening {
             Self::Report { .. } => "report",
             Self::Block { .. } => "block",
             Self::Unblock { .. } => "unblock",
-            Self::Erasure { .. } => "erasure",
+            Self::Erasure => "erasure",
         }
     }
 }

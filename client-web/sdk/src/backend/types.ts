@@ -140,7 +140,7 @@ export interface BackendEvent {
   /** Missing if `masked` says why. */
   body?: Body & WithOwnData<"message">;
   masked?: "deleted" | "erased";
-  /** Whom a `membership`, `unread` or `erasure` event is about, or who has reported or blocked. */
+  /** Whom a `membership` or `unread` event is about, or who has reported or blocked. */
   user?: string | null;
   /** Instead of `user`, for staff: the user name. */
   staff?: string;
@@ -148,6 +148,8 @@ export interface BackendEvent {
   other?: string | null;
   /** Instead of `other`, for staff: the user name. */
   other_staff?: string;
+  /** In `erasure`: the user's id on the server. Your own id is erased with them. */
+  user_id?: string;
   /** Why the message was reported. */
   reason?: string;
 }

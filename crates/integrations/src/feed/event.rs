@@ -30,6 +30,8 @@ pub struct FeedEvent {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) user: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) user_id: Option<UserId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) other: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) from_staff: Option<String>,
@@ -57,6 +59,7 @@ impl FeedEvent {
             body: None,
             masked: None,
             user: None,
+            user_id: None,
             other: None,
             from_staff: None,
             staff: None,

@@ -280,7 +280,7 @@ impl<'a> EventReader<'a> {
             Happening::Block { other } | Happening::Unblock { other } => {
                 (event.other, event.other_staff) = self.names(Some(*other)).await?
             }
-            Happening::Erasure { subject } => event.user = Some(subject.clone()),
+            Happening::Erasure => (event.user, event.user_id) = (None, Some(notice.user)),
         }
         self.push(event);
         Ok(())

@@ -2,7 +2,7 @@
 
 use protocol::UserId;
 use store::{
-    backends::{BackendId, ExternalIdentity, RoomDetails},
+    backends::{BackendId, RoomDetails},
     feed::{FeedNotice, Happening, Journal, ReportReason},
     integrations::RecordId,
     people::Report,
@@ -42,13 +42,17 @@ impl Operations {
         self.tell_backend(backend, notice, None).await
     }
 
-    /// Call this before the identity is deleted, so that a repeat after a crash still finds it.
-    pub(crate) async fn tell_backend_of_erasure(&self, identity: &ExternalIdentity) -> Result<(), Error> {
-        let (user, what) = (identity.user, Happening::Erasure { subject: identity.subject.clone() });
+    /// A repeat has the same event id.
+    pub(crate) async fn tell_backend_of_erasure(&self, user: UserId) -> Result<(), Error> {
         let Some(backend) = BackendId::of_user(user) else { return Ok(()) };
         self.tell_backend(
             backend,
-            FeedNotice { id: RecordId::from_u128(user.as_u128()), at: self.clock.now(), user, what },
+            FeedNotice {
+                id: RecordId::from_u128(user.as_u128()),
+                at: self.clock.now(),
+                user,
+                what: Happening::Erasure,
+            },
             None,
         )
         .await

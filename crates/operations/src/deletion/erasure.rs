@@ -120,7 +120,7 @@ impl Operations {
         self.revoke_everything(user).await?;
         // Before the profile: see `backends/users.rs`.
         for identity in self.records::<ExternalIdentity>().list(user.as_u128()).await? {
-            self.tell_backend_of_erasure(&identity).await?;
+            self.tell_backend_of_erasure(user).await?;
             self.release_identity(&identity).await?;
             self.records::<ExternalIdentity>().delete(identity.key()).await?;
         }

@@ -47,10 +47,14 @@ async fn list(
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<ReadReceipts>, Problem> {
-    let partners = rest.users.receipt_partners(caller.user, room).await?;
-    let (enabled, partners, rooms) = (partners.is_some(), partners.unwrap_or_default(), [room]);
+    let Some(partners) = rest.users.receipt_partners(caller.user, room).await? else {
+        return Ok(Answer(ReadReceipts { enabled: false, items: Vec::new() }));
+    };
+    // An erased user stays a member.
+    let accounts = rest.store.users(&partners).await?.into_iter().filter(|account| !account.is_erased());
+    let (partners, rooms) = (Vec::from_iter(accounts.map(|account| account.user)), [room]);
     let reads: Vec<_> = partners.iter().map(|user| rest.store.read_marks(*user, &rooms)).collect();
     let marks = try_join_all(reads).await?.concat();
     let items = partners.into_iter().zip(marks).map(|(user, seq)| ReadReceipt { user, seq }).collect();
-    Ok(Answer(ReadReceipts { enabled, items }))
+    Ok(Answer(ReadReceipts { enabled: true, items }))
 }
