@@ -26,6 +26,7 @@ mod backend_hook;
 mod backend_keys;
 mod backend_messages;
 mod backend_staff;
+mod finalisation;
 mod guests;
 mod histories;
 mod read_receipts;

@@ -46,6 +46,7 @@ mod failover;
 mod files;
 mod many_people;
 mod mass_return;
+mod message_hook;
 mod monitoring;
 mod nodes;
 mod ordering;

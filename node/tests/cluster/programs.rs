@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::{net::Socket, rest::HttpMethod};
-use futures_util::future::join_all;
+use futures_util::{SinkExt, StreamExt, future::join_all};
 use protocol::{ClientFrame, CloseCode, Encoding, ServerFrame, client::Identify};
 use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio_tungstenite::{client_async, tungstenite::Message};
 
 use crate::{
-    nodes::Nodes,
+    nodes::{Nodes, socket_url},
     support::{
         Server, TestRandom, end, frame, frame_that, on,
         programs::{ALLOW_LOOPBACK, Receiver, ask_until_done, create_bot, create_key, say, sign_in_customer},
@@ -146,4 +148,37 @@ async fn a_feed_has_each_event_once_while_its_journal_moves() {
         nodes.servers[place].ended().await;
         nodes.restart(place);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_assignment_and_a_read_receipt_reach_connections_on_all_nodes() {
+    let nodes = Nodes::three().await;
+    let (first, key) = (&nodes.servers[0], create_key(&nodes.servers[0]));
+    let put =
+        async |path: &str, body| ask_until_done(first, &key, &format!("PUT /v1/backend/{path}"), &body).await;
+    put("settings", json!({ "read_receipts": true })).await;
+    put("rooms/ticket", json!({ "members": ["customer"] })).await;
+    put("rooms/ticket/messages/1", json!({ "text": "Help", "from": "customer" })).await;
+    let identify = json!({ "type": "identify", "token": sign_in_customer(first, &key, "agent").await, "receipts": true });
+    let mut sockets = Vec::new();
+    for server in &nodes.servers {
+        let url = socket_url(server);
+        let stream = TcpStream::connect(url.split('/').nth(2).unwrap()).await.unwrap();
+        let (mut socket, _) = client_async(url, stream).await.unwrap();
+        socket.send(Message::text(identify.to_string())).await.unwrap();
+        sockets.push(socket);
+    }
+    let mut all_receive = async |text: &str| {
+        for socket in &mut sockets {
+            within(text, async {
+                while !socket.next().await.unwrap().unwrap().to_string().contains(text) {}
+            })
+            .await;
+        }
+    };
+    all_receive("welcome").await;
+    put("rooms/ticket/members/agent", json!({ "unread": true })).await;
+    all_receive(r#""unread":1"#).await;
+    put("rooms/ticket/messages/2", json!({ "text": "Hello?", "from": "customer" })).await;
+    all_receive(r#""type":"receipt""#).await;
 }

@@ -3,7 +3,7 @@
 //!
 //! What the server stores in the background needs a probe, because the test waits for all probes before it records the views.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::UNIX_EPOCH};
 
 use protocol::Encoding;
 use serde_json::{Value, json};
@@ -27,7 +27,8 @@ pub(crate) async fn use_all(site: &mut Installation) {
     accounts_and_rooms(site).await;
     backend(site).await;
     personal_data(site, "ann").await;
-    site.watch("ann", "/v1/me", &["/preferences", "/blocks", "/email", "/notifications"]);
+    site.watch("ann", "/v1/me", &["/preferences", "/blocks", "/email", "/notifications", "/scheduled"]);
+    support_desk(site).await;
     messages(site).await;
     integrations(site).await;
     encrypted::use_keys(site).await;
@@ -67,6 +68,10 @@ async fn backend(site: &mut Installation) {
     site.rooms.desk = text(&site.send(SHOP, "PUT /v1/backend/rooms/desk", room).await["room_id"]);
     site.send(SHOP, "PUT /v1/backend/webhook", json!({ "url": site.receivers.url(FEED) })).await;
     site.send(SHOP, "PUT /v1/backend/rooms/order/messages/1", json!({ "text": "Shipped" })).await;
+    let hook = json!({ "url": site.receivers.url("/check"), "timeout_ms": 3_000, "on_failure": "accept" });
+    site.send(SHOP, "PUT /v1/backend/message-hook", hook).await;
+    site.send(SHOP, "PUT /v1/backend/settings", json!({ "read_receipts": true })).await;
+    site.model.invariants.push(Probe::shows(SHOP, "/v1/backend/message-hook", "/check"));
     streamed_message(site).await;
     site.admit(CUSTOMER, Login::Backend).await;
     let (_, download) = site.share_file(CUSTOMER, CUSTOMER, &site.rooms.order, "receipt").await;
@@ -74,9 +79,26 @@ async fn backend(site: &mut Installation) {
     site.watch(
         SHOP,
         "/v1/backend",
-        &["/users/customer", "/rooms/order", "/rooms/order/members", "/rooms/order/entries"],
+        &["/settings", "/users/customer", "/rooms/order", "/rooms/order/members", "/rooms/order/entries"],
     );
     site.watch(CUSTOMER, "/v1", &["/me", "/rooms?limit=100"]);
+}
+
+async fn support_desk(site: &mut Installation) {
+    let room = format!("/v1/rooms/{}", site.rooms.order);
+    site.admin("add-staff shop mia");
+    site.send(SHOP, "PUT /v1/backend/rooms/order/staff/mia", json!({ "unread": true })).await;
+    let away = json!({ "text": "Away", "from": CUSTOMER, "mark_read": false });
+    let seq = site.send(SHOP, "PUT /v1/backend/rooms/order/messages/3", away).await["seq"].take();
+    site.send("mia", &format!("POST {room}/entries/{seq}/report"), json!({ "reason": "Spam" })).await;
+    for method in ["PUT", "DELETE"] {
+        site.ask("mia", &format!("{method} {room}/archive")).await;
+    }
+    site.model.invariants.extend([
+        Probe::shows(SHOP, "/v1/backend/users", "Erika"),
+        Probe::shows(SHOP, "/v1/backend/rooms", "desk"),
+    ]);
+    site.watch("mia", &room, &["/staff", "/receipts"]);
 }
 
 /// Its checkpoint exists only until the message ends, so the coverage is noted in between.
@@ -91,13 +113,19 @@ async fn streamed_message(site: &mut Installation) {
 
 /// Stores all that a member of the square can store about themselves. Returns the markers in it, which an erasure has to remove.
 pub(crate) async fn personal_data(site: &mut Installation, name: &str) -> Vec<String> {
-    let markers =
-        ["display", "fullname", "status", "preference", "email", "endpoint"].map(|label| site.marker(label));
-    let [display, full, status, preference, email, endpoint] = &markers;
+    let markers = ["display", "fullname", "status", "preference", "email", "endpoint", "scheduled"]
+        .map(|label| site.marker(label));
+    let [display, full, status, preference, email, endpoint, scheduled] = &markers;
     let (square, email) = (&site.rooms.square, format!("{email}@example.org"));
     site.send(name, "PATCH /v1/me", json!({ "display_name": display, "full_name": full })).await;
     site.send(name, "PUT /v1/me/status", json!({ "text": status })).await;
-    site.send(name, "PATCH /v1/me/preferences", json!({ "values": { "theme": preference } })).await;
+    site.send(
+        name,
+        "PATCH /v1/me/preferences",
+        json!({ "values": { "theme": preference, "read-receipts": true } }),
+    )
+    .await;
+    site.send(name, &format!("PUT /v1/me/scheduled/{square}"), for_tomorrow(square, scheduled)).await;
     site.ask(name, &format!("PUT /v1/me/blocks/{}", site.id("pest"))).await;
     let token = format!("Bearer {}", site.sessions[name].session().access_token);
     let avatar =
@@ -122,6 +150,11 @@ pub(crate) async fn personal_data(site: &mut Installation, name: &str) -> Vec<St
     markers.into()
 }
 
+pub(crate) fn for_tomorrow(room: &str, text: &str) -> Value {
+    let at = (UNIX_EPOCH.elapsed().unwrap().as_secs() + 24 * 60 * 60) * 1_000;
+    json!({ "type": "message", "room": room, "at": at, "body": { "text": text } })
+}
+
 pub(crate) fn push_subscription(endpoint: &str) -> Value {
     json!({ "endpoint": endpoint, "keys": { "p256dh": PUSH_KEY, "auth": "A".repeat(22) } })
 }
@@ -129,6 +162,8 @@ pub(crate) fn push_subscription(endpoint: &str) -> Value {
 async fn messages(site: &mut Installation) {
     let square = site.rooms.square.clone();
     let room = format!("/v1/rooms/{square}");
+    site.send("ann", &format!("PATCH {room}/permissions"), json!({ "pin": "members" })).await;
+    site.model.invariants.push(Probe::shows("ann", &room, r#""pin":"members""#));
     let root = site.say("ann", &square, "Draft").await;
     site.append("ann", &square, "edit", Some(root), json!({ "text": "Agenda" })).await;
     site.ask("ann", &format!("PUT {room}/pins/{root}")).await;

@@ -51,6 +51,7 @@ pub(crate) fn age(folder: &Path) {
          ALTER TABLE account DROP COLUMN state;
          ALTER TABLE account DROP COLUMN protected;
          ALTER TABLE room DROP COLUMN archived;
+         ALTER TABLE room DROP COLUMN permissions;
          UPDATE schema_version SET version = 1",
     )
     .unwrap();

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     accounts::SHOP,
-    features::push_subscription,
+    features::{for_tomorrow, push_subscription},
     installation::{Installation, call_as, text},
     support::{PASSWORD, frame_that, programs::customer_token, socket, uploads},
 };
@@ -199,6 +199,32 @@ impl<'a> Case<'a> {
                 Attempt::request(user, &self.room_request(&format!("GET /commands/command/runs/{run}")), "")
             }
             Holding::FileUrl => self.file_url(user).await,
+            Holding::ScheduledMessage => {
+                let path = format!("/v1/me/scheduled/{}", self.room);
+                send(user, &format!("PUT {path}"), for_tomorrow(&self.room, "Later")).await;
+                let token = Some(user.session().access_token.clone());
+                Attempt::Request {
+                    token,
+                    request: format!("PATCH {path}"),
+                    body: json!({ "at": 0 }),
+                    shows: String::new(),
+                }
+            }
+            Holding::CustomerRoom => {
+                let ticket = site.ask(SHOP, &format!("PUT /v1/backend/rooms/{name}")).await;
+                site.ask(SHOP, &format!("PUT /v1/backend/rooms/{name}/staff/{name}")).await;
+                Attempt::request(user, &format!("GET /v1/rooms/{}/entries", text(&ticket["room_id"])), "")
+            }
+            Holding::Assignment => {
+                site.ask(ADMINISTRATOR, &format!("PUT /v1/admin/backends/shop/staff/{}", id(user))).await;
+                let request = format!("PUT /v1/backend/rooms/{name}/staff/{}", id(user));
+                Attempt::Request {
+                    token: Some(site.api_key.clone()),
+                    request,
+                    body: Value::Null,
+                    shows: String::new(),
+                }
+            }
             Holding::BotFileUrl => self.file_url(bot()).await,
             Holding::BotToken => Attempt::request(bot(), "GET /v1/me", ""),
             Holding::BotHistory => Attempt::request(bot(), &history, NEWS),

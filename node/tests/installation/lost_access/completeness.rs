@@ -49,6 +49,8 @@ const fn issued_as(issued: Issued) -> &'static [Holding] {
 const fn granted_by(kind: Kind) -> &'static [Holding] {
     match kind {
         Kind::Bot | Kind::OwnedBot | Kind::BotToken => &[Holding::BotToken],
+        Kind::Staff => &[Holding::Assignment, Holding::CustomerRoom],
+        Kind::Scheduled => &[Holding::ScheduledMessage],
         Kind::UnfinishedMessage => &[Holding::BotStream],
         Kind::Exemption => &[Holding::ExemptBotToken, Holding::ExemptWebhook, Holding::ExemptCommand],
         Kind::IncomingHook => &[Holding::IncomingWebhook],
@@ -71,6 +73,9 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         | Kind::InboxEntry
         | Kind::ListedHook
         | Kind::ArchiveLock
+        | Kind::OwnArchival
+        | Kind::ReceiptConsent
+        | Kind::ReportReason
         | Kind::ErasedMessages
         | Kind::PreviewSetting
         | Kind::Preview

@@ -34,6 +34,7 @@ impl Case<'_> {
                 self.post(json!({ "text": "Meanwhile" })).await;
                 sign_in(site, self.loss.origin(), name).await;
             }
+            Loss::StaffRemoved => _ = site.admin(&format!("remove-staff shop {name}")),
             Loss::SignedOutBySelf => _ = send(user, "DELETE /v1/sessions", Value::Null).await,
             Loss::SignedOutByAdmin => _ = self.administer("POST /sign-out", Value::Null).await,
             Loss::PasswordReset => {

@@ -28,6 +28,8 @@ listed! {
         NothingAtProvider,
         /// The control for users with a password.
         Nothing,
+        /// From the staff of a backend.
+        StaffRemoved,
         SignedOutBySelf,
         SignedOutByAdmin,
         PasswordReset,
@@ -74,6 +76,12 @@ listed! {
         /// Reading the answers to a command that the user has run.
         LateAnswer,
         FileUrl,
+        /// Having a scheduled message sent now.
+        ScheduledMessage,
+        /// Reading a backend's room as its staff.
+        CustomerRoom,
+        /// Being added to a room by that backend.
+        Assignment,
         BotToken,
         BotHistory,
         BotSocket,
@@ -144,6 +152,7 @@ const fn row(loss: Loss) -> [Expected; 18] {
         Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
         Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
         Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::StaffRemoved      => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
         Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
         Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
         Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
@@ -197,7 +206,9 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         }
         Holding::SetupToken => session.filter(|_| has_password),
         Holding::History | Holding::Socket | Holding::FileUrl => room,
-        Holding::LateAnswer | Holding::PushSubscription => room.filter(|_| has_devices),
+        Holding::LateAnswer | Holding::ScheduledMessage | Holding::PushSubscription => {
+            room.filter(|_| has_devices)
+        }
         Holding::AdministratorRole => admin,
         Holding::Login => login,
         // It is only for administrators.
@@ -224,7 +235,9 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::IncomingWebhook => alert,
         Holding::RoomInvitation => invite,
         Holding::ServerInvitation | Holding::IssuedResetLink => issued,
-        Holding::SearchResult => found,
+        Holding::CustomerRoom | Holding::Assignment if loss == Loss::StaffRemoved => NO,
+        Holding::CustomerRoom => session.filter(|_| has_devices),
+        Holding::SearchResult | Holding::Assignment => found,
         Holding::Digest => digest,
     }
 }
@@ -241,6 +254,7 @@ impl Loss {
     pub(super) const fn origin(self) -> Origin {
         match self {
             Self::Nothing
+            | Self::StaffRemoved
             | Self::SignedOutBySelf
             | Self::SignedOutByAdmin
             | Self::PasswordReset
