@@ -8,7 +8,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use protocol::{Body, RoomId, Seq, WriterId};
+use protocol::{Body, RoomId, Seq, WriterId, unread::MARK_READ};
 use rusqlite::Connection;
 
 use super::{
@@ -394,9 +394,11 @@ fn unflushed_rows(db: &Connection) -> Result<Vec<UnflushedRow>, SqliteError> {
 
 /// Whether to buffer an append: it is small, and changes nothing but the log and the marks of writers and authors.
 fn is_bufferable(append: &Append) -> bool {
-    let bodies = append.rows.iter().filter_map(|row| row.body.as_ref());
-    bodies.map(|body| Body::as_json(body).len()).sum::<usize>() < LARGE_APPEND_BYTES
+    let mut bodies = append.rows.iter().filter_map(|row| row.body.as_ref()).map(Body::as_json);
+    bodies.clone().map(str::len).sum::<usize>() < LARGE_APPEND_BYTES
         && append.derived.has_only_marks()
+// After a crash, every buffered message moves its author's read mark.
+&& !bodies.any(|body| body.contains(MARK_READ))
 }
 
 #[cfg(test)]

@@ -172,6 +172,20 @@ async fn after_a_crash_everything_is_there() {
 }
 
 #[tokio::test]
+async fn a_crash_does_not_move_the_mark_of_an_automatic_reply() {
+    let (folder, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let store = open(folder.path());
+    let owner = owner_of(&*store, ROOM).await;
+    let mut rows = rows(&owner, 1);
+    rows[0].body = Body::from_stored(r#"{"mark_read":false}"#.to_owned()).ok();
+    let appended =
+        owner.append(&*store, AppendBatch { rows, write_id: 1, derived: DerivedUpdates::default() }).await;
+    assert!(matches!(appended, AppendResult::Committed(_)));
+    file(folder.path()).execute("VACUUM INTO ?1", [copy.path().join("rookery.db").to_str()]).unwrap();
+    assert_eq!(open(copy.path()).read_marks(ALICE, &[ROOM]).await.unwrap(), [0]);
+}
+
+#[tokio::test]
 async fn what_is_erased_is_nowhere_in_the_tables() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path());
