@@ -7,7 +7,6 @@
   import { isMailLink, router } from "./lib/navigation/route.svelte.js";
   import { settings } from "./lib/settings/settings.svelte.js";
   import { loadShell, loadSignIn } from "./lib/page/shell.js";
-  import MailLink from "./MailLink.svelte";
   import Entrance from "./parts/Entrance.svelte";
   import Logo from "./parts/Logo.svelte";
   import SignIn from "./SignIn.svelte";
@@ -70,7 +69,7 @@
 
 {#if isPopup}<Entrance title={t.closeWindow}><p class="soft">{t.continueInOpener}</p></Entrance>
 {:else if isMailLink(route)}
-  {#key route}<MailLink {route} />{/key}
+  {#await loadSignIn()}{@render starting()}{:then { MailLink }}{#key route}<MailLink {route} />{/key}{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if isAboutSignIn}
   {#await loadSignIn()}{@render starting()}
   {:then { DeviceApproval, LinkProvider, ProviderReturn, RequiredProvider, RequiredSetup, SignInLink }}

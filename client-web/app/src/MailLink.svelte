@@ -8,14 +8,15 @@
   import { router, type MailLinkRoute } from "./lib/navigation/route.svelte.js";
   import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";
+  import { linkTexts } from "./texts/maillink.js";
 
   /** The page behind a link in a mail, or from an administrator. A button uses the link: programs that check mails open links, too. */
   let { route }: { route: MailLinkRoute } = $props();
   const isReset = $derived(route.page === "reset-password");
   const words = $derived({
-    "confirm-email": { title: t.confirmEmail, done: t.emailConfirmed },
-    "reset-password": { title: t.chooseNewPassword, done: t.newPasswordSet },
-    "end-digest": { title: t.endDigest, done: t.digestEnded },
+    "confirm-email": { title: linkTexts.confirmEmail, done: linkTexts.emailConfirmed },
+    "reset-password": { title: linkTexts.chooseNewPassword, done: linkTexts.newPasswordSet },
+    "end-digest": { title: linkTexts.endDigest, done: linkTexts.digestEnded },
   }[route.page]);
   let password = $state("");
   let done = $state(false);
@@ -32,9 +33,9 @@
 
   function why(error: unknown): string {
     if (!(error instanceof Refusal)) return reason(error);
-    if (error.code === "conflict" && isReset) return t.resetDeletesKeys;
+    if (error.code === "conflict" && isReset) return linkTexts.resetDeletesKeys;
     if (error.code === "not_found") return t.linkInvalid;
-    return error.code === "taken" ? t.emailTaken : reason(error);
+    return error.code === "taken" ? linkTexts.emailTaken : reason(error);
   }
 
   const { auth } = chat.rookery;
@@ -68,7 +69,7 @@
         </div>
       {/if}
       <Failure error={!fields.length && attempt.failure} {why} />
-      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? t.resetAnyway : isReset ? t.save : t.confirm}</button>
+      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? linkTexts.resetAnyway : isReset ? t.save : t.confirm}</button>
     </form>
   {/if}
 </Entrance>

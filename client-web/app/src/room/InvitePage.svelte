@@ -8,6 +8,7 @@
   import { moment, t } from "../lib/settings/language.svelte.js";
   import { reason } from "../lib/errors/reasons.js";
   import Logo from "../parts/Logo.svelte";
+  import { invitationTexts } from "../texts/invitation.js";
 
   let { room, secret }: { room: Id; secret: string } = $props();
   let preview = $state.raw<InvitePreview | null>(null);
@@ -30,25 +31,25 @@
   <div class="card">
     <Logo size={56} />
     {#if isForServer(room)}
-      <h1>{t.alreadyMember(isolated(chat.serverName))}</h1>
-      <p class="soft">{t.linkForNewcomers(isolated(chat.me?.display_name ?? ""))}</p>
+      <h1>{invitationTexts.alreadyMember(isolated(chat.serverName))}</h1>
+      <p class="soft">{invitationTexts.linkForNewcomers(isolated(chat.me?.display_name ?? ""))}</p>
       <a class="button primary" href="#/">{t.backToYourRooms}</a>
     {:else if attempt.failure}
-      <h1>{t.invalidInvitation}</h1>
+      <h1>{invitationTexts.invalidInvitation}</h1>
       <p class="soft" role="alert">{reason(attempt.failure)}</p>
       <a class="button" href="#/">{t.backToYourRooms}</a>
     {:else if preview}
       {#if chat.server.name}<h2 dir="auto">{chat.server.name}</h2>{/if}
-      <p class="soft">{preview.invited_by ? t.invitesYou(isolated(preview.invited_by.display_name)) : t.invitedTo}</p>
+      <p class="soft">{preview.invited_by ? invitationTexts.invitesYou(isolated(preview.invited_by.display_name)) : invitationTexts.invitedTo}</p>
       <h1 dir="auto">{preview.room.name ?? t.aRoom}</h1>
       {#if preview.room.topic}<p dir="auto">{preview.room.topic}</p>{/if}
       {#if preview.room.member_count}<p class="soft tiny">{t.members(preview.room.member_count)}</p>{/if}
       <div class="line">
         <a class="button" href="#/">{t.notNow}</a>
-        <button class="button primary" type="button" disabled={attempt.busy} onclick={join}>{t.joinRoom}</button>
+        <button class="button primary" type="button" disabled={attempt.busy} onclick={join}>{invitationTexts.joinRoom}</button>
       </div>
       <p class="soft tiny">{t.validUntil(moment(preview.expires_at))}</p>
-    {:else}<p class="soft" role="status">{t.loadingInvitation}</p>{/if}
+    {:else}<p class="soft" role="status">{invitationTexts.loadingInvitation}</p>{/if}
   </div>
 </main>
 

@@ -18,6 +18,7 @@
   import NewsCount from "../parts/NewsCount.svelte";
   import Popover from "../parts/Popover.svelte";
   import WithoutOwner from "../parts/WithoutOwner.svelte";
+  import { memberTexts } from "../texts/members.js";
 
   let { room, onclose, oninvite }: { room: ListedRoom; onclose: () => void; oninvite: () => void } = $props();
 
@@ -125,10 +126,10 @@
   <header>
     <h2 class="grow">{t.memberList} <span class="soft">{(complete ? members.length : (room.member_count ?? members.length)).toLocaleString(language.locale)}</span></h2>
     {#if mayInvite(room) && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
-    <button class="icon-button" type="button" aria-label={t.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
+    <button class="icon-button" type="button" aria-label={memberTexts.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
     <NewsCount />
   </header>
-  <div class="search"><input class="input" type="search" aria-label={t.searchMembers} placeholder={t.searchMembers} bind:value={text} autocomplete="off" spellcheck="false" /></div>
+  <div class="search"><input class="input" type="search" aria-label={memberTexts.searchMembers} placeholder={memberTexts.searchMembers} bind:value={text} autocomplete="off" spellcheck="false" /></div>
   {#if failure}<p class="note danger">{reason(failure)}</p>{/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
@@ -148,10 +149,10 @@
               <AccountBadge profile={member.user} withState />
               {#if member.without_owner}<WithoutOwner />{/if}
               {#if member.role !== "member" && member.state !== "banned"}<span class="role">{t.roles[member.role]}</span>{/if}
-              {#if isMuted(member)}<span class="soft tiny" title={t.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}
+              {#if isMuted(member)}<span class="soft tiny" title={memberTexts.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}
             </button>
             {#if mayRule(member)}
-              <button class="icon-button small" type="button" aria-label={t.actionsFor(member.user.display_name)} aria-haspopup="menu" aria-expanded={isOpen}
+              <button class="icon-button small" type="button" aria-label={memberTexts.actionsFor(member.user.display_name)} aria-haspopup="menu" aria-expanded={isOpen}
                 onclick={(event) => (menu = isOpen ? null : { member, anchor: event.currentTarget })}><Icon name="more" size={16} /></button>
             {/if}
           </div>
@@ -166,21 +167,21 @@
 {#if menu}
   {@const { member, anchor } = menu}
   {@const { id } = member.user}
-  <Popover {anchor} label={t.actionsFor(member.user.display_name)} onclose={() => (menu = null)}>
+  <Popover {anchor} label={memberTexts.actionsFor(member.user.display_name)} onclose={() => (menu = null)}>
     {#if member.state === "banned"}
-      <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.unban(room.id, id))}>{t.unban}</button>
+      <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.unban(room.id, id))}>{memberTexts.unban}</button>
     {:else}
       {#if isMuted(member)}
-        <p class="soft tiny until">{t.mutedUntil(moment(member.muted_until!))}</p>
+        <p class="soft tiny until">{memberTexts.mutedUntil(moment(member.muted_until!))}</p>
         <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.unmute(room.id, id))}>{t.unmute}</button>
       {:else}
         {#each [3_600, 86_400, 604_800] as seconds (seconds)}
-          <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.mute(room.id, id, Date.now() + seconds * 1000))}>{t.muteFor(t.duration(seconds))}</button>
+          <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.mute(room.id, id, Date.now() + seconds * 1000))}>{memberTexts.muteFor(t.duration(seconds))}</button>
         {/each}
       {/if}
       {#if room.role === "owner"}
         {#each ["member", "admin"] as const as role (role)}
-          {#if member.role !== role}<button class="item" role="menuitem" type="button" onclick={() => act(() => rest.setRole(room.id, id, role))}>{role === "admin" ? t.makeAdmin : t.makeMember}</button>{/if}
+          {#if member.role !== role}<button class="item" role="menuitem" type="button" onclick={() => act(() => rest.setRole(room.id, id, role))}>{role === "admin" ? memberTexts.makeAdmin : memberTexts.makeMember}</button>{/if}
         {/each}
         {#if member.role !== "owner"}<button class="item" role="menuitem" type="button" onclick={() => { asking = { member, act: "owner" }; menu = null; }}>{t.makeOwner}</button>{/if}
       {/if}
@@ -195,9 +196,9 @@
   {#if asking.act === "ban"}
     <BanDialog {name} {onclose} onconfirm={(why) => void act(() => (why ? rest.banBecause(room.id, id, why) : rest.ban(room.id, id)))} />
   {:else if asking.act === "kick"}
-    <ConfirmDialog title={t.askRemove(name)} text={asking.member.user.bot ? t.askRemoveBotWhy : t.askRemoveWhy} act={t.remove} {onclose} onconfirm={() => void act(() => rest.kick(room.id, id))} />
+    <ConfirmDialog title={t.askRemove(name)} text={asking.member.user.bot ? t.askRemoveBotWhy : memberTexts.askRemoveWhy} act={t.remove} {onclose} onconfirm={() => void act(() => rest.kick(room.id, id))} />
   {:else}
-    <ConfirmDialog title={t.askOwner(name)} text={t.askOwnerWhy} act={t.makeOwner} {onclose} onconfirm={() => void act(() => rest.setRole(room.id, id, "owner"))} />
+    <ConfirmDialog title={memberTexts.askOwner(name)} text={memberTexts.askOwnerWhy} act={t.makeOwner} {onclose} onconfirm={() => void act(() => rest.setRole(room.id, id, "owner"))} />
   {/if}
 {/if}
 

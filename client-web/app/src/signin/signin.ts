@@ -1,5 +1,5 @@
 /**
- * All that the page loads for single sign-on and second factors.
+ * All that the page loads for single sign-on, second factors and links in mails.
  *
  * Without a session: `ways.ts` with `departure.ts` · `ProviderReturn` · `SecondStep` · `RequiredProvider` · `SignInLink`.
  * With one: `SignInSettings` and its sections · `RequiredSetup` · `LinkProvider` · `DeviceApproval`.
@@ -8,6 +8,7 @@
  */
 export { default as DeviceApproval } from "./DeviceApproval.svelte";
 export { default as LinkProvider } from "./LinkProvider.svelte";
+export { default as MailLink } from "../MailLink.svelte";
 export { default as ProviderReturn } from "./ProviderReturn.svelte";
 export { passkeyReason, providerReason } from "./reasons.js";
 export { default as RequiredProvider } from "./RequiredProvider.svelte";
