@@ -4,6 +4,7 @@ import { breakLine } from "../src/lib/formatting/blocks.js";
 import { formatOf, formatsAt, toggle, type Format } from "../src/lib/formatting/formats.js";
 import { linkAt, urlOf, withLink, withPastedLink } from "../src/lib/formatting/link.js";
 import type { Selected } from "../src/lib/formatting/selection.js";
+import { withStylesClosed } from "../src/lib/formatting/styles.js";
 
 function field(marked: string): Selected {
   const text = marked.replace("|", "‹›");
@@ -18,6 +19,8 @@ test.each<Case>([
   ["bold", "a ‹word› b", "a **‹word›** b"], ["bold", "|", "**|**"], ["bold", "a wo|rd", "a **wo|rd**"], ["italic", "**|**", "***|***"],
   ["italic", "**‹word›**", "***‹word›***"], ["bold", "*‹word›*", "***‹word›***"], ["struck", "‹שלום 🎉›", "~~‹שלום 🎉›~~"], ["code", "‹*a*›", "`‹*a*›`"],
   ["bold", "- ‹one\n\n> two›", "- **‹one**\n\n> **two›**"], ["italic", "2*3 ‹and› 4*5", "2*3 *‹and›* 4*5"], ["bold", "你‹好›吗", "你**‹好›**吗"],
+  ["bold", "@b|ob.", "**@b|ob**."], ["bold", "@|bob", "**@|bob**"], ["italic", ":ta|da:", "*:ta|da:*"], ["bold", "#Old-|Mill", "**#Old-|Mill**"],
+  ["bold", "https://exa|mple.org/a_(b), c", "**https://exa|mple.org/a_(b)**, c"],
   ["bullets", "|", "- |"], ["numbers", "‹a\n\nb›", "1. ‹a\n\n2. b›"], ["numbers", "1. a\nb|", "1. a\n2. b|"], ["quote", "- ‹a\n\nb›", "> - ‹a\n> \n> b›"],
   ["bullets", "> a|", "> - a|"], ["codeBlock", "|", "```\n|\n```\n"], ["codeBlock", "a\n‹b\n  c›\nd", "a\n```\n‹b\n  c›\n```\nd"],
 ])("%s turns %j into %j, and back", (format, before, after) => {
@@ -31,7 +34,7 @@ test.each<Case>([
   ["bold", "‹**word**›", "‹word›"], ["italic", "_‹word›_", "‹word›"], ["bold", "**one ‹two› three**", "**one** ‹two› **three**"],
   ["bold", "‹one **two› three**", "**‹one two three›**"], ["bold", "`a ‹b› c`", "**‹`a b c`›**"], ["bold", "**~~‹a›~~**", "~~‹a›~~"],
   ["bold", "**word|**", "**word**|"], ["bold", "**word |**", "**word** |"], ["bold", "***word|***", "***word**|*"], ["italic", "***word**|*", "***word***|"],
-  ["code", "`a|`", "`a`|"], ["code", "‹a`b›", "`` ‹a`b› ``"], ["numbers", "‹- a\n- b›", "1. ‹a\n2. b›"], ["codeBlock", "see ‹a› here", "see \n```\n‹a›\n```\nhere"],
+  ["bold", "@‹bob›", "**‹@bob›**"], ["code", "`a|`", "`a`|"], ["code", "‹a`b›", "`` ‹a`b› ``"], ["numbers", "‹- a\n- b›", "1. ‹a\n2. b›"], ["codeBlock", "see ‹a› here", "see \n```\n‹a›\n```\nhere"],
   ["codeBlock", "```\na\n```\n```js\nb|", "```\na\n```\nb|"],
 ])("%s turns %j into %j", (format, before, after) => expect(marked(toggle(field(before), format))).toBe(after));
 
@@ -39,6 +42,11 @@ test.each([
   ["- a|", "- a\n- |"], ["> 9. a|b", "> 9. a\n> 10. |b"], ["- a\n- |", "- a\n|"], ["> a\n> |", "> a\n|"], ["- ***a|***", "- ***a***\n- |"], ["**a|**", "**a**\n|"],
   ["a|", null], ["|- a", null], ["```\n- a|", null],
 ])("a new line turns %j into %j", (before, after) => expect(marked(breakLine(field(before)))).toBe(after));
+
+test.each([
+  ["**hi |**", "**hi** "], ["a\n***@bob |***", "a\n***@bob*** "], ["**|**", ""], ["** |**", ""], ["a **~~|~~**", "a "],
+  ["**a*|*", "**a**"], ["**a** |*b*", "**a** *b*"], ["* |* * * *", "* * * * *"], ["****|", "****"], ["```\n**|**", "```\n****"],
+])("%j is sent as %j", (before, after) => expect(withStylesClosed(field(before))).toBe(after));
 
 test("a link is added, changed and removed", () => {
   const url = "https://example.org";

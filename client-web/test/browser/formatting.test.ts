@@ -48,6 +48,10 @@ test("the toolbar and its keys format messages, edits and replies in threads, an
   for (const key of ["ArrowRight", "ArrowRight", "Enter", "Enter"]) await keyboard.press(key);
   expect(await message.locator("s").textContent()).toBe("Read");
 
+  await field.focus();
+  for (const key of ["Control+b", "Enter", "Control+b", "y", "o", "Space", "Enter"]) await keyboard.press(key);
+  await page.locator("article .text strong", { hasText: /^yo$/ }).waitFor();
+
   const thread = `${server.page}/#/room/${room}/thread/${await message.getAttribute("data-seq")}`;
   for (const person of [ada, grace]) await person.page.goto(thread);
   const reply = grace.page.getByRole("complementary").locator("form");

@@ -92,10 +92,18 @@ test("in an announcement room, a member keeps a draft, edits, reacts and replies
 });
 
 test("the owner archives the room, and opens it again", async () => {
+  const fields = [field(), bob.page.getByRole("complementary", { name: "Thread" }).getByRole("textbox")];
+  for (const one of fields) await one.fill("A draft");
   await button(ada, "Archive").click();
   await ada.page.getByText("Archive this room?").waitFor();
   await button(ada, "Archive").click();
   await bob.page.getByText("This room is archived.").first().waitFor();
+  for (const one of fields) {
+    await one.press("Enter");
+    expect(await one.inputValue()).toBe("A draft");
+    await one.fill("");
+    await one.waitFor({ state: "hidden" });
+  }
   await button(ada, "About this room").click();
   await button(ada, "Unarchive").click();
   await field().waitFor();

@@ -10,7 +10,7 @@
   import { wordToComplete } from "../lib/composer/completion.js";
   import { isRightToLeft } from "../lib/markup/direction.js";
   import { drafts, type Edit } from "../lib/composer/drafts.svelte.js";
-  import { likes, shortcodes } from "../lib/composer/emoji.svelte.js";
+  import { shortcodes } from "../lib/composer/emoji.svelte.js";
   import { takesTyping } from "../lib/composer/fields.js";
   import { gist } from "../lib/messages/gist.js";
   import { isEmbedded } from "../lib/page/host.js";
@@ -18,6 +18,7 @@
   import { formatOf, toggle, type Format } from "../lib/formatting/formats.js";
   import { linkAt, withLink, withPastedLink, type Link } from "../lib/formatting/link.js";
   import { withCursor } from "../lib/formatting/selection.js";
+  import { withStylesClosed } from "../lib/formatting/styles.js";
   import { insertText, rewrite, selectedIn } from "../lib/formatting/textarea.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/timeline/lines.js";
@@ -26,9 +27,9 @@
   import { pasted } from "../lib/composer/paste.js";
   import { RoomPeople } from "../lib/people/people.js";
   import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
-  import { tagOf } from "../lib/markup/roomtags.js";
-  import { Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
+  import { insertSuggestion, Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
+  import { isReadOnly } from "../lib/rooms/conversations.js";
   import { mayPost } from "../lib/rooms/permissions.js";
   import { later } from "../later/later.svelte.js";
   import ScheduleMenu from "../later/ScheduleMenu.svelte";
@@ -94,8 +95,8 @@
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
   const uncleaned = $derived(edit ? [] : attachments.of(place).filter(({ mayHaveLocation }) => mayHaveLocation).map(({ file }) => file.name));
   /** The user may not post here. The field stays while it has a draft, which can then be copied. */
-  const isBarred = $derived(thread === undefined && !edit && !mayPost(room));
-  const isHidden = $derived(isBarred && !text && !files.length);
+  const isBarred = $derived(isReadOnly(room) || (thread === undefined && !edit && !mayPost(room)));
+  const isHidden = $derived(isBarred && !text && !edit && !files.length);
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit && !isBarred);
   const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * (FILE_BYTES + (room.encrypted && !edit ? FILE_KEY_BYTES : 0)));
   const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
@@ -112,7 +113,7 @@
   });
   const isOnline = $derived(chat.link.state === "ready");
   $effect(() => {
-    if (isOnline && !room.encrypted && room.durability === "durable") void attachments.learn(room.id);
+    if (isOnline && !isReadOnly(room) && !room.encrypted && room.durability === "durable") void attachments.learn(room.id);
   });
   // Whoever is named in a draft or in a pasted text is mentioned, too.
   const hasNames = $derived(text.includes("@"));
@@ -164,7 +165,13 @@
 
   const write = (text: string) => drafts.change(place, edit ? { edit: { ...edit, text } } : { text });
 
+  function closeStyles() {
+    const closed = withStylesClosed(selectedIn(area));
+    if (isSendable && closed !== area.value && typed?.type !== "command") write(closed);
+  }
+
   function submit() {
+    closeStyles();
     if (!isSendable) return;
     answers.dismissHelp(place);
     if (typed?.type !== "command") return send(typed?.text ?? said);
@@ -217,6 +224,11 @@
     [missed, alsoInRoom, lastSent] = [unnotified, false, scheduled];
   }
 
+  function toggleScheduler(anchor: HTMLElement) {
+    closeStyles();
+    scheduler = scheduler || !isSendable ? null : anchor;
+  }
+
   async function closeScheduler() {
     scheduler = null;
     await tick();
@@ -244,7 +256,7 @@
     const command = typed?.type === "command" ? typed.name : null;
     commandLine.remark = null;
     // Others don't wait for a message while a command is written.
-    if (said && said !== "/" && !command) chat.rookery.typing(room.id);
+    if (said && said !== "/" && !command && !isBarred) chat.rookery.typing(room.id);
     void suggester.suggest(wordAtCursor(), command === "invite" || command === "dm" ? "anybody" : edit?.before.mentions);
   }
 
@@ -254,19 +266,8 @@
     if (suggester.word && wordAtCursor() !== suggester.word) suggester.close();
   }
 
-  /** Puts what was chosen where its name stands. */
   function complete(suggestion: Suggestion) {
-    area.setSelectionRange(area.selectionStart - wordAtCursor().length, area.selectionStart);
-    if (suggestion.type === "emoji") {
-      insert(likes.toned(suggestion.emoji));
-      likes.used(likes.toned(suggestion.emoji));
-    } else {
-      const next = /^\s/.test(text.slice(area.selectionEnd));
-      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : suggestion.type === "link" ? tagOf(suggestion.room.name ?? "")
-        : `@${suggestion.type === "room" ? suggestion.name : people.mentionName(suggestion.person)}`;
-      insert(next ? name : `${name} `);
-      if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
-    }
+    insertSuggestion(area, wordAtCursor(), suggestion, people);
     suggester.close();
   }
 
@@ -352,7 +353,7 @@
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
       {#if !isEmbedded && !edit && !chat.me?.external && !(touch && isEmpty)}
         <button class="icon-button" type="button" aria-label={laterTexts.scheduleForLater} title={laterTexts.scheduleForLater} disabled={disabled || !isSendable} aria-haspopup="menu" aria-expanded={!!scheduler}
-          onclick={(event) => (scheduler = scheduler ? null : event.currentTarget)}><Icon name="clock" /></button>
+          onclick={(event) => toggleScheduler(event.currentTarget)}><Icon name="clock" /></button>
       {/if}
       <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || !isSendable}><Icon name="send" /></button>
     </div>

@@ -10,7 +10,7 @@
   import ScheduledNote from "../later/ScheduledNote.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { absenceOf } from "../lib/people/profiles.js";
-  import { invitedIn, isConversation, isReadable, isReadOnly } from "../lib/rooms/conversations.js";
+  import { invitedIn, isConversation, isNotices, isReadable, isReadOnly } from "../lib/rooms/conversations.js";
   import { focusField } from "../lib/composer/fields.js";
   import { isolated } from "../lib/markup/direction.js";
   import { dropZone } from "../lib/files/drop.js";
@@ -187,12 +187,11 @@
         {/key}
       {/if}
       <ScheduledNote room={id} />
-      {#if readOnly}<ReadOnlyNote room={listed} />
-      {:else if !chat.encryption?.isLocked(listed)}
-        {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
-        {#if absence}<p class="note absent">{(absence === "disabled" ? t.cantRead : t.readsLater)(chat.title(listed))}</p>{/if}
+      {#if !isNotices(listed) && !chat.encryption?.isLocked(listed)}
+        {#if invited.length && !readOnly}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
+        {#if absence && !readOnly}<p class="note absent">{(absence === "disabled" ? t.cantRead : t.readsLater)(chat.title(listed))}</p>{/if}
         <Composer bind:this={composer} room={listed} disabled={absence === "disabled"} oneditlast={() => messages?.editLast() ?? false} />
-      {/if}
+      {:else if readOnly}<ReadOnlyNote room={listed} />{/if}
       <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>
     {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} coversRoom={isCovered} onclose={closeThread} />{/key}

@@ -17,7 +17,6 @@
   import { words } from "../texts/attention.js";
   import Composer from "./Composer.svelte";
   import MessageList from "./MessageList.svelte";
-  import ReadOnlyNote from "./ReadOnlyNote.svelte";
 
   /** `root`: the first message of the thread. Another thread needs another component. `target`: the reply that the URL names. */
   let { room, root, target, timeline, pending, coversRoom, onclose }: {
@@ -56,7 +55,7 @@
 </script>
 
 <aside class:covers={coversRoom} aria-label={t.thread} data-pane {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
-  {#if dropping && composer}<DropNote />{/if}
+  {#if dropping && !isReadOnly(room)}<DropNote />{/if}
   <header>
     <div class="grow">
       <h2 aria-level={coversRoom ? 1 : undefined}>{t.thread}</h2>
@@ -69,7 +68,7 @@
   <div class="phone-note"><ConnectionNote /></div>
   <MessageList bind:this={messages} {room} {thread} {timeline} {pending} {target} onbegin={begin} onwrite={() => composer?.focus()} />
   <ScheduledNote room={room.id} thread={root} />
-  {#if isReadOnly(room)}<ReadOnlyNote {room} />{:else}<Composer bind:this={composer} {room} thread={root} oneditlast={() => messages.editLast()} />{/if}
+  <Composer bind:this={composer} {room} thread={root} oneditlast={() => messages.editLast()} />
 </aside>
 
 <style>

@@ -3,13 +3,14 @@ import type { ListedRoom, Mentions, Profile, RestRoom } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { catalogue, type Command } from "../commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
-import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
+import { emojiGroups, findEmoji, likes, type Emoji } from "./emoji.svelte.js";
+import { insertText } from "../formatting/textarea.js";
 import { isEmbedded } from "../page/host.js";
 import { NAMES_OF_EVERYBODY } from "../markup/mentions.js";
 import type { RoomPeople } from "../people/people.js";
 import { isActive } from "../people/profiles.js";
 import { roomLinks } from "../rooms/roomlinks.svelte.js";
-import { keyOf } from "../markup/roomtags.js";
+import { keyOf, tagOf } from "../markup/roomtags.js";
 
 /** `room`: everybody in it. `link`: a room that the message names. */
 export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string }
@@ -121,3 +122,18 @@ async function findAnybody(prefix: string): Promise<Suggestion[]> {
 
 const findEmojis = async (word: string): Promise<Suggestion[]> =>
   findEmoji(await emojiGroups().catch(() => []), word, MOST).map((emoji) => ({ type: "emoji", emoji }));
+
+/** Puts a suggestion in place of the `word` before the cursor. */
+export function insertSuggestion(area: HTMLTextAreaElement, word: string, suggestion: Suggestion, people: RoomPeople): void {
+  area.setSelectionRange(area.selectionStart - word.length, area.selectionStart);
+  if (suggestion.type === "emoji") {
+    insertText(area, likes.toned(suggestion.emoji));
+    likes.used(likes.toned(suggestion.emoji));
+  } else {
+    const next = /^\s/.test(area.value.slice(area.selectionEnd));
+    const name = suggestion.type === "command" ? `/${suggestion.command.name}` : suggestion.type === "link" ? tagOf(suggestion.room.name ?? "")
+      : `@${suggestion.type === "room" ? suggestion.name : people.mentionName(suggestion.person)}`;
+    insertText(area, next ? name : `${name} `);
+    if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
+  }
+}

@@ -1,6 +1,7 @@
 /** Switches bold, italic, struck text and code on and off. The parser of messages decides which signs count, so `2*3*4` is left alone. */
 import { codeSpan } from "../composer/rich.js";
 import { flat, inline } from "../markup/inline.js";
+import { isInOpenCode } from "../markup/markup.js";
 import { narrowed, selectedLines, widened, withCursor, withLines, type Selected } from "./selection.js";
 
 /** The first sign is written, and all are recognised. */
@@ -12,6 +13,8 @@ interface Span { from: number; to: number; sign: string }
 
 const SIGN = /[*_~`]/;
 const LETTER = /[\p{L}\p{M}\p{N}]/u;
+/** URLs, e-mail addresses, mentions, room links and names of emoji. A sign inside would break them. */
+const TOKEN = /(?:https?:\/\/|www\.)(?:\([^\s()]*\)|[^\s()<>`])+(?<![.,:;!?'"*_~])|(?:[\w.+-]{0,64}@|#)[\p{L}\p{M}\p{N}_.-]+(?<![_.-])|(?<![\p{L}\p{N}])(?::[\w+-]+:)+/giu;
 /** The markers of quotations, lists and headings have to stay in front of any sign. */
 const MARKERS = /^\s*(?:(?:>|[-*+•]|\d{1,9}[.)]|#{1,6})\s+)*/;
 
@@ -85,7 +88,7 @@ function toggleAtCursor(line: Selected, style: Style): Selected {
   if (after) return after;
   const span = spanAround(line, style);
   if (span) return withCursor(withoutSigns(text, span), Math.max(span.from, at - span.sign.length));
-  const word = widened(line, LETTER);
+  const word = withTokens(widened(line, LETTER));
   const isInWord = word.start < at && at < word.end;
   return withCursor(isInWord ? add(word, style).text : text.slice(0, at) + sign + sign + text.slice(at), at + sign.length);
 }
@@ -102,13 +105,28 @@ function afterSpan({ text, start }: Selected, style: Style): Selected | null {
 /** Moves the cursor out of all spans at whose end it is. */
 export const afterStyles = (line: Selected): Selected => (Object.keys(SIGNS) as Style[]).reduce((moved, style) => afterSpan(moved, style) ?? moved, line);
 
-const including = ({ text, start, end }: Selected, spans: Span[]): Selected =>
+/** The text for sending: without the empty pair of signs at the cursor, and with the spaces that were typed last outside their style. */
+export function withStylesClosed(field: Selected): string {
+  const line = selectedLines(field)[0]!;
+  const [head, tail] = [line.text.slice(0, line.start), line.text.slice(line.start)];
+  const closers = /^[*~`]+(?=[\s.,:;!?)]|$)/.exec(tail)?.[0];
+  if (!closers || field.start < field.end || isInOpenCode(field.text.slice(0, field.start))) return field.text;
+  const openers = [...closers].reverse().join("");
+  const isEmpty = ` ${head}`.endsWith(` ${openers}`) || (head.trim() === openers && tail === closers);
+  return withLines(field, [isEmpty ? withCursor(head.trimEnd().slice(0, -openers.length) + tail.slice(closers.length), 0) : afterStyles(line)]).text;
+}
+
+/** Extends the selection over the tokens that it cuts. */
+const withTokens = (line: Selected): Selected => including(line, [...line.text.matchAll(TOKEN)]
+  .map(({ 0: token, index }) => ({ from: index, to: index + token.length })).filter(({ from, to }) => from < line.end && line.start < to));
+
+const including = ({ text, start, end }: Selected, spans: Omit<Span, "sign">[]): Selected =>
   ({ text, start: Math.min(start, ...spans.map(({ from }) => from)), end: Math.max(end, ...spans.map(({ to }) => to)) });
 
 /** Where signs would stay text, such as single stars within a word, they go around the whole word. */
 function add(line: Selected, style: Style): Selected {
   const whole = including(line, spansOf(line, "code"));
-  const attempts = [line, widened(whole, LETTER), widened(whole, /\S/)].map((one) => wrapped(one, style));
+  const attempts = [line, widened(whole, LETTER), widened(whole, /\S/)].map((one) => wrapped(withTokens(one), style));
   const works = ({ text }: Selected) => (style === "code" ? countCode(text) > countCode(line.text) - spansOf(line, style).length : readsSame(text, line.text));
   return attempts.find(works) ?? attempts[0]!;
 }
