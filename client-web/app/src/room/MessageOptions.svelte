@@ -11,6 +11,7 @@
 
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
+  import { tick } from "svelte";
   import ForwardDialog from "../dialogs/ForwardDialog.svelte";
   import ReportDialog from "../dialogs/ReportDialog.svelte";
   import VersionsDialog from "../dialogs/VersionsDialog.svelte";
@@ -28,7 +29,13 @@
   let { opened = $bindable(), room, actions, threads = false, onunread }: {
     opened: Opened | null; room: ListedRoom; actions: MessageActions; threads?: boolean; onunread?: ((line: MessageLine) => void) | undefined;
   } = $props();
-  const onclose = () => (opened = null);
+
+  /** The button that has opened a dialog disappears with it, so its message takes the focus. */
+  function onclose() {
+    const message = opened?.anchor.closest("article");
+    opened = null;
+    void tick().then(() => document.activeElement === document.body && message?.focus({ preventScroll: true }));
+  }
 
   /** The button of the menu or the picker closes it, too. */
   export function open(what: Opened["what"], line: MessageLine, anchor: HTMLElement) {

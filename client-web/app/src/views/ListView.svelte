@@ -103,10 +103,7 @@
     open(next);
   }
 
-  function close() {
-    views.close();
-    void tick().then(focusField);
-  }
+  const close = () => views.close();
 
   function onkeydown(event: KeyboardEvent) {
     const { key, ctrlKey, metaKey, altKey, shiftKey } = event;

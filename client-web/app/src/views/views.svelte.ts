@@ -2,8 +2,10 @@
  * A view is a list, such as the inbox, that stays beside the conversations which it opens. A new view needs a name in `VIEWS`, a
  * component around `ListView.svelte`, and a line in `Shell.svelte`.
  */
-import { untrack } from "svelte";
-import { router, viewHref, VIEWS, type View } from "../lib/navigation/route.svelte.js";
+import { tick, untrack } from "svelte";
+import { chat } from "../lib/chat.svelte.js";
+import { recoverFocus } from "../lib/composer/fields.js";
+import { roomHref, router, threadHref, viewHref, VIEWS, type Route, type View } from "../lib/navigation/route.svelte.js";
 import { isNarrow } from "../lib/page/platform.js";
 import { tab } from "../lib/storage/storage.js";
 
@@ -23,6 +25,8 @@ class Views {
   opened = $state.raw<{ key: string; href: string }>();
   list: List | undefined;
   #closesWithRoute = false;
+  /** Where the user was before the view. */
+  #before: Route | undefined;
 
   /** The list that a conversation leads back to. */
   get backHref(): string {
@@ -37,8 +41,11 @@ class Views {
   }
 
   close(): void {
-    if (router.current.page === "view") router.go("#/");
-    else this.#show(undefined);
+    if (router.current.page !== "view") return this.#show(undefined);
+    const before = this.#before;
+    if (before?.page !== "room" || !chat.room(before.room)) return router.go("#/");
+    this.#closesWithRoute = true;
+    router.go(before.thread ? threadHref(before.room, before.thread) : roomHref(before.room));
   }
 
   /** Closes the view when a link has been followed. Before that, it would uncover the room below a thread, which is then read. */
@@ -57,10 +64,12 @@ class Views {
         this.#closesWithRoute = false;
       });
     });
+    $effect(() => void (this.current || (this.#before = router.current)));
   }
 
   #show(view: View | undefined): void {
     if (view !== this.current) this.opened = undefined;
+    if (this.current && !view) void tick().then(() => recoverFocus());
     this.current = view;
     tab.set(VIEW, view ?? null);
   }

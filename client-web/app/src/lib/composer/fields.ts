@@ -28,6 +28,15 @@ export function focusField(): void {
   if (!matchMedia("(pointer: coarse)").matches) currentField()?.focus({ preventScroll: true });
 }
 
+/** Finds a place for the focus if it was lost with a closed panel: `before`, the message field, or else a list. */
+export function recoverFocus(before?: Element | null): void {
+  if (matchMedia("(pointer: coarse)").matches) return;
+  const lists = ["main [tabindex='0']", ".list-view", ".sidebar a.room", ".sidebar button"].map((selector) => document.querySelector(selector));
+  for (const place of [before, currentField(), ...lists]) {
+    if (document.activeElement === document.body && place instanceof HTMLElement) place.focus({ preventScroll: true });
+  }
+}
+
 function used({ target }: Event): void {
   const field = fields.find((one) => one.closest(PANE)?.contains(target as Node));
   if (field) fields = [...fields.filter((one) => one !== field), field];
