@@ -2,10 +2,13 @@
   import { Refusal, type FoundMessage, type TextPart } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { chat } from "./lib/chat.svelte.js";
+  import { shortcodes } from "./lib/composer/emoji.svelte.js";
+  import { recoverFocus } from "./lib/composer/fields.js";
+  import { partsWithEmoji } from "./lib/search/excerpt.js";
   import { needRooms } from "./lib/rooms/older.svelte.js";
   import { isolated, isRightToLeft } from "./lib/markup/direction.js";
   import { FilterChoices, type FilterChoice } from "./lib/search/filterchoices.svelte.js";
-  import { askable, finishedFilter, openFilter } from "./lib/search/filters.js";
+  import { askable, finishedFilter, openFilter, unknownFilter, withLinkedRooms } from "./lib/search/filters.js";
   import { worded } from "./lib/search/wording.js";
   import { shortMoment, t, wholeMoment } from "./lib/settings/language.svelte.js";
   import { layer } from "./lib/navigation/layers.js";
@@ -35,7 +38,8 @@
   const text = $derived(searchPanel.text ?? "");
   const filter = $derived(text === dismissed ? null : openFilter(text, caret?.text === text ? caret.at : text.length));
   const prefix = $derived(searchPanel.filters.map((filter) => `${filter} `).join(""));
-  const query = $derived(askable(prefix + text));
+  const query = $derived(withLinkedRooms(askable(prefix + text), chat.rooms));
+  const unknown = $derived(unknownFilter(text));
   const isPrivate = $derived(isSearchPrivate(chat.rooms));
   /** Undefined until the code for encrypted rooms is loaded. The server receives nothing meanwhile. */
   const onDevice = $derived(isPrivate ? chat.encryption?.deviceSearch() : undefined);
@@ -63,12 +67,14 @@
     return untrack(() => choices.offer(open, mayAsk));
   });
   onMount(() => {
+    const before = document.activeElement;
     field.focus();
     const closed = isOnTop() ? layer(onclose) : () => {};
     return () => {
       search.end();
       onDevice?.end();
       closed();
+      void tick().then(() => recoverFocus(before));
     };
   });
 
@@ -190,6 +196,7 @@
   <div class="found" bind:this={box}>
     {#if onDevice}{@render chat.encryption?.searchPlaces(onDevice)}{/if}
     {#if !search.complete}<p class="note">{t.stillIndexing}</p>{/if}
+    <p class="unseen" aria-live="polite">{#if isAnswered && hits.length}{#key search.found}<span>{words.hitCount(hits.length, hasMore)}</span>{/key}{/if}</p>
     <ul aria-label={t.foundMessages}>
       {#each hits as found (`${found.room} ${found.seq}`)}
         {@const author = chat.profile(found.from)}
@@ -199,7 +206,7 @@
             <span class="grow">
               <span class="head"><strong class="cut" dir="auto">{chat.author(found.from)}</strong> <time class="soft tiny" datetime={new Date(found.at).toISOString()} title={wholeMoment(found.at)}>{shortMoment(found.at)}</time></span>
               <span class="soft tiny cut">{(found.thread ? words.inThreadOf : words.inRoom)(isolated(titleOf(found.room)))}</span>
-              {#if found.text.length}<span class="text" dir={isRightToLeft(found.text.map(({ text }) => text).join("")) ? "rtl" : "auto"}>{@render parts(found.text)}</span>{/if}
+              {#if found.text.length}<span class="text" dir={isRightToLeft(found.text.map(({ text }) => text).join("")) ? "rtl" : "auto"}>{@render parts(partsWithEmoji(found.text, (text) => shortcodes.replace(text)))}</span>{/if}
               {#each found.files as name, at (at)}<span class="file"><Icon name="attach" size={14} /><span class="cut" dir="auto">{@render parts(name)}</span></span>{/each}
             </span>
           </button>
@@ -207,7 +214,7 @@
       {/each}
     </ul>
     {#if failure}<p class="note danger" role="alert">{problem(failure)}</p>
-    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.isForEnter && !asked ? words.pressEnter : onDevice?.coverage ? words.nothingSoFar : t.nothingFound}</p>{/if}
+    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.isForEnter && !asked ? words.pressEnter : onDevice?.coverage ? words.nothingSoFar : t.nothingFound}{#if unknown}<br />{words.unknownFilter(unknown)}{/if}</p>{/if}
     {#if hasMore}<button class="button small" type="button" onclick={more}>{t.showMore}</button>{/if}
   </div>
 </aside>

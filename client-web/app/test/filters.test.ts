@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { askable, finishedFilter, openFilter } from "../src/lib/search/filters.js";
+import { partsWithEmoji } from "../src/lib/search/excerpt.js";
+import { askable, finishedFilter, openFilter, unknownFilter, withLinkedRooms } from "../src/lib/search/filters.js";
 
 test("a filter is open until its value is complete", () => {
   const open = (query: string) => openFilter(query)?.value ?? null;
@@ -18,4 +19,20 @@ test("the server is not asked for what says nothing yet", () => {
 test("a space finishes a filter whose value can't go on", () => {
   expect(['plan in:"Old Mill" ', "from:me ", "on:2026-02-28 ", "has:file "].map(finishedFilter)).toEqual(['in:"Old Mill"', "from:me", "on:2026-02-28", "has:file"]);
   expect(["in:Old ", "from:me", "-has:file ", "on:2026-02-30 ", '"it has:file '].filter(finishedFilter)).toEqual([]);
+});
+
+test("a room is found by the spelling of its link", () => {
+  const rooms = [{ id: "1", name: "Team News" }, { id: "2", name: "a b" }, { id: "3", name: "a-b" }];
+  expect(withLinkedRooms("in:#Team-News read -in:#team-news", rooms)).toBe("in:1 read -in:1");
+  for (const query of ["in:#a-b", "in:#other", "#Team-News", '"is in:#Team-News now"']) expect(withLinkedRooms(query, rooms)).toBe(query);
+});
+
+test("an unknown filter is told from text with a colon", () => {
+  expect(["is:thread pizza", "from:me -to:@bob"].map(unknownFilter)).toEqual(["is:", "to:"]);
+  expect(["In:hall", "https://example.org", "10:30", "std::io", "note: this", '"it is:thread"', ":tada:"].filter(unknownFilter)).toEqual([]);
+});
+
+test("a found text has emoji, also where a name is the hit", () => {
+  const parts = [":tada: a :", "tada", ": :", "tadas", ":"].map((text, at) => ({ text, hit: at % 2 === 1 }));
+  expect(partsWithEmoji(parts, (text) => text.replace(":tada:", "🎉")).map(({ text }) => text)).toEqual(["🎉 a ", "🎉", " :", "tadas", ":"]);
 });

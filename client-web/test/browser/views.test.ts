@@ -115,6 +115,19 @@ test("Escape closes a thread, and its draft is marked", async () => {
   await hasFocus(thread(ada).getByRole("textbox"));
   await page.keyboard.press("Escape");
   await hasFocus(item(ada, /Nice weather/));
+  await page.keyboard.press("Escape");
+  await hasFocus(page.getByRole("textbox", { name: "Message to Yard" }));
+});
+
+test("the search announces its hits, and gives the focus back", async () => {
+  const { page } = ada;
+  await page.keyboard.press("Control+k");
+  await page.keyboard.insertText("Search messages");
+  await page.getByRole("option", { name: /^Search messages/ }).first().click();
+  await page.getByRole("searchbox", { name: "Search messages" }).fill("Friday");
+  await page.locator("[aria-live]", { hasText: "1 message found." }).waitFor();
+  await page.keyboard.press("Escape");
+  await hasFocus(page.getByRole("textbox", { name: "Message to Yard" }));
 });
 
 test("a screen reader hears a repeated message, and a mention while a dialog is open", async () => {

@@ -1,4 +1,5 @@
 /** The filters of a search while they are typed. Functions without side effects. */
+import { keyOf } from "../markup/roomtags.js";
 
 export type FilterName = "from" | "in" | "before" | "after" | "on" | "has" | "mentions";
 
@@ -58,3 +59,16 @@ export function finishedFilter(query: string): string | undefined {
   const isInPhrase = [...query.slice(0, found.index)].filter((char) => QUOTES.includes(char)).length % 2 === 1;
   return isInPhrase || (day && dayOf(new Date(`${day}T12:00`)) !== day) ? undefined : filter;
 }
+
+const PHRASE = `[${QUOTES}][^${QUOTES}]*[${QUOTES}]?`;
+
+/** Replaces the spelling of a room link, as in `in:#Old-Mill`, with the room's id. A room with exactly that name comes first. */
+export const withLinkedRooms = (query: string, rooms: readonly { id: string; name?: string | null | undefined }[]): string =>
+  query.replace(new RegExp(`${PHRASE}|(?<=(?:^|\\s)-?in[:：] ?)#([\\p{L}\\p{N}]\\S*)`, "giu"), (whole, tag?: string) => {
+    if (!tag || rooms.some(({ name }) => name?.toLowerCase() === tag.toLowerCase())) return whole;
+    return rooms.find(({ name }) => name && keyOf(name) === keyOf(tag))?.id ?? whole;
+  });
+
+/** The first name that looks like a filter and is none, such as `is:`. */
+export const unknownFilter = (query: string): string | undefined =>
+  new RegExp(`(?<=(?:^|\\s)-?)(?!(?:${FILTER_NAMES}):)[a-z]+:(?=[^\\s:/\\\\])`, "i").exec(query.replace(new RegExp(PHRASE, "gu"), '"'))?.[0];
