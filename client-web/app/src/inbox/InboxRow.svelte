@@ -21,15 +21,16 @@
   const textOf = (message: Entry): string => (message.masked ? t.messageDeleted : gistOf(message));
 
   const [did, text] = $derived.by((): [string, string] => {
+    const where = from && !room.peer ? words.inRoom(isolated(chat.title(room))) : "";
     switch (kind) {
-      case "mention": return [mentionsOf(entry!).room && !mentionsOf(entry!).users.includes(chat.me?.id ?? "") ? words.mentionedEverybody : words.mentioned, textOf(entry!)];
-      case "reply": return [words.replied, textOf(entry!)];
-      case "thread": return [words.repliedInThread, textOf(entry!)];
-      case "reaction": return [words.reacted(bodyOf(entry!, "reaction")?.emoji ?? "…"), ""];
+      case "mention": return [mentionsOf(entry!).room && !mentionsOf(entry!).users.includes(chat.me?.id ?? "") ? words.mentionedEverybody(where) : words.mentioned(where), textOf(entry!)];
+      case "reply": return [words.replied(where), textOf(entry!)];
+      case "thread": return [words.repliedInThread(where), textOf(entry!)];
+      case "reaction": return [words.reacted(bodyOf(entry!, "reaction")?.emoji ?? "…", where), ""];
       case "invitation": return [from ? words.invites : "", words.invitationTo(isolated(chat.title(room)))];
-      case "room": return ["", (!count || count === room.unread) && room.last && !room.last.sealed ? textOf(room.last) : count ? words.newMessages(count) : ""];
+      case "room": return [where, (!count || count === room.unread) && room.last && !room.last.sealed ? textOf(room.last) : count ? words.newMessages(count) : ""];
       case "draft":
-      case "saved": return ["", saved === undefined ? t.moment : !saved ? t.messageGone : saved.masked ? t.messageDeleted : gist(saved.text, saved.files)];
+      case "saved": return [where, saved === undefined ? t.moment : !saved ? t.messageGone : saved.masked ? t.messageDeleted : gist(saved.text, saved.files)];
     }
   });
   const at = $derived(kind === "room" ? room.last?.at : entry?.at);
@@ -42,7 +43,7 @@
 </span>
 <span class="grow body">
   <span class="who cut" dir="auto">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</span>
-  <span class="soft about">{did} {#if from && kind !== "invitation" && !room.peer}{words.inRoom(isolated(chat.title(room)))}{/if}</span>
+  <span class="soft about">{did}</span>
   {#if target}<span class="target soft cut" dir="auto">{textOf(target)}</span>{/if}
   {#if text}<span class="text" dir="auto">{kind === "room" && !count && room.last?.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text}</span>{/if}
   <span class="end soft">
