@@ -1,6 +1,7 @@
-import { Refusal, type NewScheduledItem, type ScheduledItem } from "@rookery/sdk";
+import { inThread, Refusal, type NewScheduledItem, type ScheduledItem } from "@rookery/sdk";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Creator } from "../src/later/creator.js";
+import { obstacleIn } from "../src/later/obstacle.js";
 import { FURTHEST_MS, instantOf, presetsFor, problemWith, timeOf, wallTimeOf, type Preset } from "../src/later/times.js";
 
 const at = Date.parse;
@@ -61,4 +62,12 @@ test("trying again after a lost response creates one item, with the time that wa
   // After a success, the same text is another message.
   await creator.create({ ...message, at: 3 });
   expect([...stored.values()].map((item) => item.at)).toEqual([2, 3]);
+});
+
+test("a changed room blocks a message, but an announcement room accepts a reply that stays in its thread", () => {
+  const changes = [{}, { archived: true }, { encrypted: true }, { permissions: { post: "admins" } }] as const;
+  const obstacles = (alsoInRoom: boolean) =>
+    changes.map((change) => obstacleIn({ role: "member", visibility: "private", ...change }, { kind: "reply", target: 1, body: inThread({ text: "a" }, alsoInRoom) }));
+  expect(obstacles(true)).toEqual([null, "archived", "encrypted", "restricted"]);
+  expect(obstacles(false)).toEqual([null, "archived", "encrypted", null]);
 });

@@ -3,22 +3,22 @@
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { shortcodes } from "../lib/composer/emoji.svelte.js";
-  import { isBlank } from "../lib/markup/markup.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { words } from "../texts/later.js";
   import { later } from "./later.svelte.js";
   import { bodyWith, entryOf } from "./messages.js";
+  import MessageField from "./MessageField.svelte";
   import NoteField from "./NoteField.svelte";
   import TimeDialog from "./TimeDialog.svelte";
   import { when, whyNotChanged } from "./wording.js";
 
   /** Changes the text and the time of an item. It keeps the user's text if the item is sent meanwhile. */
   let { item: chosen, onclose }: { item: ScheduledItem; onclose: () => void } = $props();
-  const id = $props.id();
   const item = untrack(() => chosen);
   const isMessage = item.type === "message";
   const before = isMessage ? textOf(entryOf(item)) : (item.note ?? "");
   let text = $state(before);
+  let field = $state<MessageField>();
   const room = $derived(chat.room(item.room));
   /** A room may have been encrypted since. New text for it must not reach the server. */
   const isWritable = $derived(!!room && !room.encrypted);
@@ -28,7 +28,7 @@
 
   async function changedText(): Promise<ScheduledChange> {
     if (text === before || !room || !isWritable) return {};
-    return isMessage ? { body: await bodyWith(item, room, shortcodes.replaceInMarkdown(text.trimEnd())) } : { note: text.trim() };
+    return isMessage ? { body: await bodyWith(item, room, shortcodes.replaceInMarkdown(field!.finished())) } : { note: text.trim() };
   }
 
   async function save(at: number) {
@@ -37,16 +37,8 @@
   }
 </script>
 
-<TimeDialog title={isMessage ? words.editMessage : words.editReminder} act={t.save} initial={item.state === "waiting" ? item.at : undefined} why={whyNotChanged} onsave={save} {onclose}>
+<TimeDialog title={isMessage ? words.editMessage : words.editReminder} act={t.save} initial={item.state === "waiting" ? item.at : undefined} disabled={isGone} why={whyNotChanged} onsave={save} {onclose}>
   {#if isGone}<p class="note" role="alert">{words.notChangedReasons["not_found"]}</p>{/if}
-  {#if isMessage}
-    <div class="field">
-      <label for={id}>{words.text}</label>
-      <textarea class="input" {id} rows="5" dir="auto" readonly={!isWritable} bind:value={text} {@attach (area) => area.setCustomValidity(isBlank(text) ? words.textMissing : "")}></textarea>
-    </div>
+  {#if isMessage}<MessageField bind:this={field} bind:value={text} room={isWritable ? room : undefined} />
   {:else if isWritable}<NoteField bind:value={text} required={item.target === undefined} />{/if}
 </TimeDialog>
-
-<style>
-  textarea { padding-block: var(--s2); resize: vertical; }
-</style>

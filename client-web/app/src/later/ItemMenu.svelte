@@ -4,14 +4,13 @@
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { router } from "../lib/navigation/route.svelte.js";
-  import { isReadOnly } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words } from "../texts/later.js";
   import EditDialog from "./EditDialog.svelte";
   import { later } from "./later.svelte.js";
-  import { entryOf, moveToDraft } from "./messages.js";
+  import { entryOf, moveToDraft, obstacleOf } from "./messages.js";
   import TimeMenu from "./TimeMenu.svelte";
   import { whyNotChanged } from "./wording.js";
 
@@ -38,12 +37,14 @@
 
 {#if step === "menu"}
   <Popover {anchor} label={t.more} {onclose}>
-    {@render entry("edit", t.edit, () => (step = "edit"))}
-    {@render entry("clock", timeLabel, () => (step = "time"))}
+    {#if !obstacleOf(item)}
+      {@render entry("edit", t.edit, () => (step = "edit"))}
+      {@render entry("clock", timeLabel, () => (step = "time"))}
+      {#if item.type === "message"}{@render entry("send", words.sendNow, () => reschedule(NOW))}{/if}
+    {/if}
     {#if item.type === "message"}
-      {@render entry("send", words.sendNow, () => reschedule(NOW))}
       {@render entry("copy", t.copyText, () => finish(chat.copy(textOf(entryOf(item)))))}
-      {#if room?.role && !isReadOnly(room)}{@render entry("reply", words.moveToDraft, () => finish(moveToDraft(item).then(() => router.go(href))))}{/if}
+      {#if room?.role}{@render entry("reply", words.moveToDraft, () => finish(moveToDraft(item).then(() => router.go(href))))}{/if}
     {/if}
     {@render entry("trash", t.delete, item.type === "message" ? () => (step = "delete") : remove)}
   </Popover>

@@ -5,7 +5,7 @@
   import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/later.js";
-  import { entryOf } from "./messages.js";
+  import { entryOf, obstacleOf } from "./messages.js";
   import Quoted from "./Quoted.svelte";
   import { when, whyNotSent, withZone } from "./wording.js";
 
@@ -14,7 +14,10 @@
   const room = $derived(chat.room(item.room));
   const isMessage = $derived(item.type === "message");
   const text = $derived(isMessage ? gist(textOf(entryOf(item))) : item.note);
+  const obstacle = $derived(item.state === "waiting" && obstacleOf(item));
+  const look = $derived(obstacle ? "failed" : item.state);
   const status = $derived.by(() => {
+    if (obstacle) return `${words.blockedAt(when(item.at))} ${words.blockedBy[obstacle]}`;
     switch (item.state) {
       case "failed": return t.notSentBecause(whyNotSent(item.error?.code));
       case "sending": return words.sending;
@@ -24,12 +27,12 @@
   });
 </script>
 
-<span class="sign {item.state}"><Icon name={item.state === "failed" ? "warn" : isMessage ? "send" : "bell"} size={16} /></span>
+<span class="sign {look}"><Icon name={look === "failed" ? "warn" : isMessage ? "send" : "bell"} size={16} /></span>
 <span class="grow">
   <span class="cut"><strong><bdi>{room ? chat.title(room) : t.aRoom}</bdi></strong>{#if threadOf(entryOf(item)) !== null}<span class="soft">{` · ${t.thread}`}</span>{/if}</span>
   {#if text}<span class="text" dir="auto">{text}</span>{/if}
   {#if !isMessage && item.target}<Quoted room={item.room} seq={item.target} />{/if}
-  <span class="status tiny {item.state}" title={withZone(item.at)}>{status}</span>
+  <span class="status tiny {look}" title={withZone(item.at)}>{status}</span>
 </span>
 
 <style>

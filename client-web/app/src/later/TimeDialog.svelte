@@ -9,8 +9,8 @@
   import { whyNotCreated, withZone } from "./wording.js";
 
   /** Asks for a date and a time, below the fields in `children`. After a failure, it stays open with its input. */
-  let { title, act, initial, why = whyNotCreated, onsave, onclose, children }: {
-    title: string; act: string; initial?: number | undefined; why?: (error: unknown) => string;
+  let { title, act, initial, disabled = false, why = whyNotCreated, onsave, onclose, children }: {
+    title: string; act: string; initial?: number | undefined; disabled?: boolean; why?: (error: unknown) => string;
     onsave: (at: number) => Promise<void>; onclose: () => void; children?: Snippet;
   } = $props();
 
@@ -26,7 +26,7 @@
   function onsubmit(event: SubmitEvent) {
     event.preventDefault();
     now = Date.now();
-    if (!problem && !attempt.busy) void attempt.run(() => onsave(at));
+    if (!disabled && !problem && !attempt.busy) void attempt.run(() => onsave(at));
   }
 </script>
 
@@ -47,7 +47,7 @@
     <Failure error={attempt.failure} {why} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
-      <button class="button primary" aria-busy={attempt.busy}>{act}</button>
+      <button class="button primary" {disabled} aria-busy={attempt.busy}>{act}</button>
     </div>
   </form>
 </Dialog>

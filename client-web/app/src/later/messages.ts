@@ -7,10 +7,17 @@ import { addedTo, MOST_MENTIONED } from "../lib/markup/mentions.js";
 import { RoomPeople } from "../lib/people/people.js";
 import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
 import { isRefused, later } from "./later.svelte.js";
+import { obstacleIn, type Obstacle } from "./obstacle.js";
 
 /** The entry that a scheduled message will become. */
 export const entryOf = ({ target, body = {} }: ScheduledItem): Pick<Entry, "kind" | "target" | "body"> =>
   target === undefined ? { kind: "message", body } : { kind: "reply", target, body };
+
+/** Why a message can't be sent as its room is now. */
+export function obstacleOf(item: ScheduledItem): Obstacle | null {
+  const room = chat.room(item.room);
+  return item.type === "message" && room?.role ? obstacleIn(room, entryOf(item)) : null;
+}
 
 /** The item's body with another text, and with the mentions and room links of that text. */
 export async function bodyWith(item: ScheduledItem, room: ListedRoom, text: string): Promise<Body> {

@@ -3,6 +3,7 @@ import { Refusal, type ListedRoom, type Seq } from "@rookery/sdk";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { drafts } from "../composer/drafts.svelte.js";
+import { router, viewHref } from "../navigation/route.svelte.js";
 import { t } from "../settings/language.svelte.js";
 import { fieldsOf, reason } from "../errors/reasons.js";
 import { answers } from "./answers.svelte.js";
@@ -14,7 +15,7 @@ import { isBuiltIn, NOT_FOR_GUESTS, type TypedCommand } from "./syntax.js";
 export interface Remark {
   text: string;
   /** What the user can do: send it as a message, or confirm the command. Without an offer, it is an error. */
-  offer?: "send" | { label: string; run: () => void };
+  offer?: "send" | { label: string; run: () => void; isHarmless?: boolean };
 }
 
 /** See the top of this file. */
@@ -38,11 +39,13 @@ export class CommandLine {
       if (name !== "leave" || text || room.visibility !== "private") return run();
       return void (this.remark = { text: room.people ? t.askLeaveGroup : t.askLeave, offer: { label: t.leave, run } });
     }
+    if (room.encrypted && name === "remind") return this.#offerLater();
     if (room.encrypted) return void (this.remark = { text: chat.encryption?.whyNot("commands") ?? words.unknown(name), offer: "send" });
     if (this.#isLookingUp) return;
     const failure = catalogue.find(room, name) ? null : await this.#lookUp(room);
     if (drafts.get(place).text !== written) return;
     const command = catalogue.find(room, name);
+    if (!command && !failure && name === "remind") return this.#offerLater();
     if (!command) return void (this.remark = { text: failure ? words.cantLookUp(name, reason(failure)) : words.unknown(name), offer: "send" });
     await this.#run(place, name, written, async () => {
       if (await chat.rookery.isEncrypted(room.id)) throw new Misuse(chat.encryption?.whyNot("commands") ?? words.unknown(name));
@@ -52,6 +55,14 @@ export class CommandLine {
       });
       if (outcome !== "private") chat.tell(outcome === "working" ? words.stillWorking(name) : words.wasRun(name));
     });
+  }
+
+  #offerLater(): void {
+    const run = () => {
+      this.remark = null;
+      router.go(viewHref("later"));
+    };
+    this.remark = { text: `${words.unknown("remind")} ${words.insteadOfRemind}`, offer: { label: words.openLater, run, isHarmless: true } };
   }
 
   /** The command may be new. Returns the error, if there is one. */
