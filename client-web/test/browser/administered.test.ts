@@ -13,7 +13,7 @@ let room: Id;
 
 const act = <T = void>(method: string, path: string, body?: unknown) => admin.auth.request<T>(method, `/v1/admin/${path}`, body);
 const button = (name: string) => bob.page.getByRole("button", { name, exact: true });
-const composers = () => bob.page.locator("textarea");
+const composers = () => bob.page.locator("textarea:visible");
 
 beforeAll(async () => {
   server = await (await new Server().start()).serveDist();
