@@ -40,6 +40,22 @@ test("a rejection that is not definite has its reason, too", async () => {
   expect(messages()).toMatchObject([{ text: "bad", state: "unknown", verdict: { reason: "No links" } }]);
 });
 
+test("behind a rejected repeat, a message whose first attempt may still be stored waits for one retry", async () => {
+  shop.server.ignores.add("send");
+  for (const text of ["bad", "good"]) alice.send(room.id, text);
+  await pass();
+  alice.close();
+  shop.server.ignores.clear();
+  shop.server.decide = ({ body }) => (body["text"] === "bad" ? REJECTED : undefined);
+  alice = await shop.page();
+  await pass();
+  expect(messages()).toMatchObject([{ text: "bad", state: "unknown" }, { text: "good", state: "unknown" }]);
+  expect(room.texts()).toEqual([]);
+  alice.retry(messages()[1]!.local!);
+  await pass();
+  expect(room.texts()).toEqual(["good"]);
+});
+
 test("a replaced message is shown once and as stored, also without its acknowledgement", async () => {
   shop.server.decide = (frame) => {
     frame.body = REPLACED;
