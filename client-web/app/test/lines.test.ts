@@ -227,6 +227,7 @@ test("membership events read as sentences", () => {
 test("avatar text is readable on every colour, and one emoji stays whole", () => {
   expect([inkOn("#ffffff"), inkOn("#000000"), inkOn("#ffe066"), inkOn("#1a3a5a")]).toEqual(["#000000", "#ffffff", "#000000", "#ffffff"]);
   expect([initials("Ada Lovelace"), initials("bob"), initials("  ")]).toEqual(["AL", "B", "?"]);
+  expect([initials("(erased)"), initials("Mara (Support)")]).toEqual(["E", "MS"]);
   expect([initials("🇩🇪 Anna"), initials("👩‍👩‍👧 Meyer"), initials("é́va")]).toEqual(["🇩🇪", "👩‍👩‍👧", "É́"]);
 });
 

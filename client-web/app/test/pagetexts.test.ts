@@ -74,7 +74,7 @@ function templateOf(text: unknown): unknown {
 
 test("the documented list has all texts of the elements, each under one name", async () => {
   // These are looked up by a computed name, or are in the modules that are left out.
-  const used = new Map<string, unknown>((["bot", "copied", "guest", "missedMany", "onlyAdminsPost", "operator", "system"] as const).map((name) => [name, en[name]]));
+  const used = new Map<string, unknown>((["bot", "copied", "erased", "guest", "missedMany", "onlyAdminsPost", "operator", "system"] as const).map((name) => [name, en[name]]));
   for (const [path, source] of sourcesFrom(fileURLToPath(new URL("../src/embed/client.ts", import.meta.url)))) {
     for (const [local, texts] of await textsIn(path, source)) {
       for (const [, name] of source.matchAll(new RegExp(`(?<![\\w/])${local}\\.(\\w+)`, "g"))) {

@@ -1,6 +1,7 @@
 /** `<rookery-chat>` and `<rookery-inbox>` in the page of another product. The tests share a server and a browser, and each has its own rooms. */
+import { Rookery } from "@rookery/sdk";
 import type { Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { Options } from "../../app/src/embed/contract.js";
 import { releasedStorage } from "../released.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
@@ -307,6 +308,57 @@ test("the page has its own texts, draws messages, and hears of each change of it
   expect(await field().count()).toBe(0);
   await shop.call("PUT", "rooms/own", { archived: false });
   expect(await field().inputValue()).toBe("a draft");
+});
+
+test("a narrow inbox marks threads as read, translates an erased user, and shows what a closed conversation has refused", async () => {
+  shop.user = "lea";
+  await createRoom("narrow", ["lea", "sam", "gone"]);
+  await shop.say("narrow", "Goodbye", { from: "gone" });
+  await shop.call("DELETE", "users/gone");
+  const root = await shop.say("narrow", "Is it new?", { from: "lea" });
+  await shop.say("narrow", "Almost", { from: "sam", reply_to: root, thread: true });
+  const lea = new Rookery({ server: server.url, token: () => shop.token("lea") });
+  onTestFinished(() => lea.close());
+  await lea.start();
+  const unreadThreads = async () => (await lea.rest.findFollowedThreads({ unread: true })).items.length;
+  await until(async () => (await unreadThreads()) === 1, "the unread thread");
+
+  await page.goto(`${shop.url}/`);
+  const inbox = page.locator("rookery-inbox");
+  await inbox.evaluate((element) => {
+    const narrow = Object.assign(element.cloneNode() as Chat, { room: "narrow" });
+    narrow.style.width = "375px";
+    element.replaceWith(narrow);
+  });
+  await until(async () => (await unreadThreads()) === 0, "the thread's read mark");
+  expect((await field(inbox).boundingBox())!.height).toBeLessThan(50);
+
+  // The message is held until the conversation is closed.
+  await page.evaluate(() => {
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (frame) {
+      if (String(frame).includes("Too late") && !("release" in window)) Object.assign(window, { release: () => send.call(this, frame) });
+      else send.call(this, frame);
+    };
+  });
+  await field(inbox).fill("Too late");
+  await field(inbox).press("Enter");
+  await inbox.getByRole("button", { name: "Back to the conversations" }).click();
+  await until(() => page.evaluate(() => "release" in window), "the held message");
+  await shop.call("PUT", "rooms/narrow", { archived: true });
+  await page.evaluate(() => (window as unknown as { release(): void }).release());
+  await inbox.getByRole("button", { name: /Closed.*Message not sent/ }).waitFor();
+  await person.shot("inbox-unsent");
+  await inbox.getByText("Message not sent").click();
+  const refusal = inbox.getByRole("alert").filter({ hasText: "Not sent. The conversation had been closed." });
+  await refusal.waitFor();
+  expect(await refusal.getByRole("button").allTextContents()).toEqual(["Discard"]);
+  await shop.call("PUT", "rooms/narrow", { archived: false });
+  await refusal.getByRole("button", { name: "Send again" }).click();
+  await inbox.locator("[part=list]").getByText(/You: .?Too late/).waitFor({ state: "attached" });
+
+  await inbox.evaluate((element: Chat) => (element.lang = "de"));
+  await inbox.getByText("(gelöscht)").last().waitFor();
 });
 
 test("an inbox loads its conversations in pages, finds and follows the others, and fits a phone", async () => {

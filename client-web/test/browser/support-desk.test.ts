@@ -46,6 +46,16 @@ test("an agent gets a question with the customer's data, brings in a colleague, 
   await mara.say("A new pole is on its way.");
   await mara.hears("A new pole", shop);
 
+  await mara.stored(QUESTION).hover();
+  await press(/thread/i);
+  const thread = page.getByRole("complementary", { name: "Thread" });
+  await thread.getByText("Customers see replies in threads, too.").waitFor();
+  await thread.getByRole("textbox").fill("It ships today.");
+  await page.keyboard.press("Enter");
+  await mara.hears("It ships today.", shop);
+  expect((await backend.entries("c42-1")).at(-1)?.body).toMatchObject({ thread: true, also_in_room: true });
+  await press(/^Close/, thread);
+
   await press("Bring in a colleague");
   await press(/Tomás/, dialog());
   await details.getByText("@tomas").waitFor();

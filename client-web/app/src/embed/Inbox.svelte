@@ -17,10 +17,11 @@
 
   /** Below this width in pixels, the open conversation covers the list. */
   const SIDE_BY_SIDE_FROM = 640;
-  let width = $state(SIDE_BY_SIDE_FROM);
+  /** A conversation waits for it, because its field takes its height from the first layout. */
+  let width = $state<number>();
   let list: HTMLElement;
   let back = $state<HTMLElement>();
-  const isNarrow = $derived(width < SIDE_BY_SIDE_FROM);
+  const isNarrow = $derived(width !== undefined && width < SIDE_BY_SIDE_FROM);
 
   // Messages that arrive in front of the user don't count for the moment until they are marked.
   const beingRead = $derived((!chat.hasMoreRooms && chat.room(chat.reading ?? "")?.unread) || 0);
@@ -47,7 +48,7 @@
     <InboxList current={options.room} onopen={open} />
     {#if !options.room}<ConnectionNote />{/if}
   </div>
-  {#if options.room}
+  {#if options.room && width !== undefined}
     <div class="pane">
       {#key options.room}
         <Conversation name={options.room} {owner} {isHidden}>

@@ -5,12 +5,15 @@
   import { gistOf } from "../lib/messages/gist.js";
   import { shortMoment, t } from "../lib/settings/language.svelte.js";
   import Count from "../list/Count.svelte";
+  import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/embed.js";
   import Party from "./Party.svelte";
 
   let { room, isCurrent, isTabStop, onclick }: { room: ListedRoom; isCurrent: boolean; isTabStop: boolean; onclick: () => void } = $props();
   const { last } = $derived(room);
   const unread = $derived(chat.unreadOf(room));
+  /** It replaces the preview until the user sends it again or discards it. */
+  const unsent = $derived((chat.pending.get(room.id) ?? chat.rookery.pending(room.id)).findLast(({ state }) => state === "failed" || state === "unknown"));
   const preview = $derived.by(() => {
     if (!last) return words.noMessages;
     const text = last.masked ? t.messageDeleted : gistOf(last) || words.aMessage;
@@ -25,7 +28,11 @@
         <span class="grow">
           <span class="line"><strong class="grow cut"><bdi>{title}</bdi></strong> {#if last}<time class="soft tiny" datetime={new Date(last.at).toISOString()}>{shortMoment(last.at)}</time>{/if}</span>
           <span class="line small"><span class="cut" dir="auto">{subject}</span> {#if room.archived}<span class="closed tiny">{t.closed}</span>{/if}</span>
-          <span class="line small"><span class="cut preview" dir="auto">{preview}</span> {#if unread}<Count count={unread} label={t.unread} isForMe />{/if}</span>
+          <span class="line small">
+            {#if unsent}<span class="line unsent"><Icon name="warn" size={14} /><span class="cut">{unsent.state === "failed" ? words.hasUnsent : words.hasUnconfirmed}</span></span>
+            {:else}<span class="cut preview" dir="auto">{preview}</span>{/if}
+            {#if unread}<Count count={unread} label={t.unread} isForMe />{/if}
+          </span>
         </span>
       {/snippet}
     </Party>
@@ -41,6 +48,7 @@
   strong { font-weight: 550; }
   .small { justify-content: space-between; font-size: var(--text-m); }
   .preview { color: var(--soft); }
+  .unsent { min-width: 0; gap: var(--s1); color: var(--danger); }
   .unread strong { font-weight: 700; }
   .unread .preview { color: var(--ink); font-weight: 600; }
   .closed { flex: none; padding: 0 var(--s1); border-radius: var(--radius); background: var(--press); }

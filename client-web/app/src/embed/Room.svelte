@@ -1,8 +1,14 @@
+<script lang="ts" module>
+  import { chat } from "../lib/chat.svelte.js";
+  import { ThreadMarks } from "./threadmarks.js";
+
+  const threadMarks = new ThreadMarks(chat.rookery);
+</script>
+
 <script lang="ts">
   import { isMessage, type ListedRoom } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import Viewer from "../files/Viewer.svelte";
-  import { chat } from "../lib/chat.svelte.js";
   import { dropZone } from "../lib/files/drop.js";
   import { whileOnScreen } from "../lib/timeline/onscreen.js";
   import { isInbox } from "../lib/page/host.js";
@@ -67,7 +73,7 @@
 <div class="room" {@attach dropZone((files) => composer?.attach(files), (isOver) => (isDropping = isOver))}>
   {#if isDropping && mayPost(room)}<DropNote />{/if}
   <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
-    onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} />
+    onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} onseen={(entries, upto) => threadMarks.seen(id, entries, upto)} />
   <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>
   {#if session.problem && session.problem.code !== "unreachable" && !chat.looksConnected}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
   <ConnectionNote />

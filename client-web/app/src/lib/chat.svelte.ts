@@ -65,6 +65,9 @@ interface Link {
   reason?: string;
 }
 
+/** The server names erased users in English. The getter follows a change of the language. */
+const translated = (profile: Profile): Profile => (profile.display_name === "(erased)" ? { ...profile, get display_name() { return t.erased; } } : profile);
+
 class Chat {
   readonly rookery = new Rookery(isEmbedded ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
     : { server, rooms: "recent", previews: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
@@ -171,7 +174,7 @@ class Chat {
         if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
-    rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
+    rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, translated(profile))));
     new Handover(rookery, { presence: this.presence, typing: this.typing, hold: (isHeld) => this.#batch.hold((this.#isHandedOver = isHeld)) });
   }
 

@@ -30,11 +30,12 @@
   import { insertSuggestion, Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
-  import { mayPost } from "../lib/rooms/permissions.js";
+  import { mayPost, repliesAlwaysInRoom } from "../lib/rooms/permissions.js";
   import { later } from "../later/later.svelte.js";
   import ScheduleMenu from "../later/ScheduleMenu.svelte";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
+  import { deliveryTexts } from "../texts/delivery.js";
   import { fileTexts } from "../texts/files.js";
   import { words as laterTexts } from "../texts/later.js";
   import AttachButton from "./AttachButton.svelte";
@@ -124,6 +125,8 @@
   $effect(() => {
     void text;
     area.style.height = "auto";
+    // The placeholder would count, and wraps while a page is still unfolding the element.
+    if (isEmbedded && !text) return;
     area.style.height = `${Math.min(area.scrollHeight, Math.max(120, innerHeight * 0.4))}px`;
   });
 
@@ -193,7 +196,7 @@
     missed = mentions && { why: "edit", seq, mentions };
   }
 
-  const staysInThread = $derived(thread !== undefined && !(alsoInRoom && mayPost(room)));
+  const staysInThread = $derived(thread !== undefined && !(alsoInRoom && mayPost(room)) && !repliesAlwaysInRoom(room));
   const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll && !staysInThread });
 
   /** The message for a text, and whom it names without notifying them. */
@@ -332,7 +335,7 @@
 <form class="composer" hidden={isHidden} inert={isHidden} onsubmit={(event) => { event.preventDefault(); submit(); }}>
   <!-- It would ask the server for the names in the text. -->
   {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
-  <Unnotified room={room.id} {thread} {missed} onclose={() => { missed = null; focus(); }} />
+  <Unnotified {room} {thread} {missed} onclose={() => { missed = null; focus(); }} />
   <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
     {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
@@ -360,7 +363,8 @@
     <!-- It is shown above the field. Where space is scarce, it appears with the first letter. -->
     {#if text || !(touch || isEmbedded)}<FormatBar field={selected.text === text ? selected : withCursor(text, text.length)} {disabled} onformat={applyFormat} />{/if}
   </div>
-  {#if thread !== undefined && mayPost(room)}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
+  {#if thread !== undefined && repliesAlwaysInRoom(room)}<p class="soft tiny also">{deliveryTexts.customersSeeReplies}</p>
+  {:else if thread !== undefined && mayPost(room)}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
   {#if uncleaned.length}<p class="tiny long" role="alert">{fileTexts.mayHaveLocation(uncleaned.join(", "))}</p>{/if}
   {#if complaints.length}<div class="tiny long" role="alert">{#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}</div>{/if}
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(bytes - limit)}</p>{/if}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
+  import { isMessage, isOnlyInThread, threadOf, type Entry, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { drawnByPage } from "../embed/rendering.svelte.js";
@@ -36,12 +36,14 @@
   import StartCard from "./StartCard.svelte";
 
   /** The messages of a room, or of `thread`, which must not change. `target`: the message that the address names. */
-  let { room, thread, timeline, pending: unsent, target, threads = false, isCovered = false, onbegin, onwrite, oninvite, onsettings }: {
+  let { room, thread, timeline, pending: unsent, target, threads = false, isCovered = false, onseen, onbegin, onwrite, oninvite, onsettings }: {
     room: ListedRoom; thread?: ThreadSource; timeline: Timeline; pending: PendingMessage[]; target: Seq | undefined;
     /** Whether messages can have threads here. */
     threads?: boolean;
     /** Something hides the list, so nothing in it is read. */
     isCovered?: boolean;
+    /** The user has seen the loaded entries up to `upto`, which may be before the read mark. */
+    onseen?: (entries: readonly Entry[], upto: Seq) => void;
     onbegin: (intent: Intent) => void;
     /** Gives the keyboard to the writing field. */
     onwrite: () => void;
@@ -345,6 +347,7 @@
     const read = skipped ?? (moves ? Math.max(marked, source.readSeq) : null);
     skipped = read !== null && lines.hasUnreadAbove(first, read) ? read : null;
     if (moves) source.markRead((marked = seen));
+    if (focused && source.live) onseen?.(shown.entries, seen);
   }
 
   function toSkipped() {

@@ -32,8 +32,19 @@
   });
   const isFailed = $derived(stage === "failed" || stage === "unknown");
   const rejection = $derived(line.pending.code === "rejected" ? isolated(whyRejected(line.pending.reason)) : "");
+  const room = $derived(chat.room(line.pending.room));
+  /** The server has no code of its own for a closed room. The reason stays when the room is reopened. */
+  let wasClosed = $state(false);
+  $effect.pre(() => {
+    if (line.pending.code !== "forbidden") wasClosed = false;
+    else if (room?.archived) wasClosed = true;
+  });
+  const why = $derived.by(() => {
+    if (wasClosed) return room?.external_id ? words.closedBeforeSending : words.archivedBeforeSending;
+    return refused ? whyRefused(refused) : rejection || reasonOf(line.pending.code);
+  });
   /** A closed room has no field that could take the text. */
-  const mayRewrite = $derived((stage === "failed" || rejection) && !chat.room(line.pending.room)?.archived);
+  const mayRewrite = $derived((stage === "failed" || rejection) && !room?.archived);
   const delay = $derived.by(() => {
     if (stage === "delivered") return "";
     if (!chat.looksConnected) return t.waiting;
@@ -44,7 +55,7 @@
   const uploads = $derived(line.pending.uploads ?? []);
   /** The code of a file that the server does not take. */
   const refused = $derived(uploads.find((one) => one.code)?.code);
-  const whyRefused = (code: string): string => fileReasonOf(code, !!chat.room(line.pending.room)?.encrypted);
+  const whyRefused = (code: string): string => fileReasonOf(code, !!room?.encrypted);
   /** It waits for the files of an earlier message. */
   const isHeld = $derived(stage === "waiting" && uploads.every((one) => one.file));
   /** Pictures have a size only when the server has seen them. Until then it is that of their copies here, which are made in a moment. */
@@ -88,8 +99,8 @@
       <!-- The server forgets files that are not sent for a day. Sending again uploads them again. -->
       <div class="ask" role="alert">
         <Icon name="warn" size={16} />
-        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? whyRefused(refused) : rejection || reasonOf(line.pending.code)) : rejection ? `${rejection} ${words.mayBeStored}` : t.maybeSent}</span>
-        {#if stage === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
+        <span class="tiny">{stage === "failed" ? t.notSentBecause(why) : rejection ? `${rejection} ${words.mayBeStored}` : t.maybeSent}</span>
+        {#if !room?.archived && (stage === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused))}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
         {#if mayRewrite && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
         <button class="button small danger" type="button" onclick={() => chat.rookery.discard(local)}>{t.discard}</button>
       </div>

@@ -6,21 +6,22 @@
 </script>
 
 <script lang="ts">
-  import { inThread, withMentions, type Id } from "@rookery/sdk";
+  import { inThread, withMentions, type ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { EVERYBODY } from "../lib/markup/mentions.js";
+  import { repliesAlwaysInRoom } from "../lib/rooms/permissions.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
 
-  let { room, thread, missed, onclose }: { room: Id; thread: Seq | undefined; missed: Missed | null; onclose: () => void } = $props();
+  let { room, thread, missed, onclose }: { room: ListedRoom; thread: Seq | undefined; missed: Missed | null; onclose: () => void } = $props();
 
   const namesOf = ({ users, room }: Mentions): string =>
     [...users.flatMap((user) => chat.profile(user)?.name ?? []), ...(room ? [EVERYBODY] : [])].map((name) => `@${name}`).join(", ");
 
   function notify({ seq, mentions }: Missed & { why: "edit" }) {
     const body = withMentions(namesOf(mentions), mentions);
-    chat.rookery.send(room, thread === undefined ? body : inThread(body), { target: thread ?? seq });
+    chat.rookery.send(room.id, thread === undefined ? body : inThread(body, repliesAlwaysInRoom(room)), { target: thread ?? seq });
     onclose();
   }
 </script>

@@ -129,6 +129,7 @@ export const de: Texts = {
   isTyping: "schreibt …",
   messageHidden: "Verschlüsselte Nachricht, die dieses Gerät nicht öffnen kann. Im Raum steht, warum.",
   messageDeleted: "Nachricht gelöscht",
+  erased: "(gelöscht)",
   messageErased: "Nachricht entfernt",
   unread: " ungelesen",
   chooseRoom: "Wähle einen Raum",

@@ -1,4 +1,4 @@
-/** The texts of read receipts, and of messages that a backend rejects. */
+/** The texts of read receipts, and about whom a message reaches or why it does not. */
 import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
@@ -9,6 +9,9 @@ const en = {
   rejected: "This message is not allowed here.",
   unchecked: "The message could not be checked. Try again in a moment.",
   mayBeStored: "An earlier attempt may have been delivered.",
+  closedBeforeSending: "The conversation had been closed.",
+  archivedBeforeSending: "The room had been archived.",
+  customersSeeReplies: "Customers see replies in threads, too.",
 };
 
 const de: typeof en = {
@@ -19,6 +22,9 @@ const de: typeof en = {
   rejected: "Diese Nachricht ist hier nicht erlaubt.",
   unchecked: "Die Nachricht konnte nicht geprüft werden. Versuche es gleich noch einmal.",
   mayBeStored: "Ein früherer Versuch wurde vielleicht zugestellt.",
+  closedBeforeSending: "Die Unterhaltung war bereits geschlossen.",
+  archivedBeforeSending: "Der Raum war bereits archiviert.",
+  customersSeeReplies: "Kunden sehen auch Antworten in Threads.",
 };
 
 export const deliveryTexts = inLanguage({ en, de });

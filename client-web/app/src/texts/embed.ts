@@ -21,6 +21,8 @@ const en = {
   unreadOnly: "Unread",
   noMessages: "No messages yet",
   aMessage: "Message",
+  hasUnsent: "Message not sent",
+  hasUnconfirmed: "Perhaps not sent",
   fromYou: (text: string) => `You: ${text}`,
 };
 
@@ -44,6 +46,8 @@ const de: typeof en = {
   unreadOnly: "Ungelesen",
   noMessages: "Noch keine Nachrichten",
   aMessage: "Nachricht",
+  hasUnsent: "Nachricht nicht gesendet",
+  hasUnconfirmed: "Vielleicht nicht gesendet",
   fromYou: (text) => `Du: ${text}`,
 };
 

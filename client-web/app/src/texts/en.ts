@@ -133,6 +133,7 @@ export const en = {
   isTyping: "typing…",
   messageHidden: "Encrypted message that this device can't open. The room says why.",
   messageDeleted: "message deleted",
+  erased: "(erased)",
   messageErased: "message erased",
   unread: " unread",
   chooseRoom: "Choose a room",

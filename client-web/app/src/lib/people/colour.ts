@@ -42,7 +42,7 @@ function firstOf(word: string): string {
 
 /** Up to two letters for an avatar, or one emoji: two don't fit. */
 export function initials(name: string): string {
-  const words = name.trim().split(/\s+/).filter(Boolean);
+  const words = name.split(/[\s(]+/).filter(Boolean);
   const letters = (words.length > 1 ? [words[0]!, words.at(-1)!] : words).map((word) => firstOf(word).toUpperCase());
   const emoji = letters.find((letter) => isEmoji.test(letter));
   return emoji ?? (letters.join("") || "?");

@@ -13,6 +13,9 @@ function may(room: Ruled, action: keyof RoomPermissions, membersByDefault: boole
 /** In the room itself. Members who may not post still react, edit their messages, and reply in threads. */
 export const mayPost = (room: Ruled): boolean => may(room, "post", true);
 
+/** A backend's users have no list of threads: only a reply that is also in the room changes their badges and previews. */
+export const repliesAlwaysInRoom = (room: Ruled & Pick<MyRoom, "external_id">): boolean => room.external_id !== undefined && mayPost(room);
+
 export const mayPin = (room: Ruled): boolean => may(room, "pin", false);
 
 /** Directly. Only administrators create links. */
