@@ -115,6 +115,7 @@ test("a guest is offered nothing that the server refuses", async () => {
   await page.getByRole("tab", { name: "Account" }).click();
   expect(await page.getByRole("tab", { name: "Bots" }).count()).toBe(0);
   await page.keyboard.press("Escape");
+  await page.locator("dialog").waitFor({ state: "detached" });
   await page.keyboard.press("Control+k");
   await dialog().getByRole("searchbox").fill("welcome");
   await dialog().getByRole("option", { name: /welcome/ }).click();
