@@ -265,6 +265,8 @@
 
   /** Suggestions are for the word at which the cursor was. */
   function oncursor() {
+    // Events of the selection are queued, and can arrive after the field is gone.
+    if (!area) return;
     selected = selectedIn(area);
     if (suggester.word && wordAtCursor() !== suggester.word) suggester.close();
   }
