@@ -13,6 +13,7 @@
 //! * `flush_scheduler`: coalesces writes while tasks wait for a processor;
 //! * [`changed_rooms`]: which rooms have changed, for work in the background;
 //! * `messages`: what these actors send each other; [`streamed`]: the same for messages that are still being written;
+//! * [`imported`]: what an import asks a room to append;
 //! * [`users`]: the handle to all connected users; their status, their read marks and who watches them;
 //! * `remote`: rooms and users on other nodes; `inbound` handles the messages that come from there;
 //! * `start`: starts and stops all of it.
@@ -41,6 +42,7 @@ pub mod environment;
 mod flush_scheduler;
 #[cfg(fuzzing)]
 pub mod fuzzing;
+pub mod imported;
 mod inbound;
 mod local_sessions;
 pub mod message_hooks;

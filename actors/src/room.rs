@@ -49,7 +49,7 @@ use self::{
     remote_subscribers::RemoteSubscribers,
     state::{
         RoomState,
-        io::{ErasedPart, RoomInput, RoomOutput, TargetEntry},
+        io::{ErasedPart, ImportCall, RoomInput, RoomOutput, TargetEntry},
     },
     typists::Typists,
 };
@@ -101,6 +101,8 @@ pub(crate) enum RoomMessage {
     Recent(RecentRequest),
     /// A request about a streamed message.
     Streamed(Box<StreamedCall>),
+    /// An import adds entries.
+    Import(Box<ImportCall>),
     /// A node tells members of new entries. Only a room that is claimed answers.
     Latest(Box<LatestRequest>, oneshot::Sender<LatestEntries>),
     /// The store has answered the claim.
@@ -322,6 +324,7 @@ impl Actor for RoomActor {
             RoomMessage::Typing { user } => self.typing(actor, user),
             RoomMessage::Recent(recent) => self.take(&myself, actor, RoomInput::Recent(recent)),
             RoomMessage::Streamed(call) => self.take(&myself, actor, RoomInput::Streamed(call)),
+            RoomMessage::Import(call) => self.take(&myself, actor, RoomInput::Import(call)),
             RoomMessage::Latest(request, reply) => {
                 if let Phase::Serving { state, .. } = &actor.phase {
                     let _ = reply.send(state.latest(&request)); // the caller has stopped waiting
@@ -502,6 +505,9 @@ impl RoomActor {
             }
             RoomInput::Recent(recent) => recent.reply.send(Err(refusal.clone())),
             RoomInput::Streamed(call) => call.reply.send(Err(refusal.clone())),
+            RoomInput::Import(call) => {
+                refuse_send(self.id, call.reply, WriterId::default(), 0, refusal.clone())
+            }
             RoomInput::Erase { reply, .. } => reply.send(Err(refusal.clone())),
             RoomInput::Retain { reply } => _ = reply.map(|reply| reply.send(Err(refusal.clone()))),
             RoomInput::WriterLoaded { .. }

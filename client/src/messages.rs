@@ -86,7 +86,7 @@ pub fn messages(timeline: &Timeline, pending: &[PendingMessage], me: UserId) -> 
         let body = changes.body.as_ref().or(entry.body.as_ref()).filter(|_| masked.is_none());
         ShownMessage {
             seq: Some(entry.seq),
-            at: Some(entry.at),
+            at: Some(entry.written_at()),
             outcome: Outcome::Acked(entry.seq),
             masked,
             is_edited,

@@ -7,6 +7,7 @@
 //! * `invites`, `keys`, `files`, `nodes`, `user_sockets`, `activity`, `profile` and `support`: the commands about links to create accounts
 //!   with, API keys, uploaded files, the cluster, a user's sockets, the activity log, CPU time, and help from afar; `times`: makes their
 //!   output readable;
+//! * `archives`: import, export and the links to claim accounts; `fetcher`: downloads the files of an import;
 //! * `server`: HTTP over a Unix socket, and over TCP for health checks, metrics and the status page in `page.html`;
 //! * `caller`: the client, `rookery admin`; `flame_graph`: draws what `profile` has sampled;
 //! * `copying`: copies one database to another; `backup`: copies the embedded one to a file, and back;
@@ -19,9 +20,11 @@
 
 mod activity;
 mod activity_filter;
+mod archives;
 mod backup;
 pub(crate) mod caller;
 mod copying;
+mod fetcher;
 mod files;
 mod flame_graph;
 mod invites;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::{Body, Entry, Kind, Millis, encryption::is_sealed, files, markup};
+use crate::{Body, Entry, Kind, Millis, encryption::is_sealed, files, imported::IMPORTED, markup};
 
 /// Most messages that one request reads.
 pub const MAX_MESSAGES: usize = 100;
@@ -75,11 +75,11 @@ fn merged(old: &Body, new: &Body) -> Option<Body> {
     if !new.contains_key(TRUSTED) {
         new.extend(old.remove_entry(TRUSTED));
     }
-    for field in UNEDITABLE {
+    for field in UNEDITABLE.into_iter().chain([IMPORTED]) {
         new.remove(field);
         new.extend(old.remove_entry(field));
     }
-    for field in UNEDITABLE.into_iter().rev() {
+    for field in [IMPORTED].into_iter().chain(UNEDITABLE).rev() {
         if let Ok(body) = Body::new(&Value::Object(new.clone())) {
             return Some(body);
         }

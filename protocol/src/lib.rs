@@ -8,6 +8,7 @@
 //!   [`threads`]: replies beside the room; [`files`]: files in messages; [`markup`]: what their text means;
 //!   [`current`]: messages after their edits; [`cards`]: structured messages of bots; [`encryption`]: sealed messages;
 //! * [`timeline`]: pages of messages with their edits, reactions and threads; [`streamed`]: messages that are still being written;
+//! * [`imported`]: entries that an import has added;
 //! * [`client`] and [`server`]: the frames, one enum for each direction;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
 //! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
@@ -42,6 +43,7 @@ pub mod entry;
 pub mod error;
 pub mod files;
 pub mod ids;
+pub mod imported;
 pub mod input;
 pub mod limits;
 pub mod markup;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{Body, Kind, Seq, threads::ThreadReply};
+use crate::{Body, Kind, Seq, imported::original_time, threads::ThreadReply};
 
 /// The field of a message that is `false` if its author's read mark stays, as for an automatic reply.
 pub const MARK_READ: &str = "mark_read";
@@ -10,10 +10,11 @@ pub const MARK_READ: &str = "mark_read";
 /// The field of a `membership` entry that is `true` if earlier messages are unread for the new member.
 pub const UNREAD: &str = "unread";
 
-/// Whether an entry moves the read mark of its author.
+/// Whether an entry moves the read mark of its author. An imported one does not.
 pub fn marks_read(kind: &Kind, target: Option<Seq>, body: Option<&Body>) -> bool {
     ThreadReply::is_room_message(kind, target, body)
         && body.and_then(|body| flag(body, MARK_READ)) != Some(false)
+        && body.and_then(original_time).is_none()
 }
 
 /// Whether the body of a `membership` entry has [`UNREAD`].

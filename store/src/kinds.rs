@@ -131,6 +131,9 @@ kinds! {
     ListedBot = "listed_bot", ListedUser, Permanent;
     DailyUsage = "daily_usage", Server, Expiring;
     StorageUsage = "storage_usage", Server, Permanent;
+
+    ImportedId = "imported_id", Server, Permanent;
+    UnclaimedAccount = "unclaimed_account", ListedUser, Permanent;
 }
 
 #[cfg(test)]

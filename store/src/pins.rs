@@ -18,6 +18,8 @@ use crate::{
 /// Turns a room's id into the id of the mark's owner: each room has its own, so that no partition of a database grows
 /// large.
 const OWNER: u128 = u128::from_be_bytes(*b"pinned messages!");
+/// Most pinned messages of a room.
+pub const MAX_PINS: usize = 50;
 /// Entries that are read at once to find a list.
 const PAGE: usize = 200;
 

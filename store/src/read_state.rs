@@ -67,7 +67,10 @@ impl<'a> ReadState<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn is_unread(&mut self, entry: &Entry) -> Result<bool, StoreError> {
-        let Some(body) = entry.body.as_ref().filter(|_| entry.from != self.user) else { return Ok(false) };
+        let Some(body) = entry.body.as_ref().filter(|_| entry.from != self.user && !entry.is_imported())
+        else {
+            return Ok(false);
+        };
         let mark = match ThreadReply::of(&entry.kind, entry.target, body) {
             Some(ThreadReply { root, also_in_room: false }) if self.may_read(root).await? => {
                 self.thread(root).await?.read

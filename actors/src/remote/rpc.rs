@@ -10,6 +10,7 @@ use telemetry::TraceContext;
 use tokio::sync::oneshot;
 
 use crate::{
+    imported::ImportBatch,
     messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
     peers::PeerId,
     session::Refusal,
@@ -37,6 +38,8 @@ pub(crate) enum RoomRequest {
     PostForBackend(NewEntry),
     /// About a streamed message; only after finalisation.
     Streamed(StreamedRequest),
+    /// Add imported entries; only after finalisation.
+    Import(ImportBatch),
 }
 
 impl RoomRequest {

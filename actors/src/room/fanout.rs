@@ -177,7 +177,7 @@ impl RoomActor {
 
     /// Has authors told that they have read these entries, and followers of replies in their threads.
     fn tell_users(&self, entries: &[Entry], derived_upto: Seq) {
-        for entry in entries {
+        for entry in entries.iter().filter(|entry| !entry.is_imported()) {
             if marks_read(&entry.kind, entry.target, entry.body.as_ref()) {
                 self.context.author_marks.sent(entry.from, self.id, entry.seq, derived_upto);
             }
@@ -269,7 +269,8 @@ impl RoomActor {
     /// Passes committed messages to whoever notifies users who are not connected. Never waits.
     fn pass_on_messages(&self, state: &RoomState, entries: &[Entry]) {
         let Some(committed) = self.context.committed.get() else { return };
-        let messages: Vec<_> = entries.iter().filter_map(CommittedMessage::of).collect();
+        let messages: Vec<_> =
+            entries.iter().filter(|entry| !entry.is_imported()).filter_map(CommittedMessage::of).collect();
         if messages.is_empty() {
             return;
         }

@@ -39,7 +39,6 @@ pub(crate) struct PendingEntry {
     /// Covers the send until it is durable; empty if it is not traced.
     pub(crate) span: Span,
     /// Held until the entry is durable.
-    #[expect(dead_code, reason = "it is held, not read")]
     pub(crate) permit: Option<AdmissionPermit>,
 }
 

@@ -14,6 +14,7 @@ mod deleted;
 mod direct;
 mod encryption;
 mod erasure;
+mod import;
 pub(crate) mod io;
 mod overview;
 pub(crate) mod retention;
@@ -41,6 +42,7 @@ use store::{
 use self::{
     deleted::DeletedContent,
     erasure::Erasures,
+    import::Imports,
     io::{RoomInput, RoomOutput, TargetEntry, Unconfirmed},
     overview::LastMessage,
     retention::RetentionRun,
@@ -118,6 +120,7 @@ pub(crate) struct RoomState {
     first_kept: Seq,
     retention: RetentionRun,
     erasures: Erasures,
+    imports: Imports,
     deleted_content: DeletedContent,
     writers: Writers,
     parked: HashMap<WriterId, ParkedSends>,
@@ -188,6 +191,7 @@ impl RoomState {
             first_kept: recovery.first_kept,
             retention: RetentionRun::default(),
             erasures: Erasures::default(),
+            imports: Imports::recovered(head, &recovery.rows),
             deleted_content,
             writers,
             parked: HashMap::new(),
@@ -219,6 +223,7 @@ impl RoomState {
                 self.target_loaded(writer, target, found, now, out)
             }
             RoomInput::Streamed(call) => self.handle_streamed(*call, now, out),
+            RoomInput::Import(call) => self.import(*call, now, out),
             RoomInput::Recent(recent) => self.read_recent(recent, out),
             RoomInput::AppendPermitted => {
                 self.is_permit_requested = false;

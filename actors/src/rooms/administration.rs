@@ -6,6 +6,7 @@ use telemetry::TraceContext;
 
 use super::Rooms;
 use crate::{
+    imported::ImportBatch,
     message_hooks::HookCaller,
     messages::{AdminCommand, NewEntry, RoomCommand},
     remote::rpc::{RoomRequest, RoomResponse, unknown_outcome},
@@ -41,6 +42,17 @@ impl Rooms {
             | Err(Refusal { code: ErrorCode::Stored, seq: Some(seq), .. }) => Ok(seq),
             Ok(_) => Err(unknown_outcome()),
             Err(refusal) => Err(refusal),
+        }
+    }
+
+    /// Appends [imported](crate::imported) entries, and returns the position and the time of the last one.
+    ///
+    /// # Errors
+    /// After any error, also a definite one, only the log tells which of the entries are stored.
+    pub async fn import(&self, room: RoomId, batch: ImportBatch) -> Result<(Seq, Millis), Refusal> {
+        match self.request(room, RoomRequest::Import(batch)).await? {
+            RoomResponse::Posted(seq, at) => Ok((seq, at)),
+            _ => Err(unknown_outcome()),
         }
     }
 

@@ -19,7 +19,7 @@ use crate::{
         rpc::{CallOutcome, RoomRequest, RoomResponse, unknown_outcome},
         wire::{PeerMessage, RawId},
     },
-    room::RoomMessage,
+    room::{RoomMessage, state::io::ImportCall},
     session::Refusal,
     streamed::StreamedCall,
 };
@@ -199,6 +199,17 @@ impl Rooms {
                     }))
                 })?;
                 answered(answer).await.map(RoomResponse::Streamed)
+            }
+            RoomRequest::Import(batch) => {
+                let (reply, answer) = oneshot::channel();
+                self.cast(room, batch.entries.iter().map(|entry| entry.bytes()).sum(), |permit| {
+                    RoomMessage::Import(Box::new(ImportCall {
+                        batch,
+                        reply: ReplyTo::Request(reply),
+                        permit: Some(permit),
+                    }))
+                })?;
+                answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
             }
             RoomRequest::Retain => {
                 let (reply, answer) = oneshot::channel();

@@ -128,7 +128,7 @@ impl<'a> RoomBot<'a> {
     }
 
     async fn is_for_handler(&self, entry: &Entry, is_bot: &mut HashMap<UserId, bool>) -> Result<bool> {
-        if !entry.kind.is_message() || entry.body.is_none() || entry.from == self.me {
+        if !entry.kind.is_message() || entry.body.is_none() || entry.from == self.me || entry.is_imported() {
             return Ok(false);
         }
         if self.bot.includes_bots {

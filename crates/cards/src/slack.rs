@@ -13,6 +13,7 @@ mod commonmark;
 mod dialect;
 mod discord;
 mod emoji;
+pub mod exported;
 mod html;
 mod mentions;
 mod mrkdwn;

@@ -1,10 +1,11 @@
 //! Creates accounts for the operator, and lets users change their own.
 //!
 //! * [`joining`]: what every new user passes; [`registration`], with [`invitations`], [`server_invites`] and [`invite_lists`];
-//! * `emails` and `password_reset`, with `mail_links`;
+//! * `emails` and `password_reset`, with `mail_links`; `claims`: people take over imported accounts;
 //! * [`guests`]: what restricted users may see;
 //! * `states`: changes the kind or the state of an account; `suspension`: for users who may have left.
 
+mod claims;
 mod emails;
 pub mod guests;
 pub mod invitations;

@@ -57,7 +57,7 @@ impl Deref for BackendCaller {
 }
 
 impl Validator {
-    fn own_data(&mut self, field: &'static str, data: Option<&DataObject>) {
+    pub(crate) fn own_data(&mut self, field: &'static str, data: Option<&DataObject>) {
         let bytes = serde_json::to_vec(&data).map_or(usize::MAX, |json| json.len());
         self.require(bytes <= DATA_BYTES, field, "must have at most 4 KiB");
     }

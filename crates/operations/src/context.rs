@@ -15,7 +15,7 @@ use store::{
     documents::{Record, Records},
     retention::RetentionPolicy,
 };
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 use tokio_util::task::TaskTracker;
 
 use crate::{
@@ -32,6 +32,9 @@ use crate::{
         usage_counter::UsageCounter,
     },
 };
+
+/// Users who download their data from one server at the same time. Each download reads all their rooms. Further ones are refused.
+const DOWNLOADS: usize = 4;
 
 /// What the operator has configured.
 #[derive(Debug, Clone)]
@@ -113,6 +116,8 @@ pub struct Operations {
     pub(crate) server_invites: Mutex<()>,
     /// Held while a new record is stored and counted, so that simultaneous requests don't refuse each other.
     pub(crate) counting: Mutex<()>,
+    /// A permit for each of the [`DOWNLOADS`].
+    pub(crate) downloads: Arc<Semaphore>,
 }
 
 pub(crate) struct RateLimiters {
@@ -132,6 +137,8 @@ pub(crate) struct RateLimiters {
     pub(crate) mails_by_administrator: KeyedRateLimiter,
     /// Links to the server, by the user who creates them. Administrators have no such limit.
     pub(crate) server_invites: KeyedRateLimiter,
+    /// Downloads of a user's own data, by that user.
+    pub(crate) downloads: KeyedRateLimiter,
 }
 
 impl Operations {
@@ -148,6 +155,7 @@ impl Operations {
             resets_of_user: one_every(600, 3),
             mails_by_administrator: one_every(10, 500),
             server_invites: one_every(60 * 60, 20),
+            downloads: one_every(60 * 60, 3),
             integrations: one_every(24 * 60 * 60 / 200, 200),
         };
         let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
@@ -166,6 +174,7 @@ impl Operations {
             health_source: OnceLock::new(),
             server_invites: Mutex::default(),
             counting: Mutex::default(),
+            downloads: Arc::new(Semaphore::new(DOWNLOADS)),
         })
     }
 

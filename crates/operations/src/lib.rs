@@ -15,6 +15,7 @@
 //! * [`file_service`]: uploaded files and pictures;
 //! * `encrypted_rooms`, on top of `key_service`: public keys and MLS commits;
 //! * [`administration`]; [`deletion`]: erasure of users, retention, and deleted rooms; `revocations`: repeats them after a restore;
+//! * [`archives`]: import and export;
 //! * [`jobs`]: the durable queue for background work; `job_runner`: what each job does.
 //!
 //! ```text
@@ -26,6 +27,7 @@
 pub mod access;
 pub mod accounts;
 pub mod administration;
+pub mod archives;
 pub mod audit;
 pub mod auth;
 pub mod backends;

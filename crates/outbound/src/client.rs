@@ -168,19 +168,38 @@ impl GuardedClient {
         request: Request<Bytes>,
         most_bytes: fn(&HeaderMap) -> usize,
     ) -> Result<Response<Bytes>, RequestError> {
+        let mut bytes = Vec::new();
+        let response = self.download(user, request, most_bytes, |part| bytes.extend_from_slice(part)).await?;
+        Ok(response.map(|()| bytes.into()))
+    }
+
+    /// As [`Self::send_for_start`], but passes the body to `write` as it arrives.
+    ///
+    /// # Errors
+    /// As [`Self::send_for_start`].
+    pub async fn download(
+        &self,
+        user: impl Hash,
+        request: Request<Bytes>,
+        most_bytes: impl FnOnce(&HeaderMap) -> usize,
+        write: impl FnMut(&[u8]),
+    ) -> Result<Response<()>, RequestError> {
         self.check(request.uri())?;
         let destination = request.uri().authority().map(|authority| authority.as_str().to_ascii_lowercase());
         let destination = destination.unwrap_or_default();
         let admission = timeout(self.max_wait, self.limits.admit(user, &destination)).await;
         let _permit = admission.map_err(|_| RequestError::Busy)?;
-        timeout(self.timeout, self.exchange(request, most_bytes)).await.unwrap_or(Err(RequestError::Timeout))
+        timeout(self.timeout, self.exchange(request, most_bytes, write))
+            .await
+            .unwrap_or(Err(RequestError::Timeout))
     }
 
     async fn exchange(
         &self,
         mut request: Request<Bytes>,
-        most_bytes: fn(&HeaderMap) -> usize,
-    ) -> Result<Response<Bytes>, RequestError> {
+        most_bytes: impl FnOnce(&HeaderMap) -> usize,
+        mut write: impl FnMut(&[u8]),
+    ) -> Result<Response<()>, RequestError> {
         // Not inside a tunnel, where the destination would get it.
         let proxy = self.connector.proxy.as_ref().filter(|_| request.uri().scheme() == Some(&Scheme::HTTP));
         request
@@ -188,14 +207,15 @@ impl GuardedClient {
             .extend(proxy.and_then(|proxy| Some((PROXY_AUTHORIZATION, proxy.authorization.clone()?))));
         let response = self.http.request(request.map(Full::new)).await.map_err(|error| failed(&error))?;
         let (head, mut body) = response.into_parts();
-        let (mut bytes, most) = (Vec::new(), most_bytes(&head.headers));
-        while bytes.len() < most
+        let mut left = most_bytes(&head.headers);
+        while left > 0
             && let Some(frame) = body.frame().await
         {
             let data = frame.map_err(|error| failed(&error))?.into_data().unwrap_or_default();
-            bytes.extend_from_slice(&data[..data.len().min(most - bytes.len())]);
+            write(&data[..data.len().min(left)]);
+            left = left.saturating_sub(data.len());
         }
-        Ok(Response::from_parts(head, bytes.into()))
+        Ok(Response::from_parts(head, ()))
     }
 }
 

@@ -29,7 +29,8 @@ impl Document {
     pub fn of(row: &Row) -> Option<Self> {
         let body = row.body.clone().filter(|body| row.kind.is_message() && !is_sealed(body))?;
         let mentions = mentions_of(&row.kind, &body);
-        Some(Self { seq: row.seq, edit: None, at: row.at, from: row.from, mentions, body })
+        let at = protocol::imported::original_time(&body).unwrap_or(row.at);
+        Some(Self { seq: row.seq, edit: None, at, from: row.from, mentions, body })
     }
 
     /// The document after an edit.

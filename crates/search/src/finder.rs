@@ -336,7 +336,7 @@ fn confirm(query: &IndexQuery, candidate: &Candidate, log: &CandidateEntries) ->
         && query.has_link.is_none_or(|has| has == content.has_link());
     let (text, files) = highlighted(query, &content).filter(|_| is_wanted)?;
     let thread = ThreadReply::of(&message.kind, message.target, said).map(|reply| reply.root);
-    let (at, from, is_edited) = (message.at, message.from, edit.is_some());
+    let (at, from, is_edited) = (message.written_at(), message.from, edit.is_some());
     Some(Hit { room, seq, at, from, thread, is_edited, text, files })
 }
 

@@ -193,7 +193,7 @@ fn readable(entry: &Entry, state: EntryState, name: &str) -> Option<String> {
     let text = lines(&text).join("\n    ");
     // Before the colon, where no text can put it.
     let warning = warning(state).map(|warning| format!(" ({warning})")).unwrap_or_default();
-    Some(format!("{} {}{warning}: {text}", local_time(entry.at, "%Y-%m-%d %H:%M"), inline(name)))
+    Some(format!("{} {}{warning}: {text}", local_time(entry.written_at(), "%Y-%m-%d %H:%M"), inline(name)))
 }
 
 /// What is wrong with a message of an encrypted room.

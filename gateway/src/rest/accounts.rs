@@ -1,8 +1,10 @@
 //! Accounts, login sessions, and what each user has chosen for themselves.
 
+mod claims;
 pub(super) mod cookies;
 mod digests;
 mod emails;
+mod exports;
 pub(super) mod new_session;
 mod notifications;
 mod origin;
@@ -21,6 +23,8 @@ pub(super) fn routes() -> Routes {
         .merge(sessions::routes())
         .merge(emails::routes())
         .merge(password_reset::routes())
+        .merge(claims::routes())
+        .merge(exports::routes())
         .merge(digests::routes())
         .merge(preferences::routes())
         .merge(notifications::routes())

@@ -95,6 +95,8 @@ fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
         (
             "/v1/password-reset"
             | "/v1/email-confirmation"
+            | "/v1/account-claim"
+            | "/v1/exports/{token}"
             | "/v1/digest-end/{token}"
             | "/v1/files/{token}/{name}"
             | "/v1/avatars/{avatar}"
@@ -309,7 +311,11 @@ impl Scene {
             ("POST", "/v1/digest-end/{token}") => return None,
             ("PUT", "/v1/email-confirmation") => json!({ "token": "guessed" }),
             ("POST", "/v1/password-reset") => json!({ "name": "owner" }),
-            ("PUT", "/v1/password-reset") => json!({ "token": "guessed", "new_password": PASSWORD }),
+            ("POST", "/v1/account-claim") => json!({ "token": "guessed" }),
+            ("POST", "/v1/me/export") => return None,
+            ("PUT", "/v1/password-reset" | "/v1/account-claim") => {
+                json!({ "token": "guessed", "new_password": PASSWORD })
+            }
             ("PUT", "/v1/me/blocks/{user}") => return None,
             ("PATCH", "/v1/me/preferences") => json!({ "values": { "theme": "dark" } }),
             ("PUT", "/v1/me/status") => json!({ "text": "working" }),

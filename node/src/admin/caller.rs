@@ -25,6 +25,10 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
     if let Some(password) = request.password() {
         *password = NewPassword(ask_password()?);
     }
+    if let Some(path) = request.path() {
+        // The server has another working directory.
+        *path = std::path::absolute(&*path)?;
+    }
     match &request {
         AdminRequest::CopyStore { to } => return copying::run(config, to).await,
         AdminRequest::Backup { file, files } => return backup::back_up(config, file, files.as_deref()).await,
@@ -153,6 +157,10 @@ impl Printer {
                     flame_graph::save(&mut item, drawing)?;
                 }
                 print(&item)
+            }
+            OutputLine::Progress(text) => {
+                telemetry::output::stderr().print(&text);
+                Ok(())
             }
             OutputLine::Done(done) => {
                 self.done = done;

@@ -273,6 +273,17 @@ pub(crate) enum AdminRequest {
     },
     /// Delete stored bytes that belong to no file, and list files whose bytes are missing. Both can be after a restore.
     CleanFiles,
+    /// Import users, rooms and messages from an export of Slack, Mattermost or Rookery. Run it again to continue, or to add what a newer
+    /// export has. Only over the admin socket.
+    Import(ImportArguments),
+    /// Create the links with which people take over their imported accounts. Each is valid once, and for 14 days.
+    ClaimLinks {
+        /// Names or ids of users, whose earlier links end. Default: all unclaimed accounts without a valid link.
+        #[serde(default)]
+        users: Vec<String>,
+    },
+    /// Write users, rooms, messages and files to a zip archive that `import` reads. It has no secrets. Only over the admin socket.
+    Export(ExportArguments),
     /// Copy all data to another database and verify it. No server may use either. If interrupted, run it again to continue.
     CopyStore {
         /// Configuration file with the other database.
@@ -386,7 +397,11 @@ impl AdminRequest {
     pub(crate) fn may_create_database(&self) -> bool {
         matches!(
             self,
-            Self::SetupLink | Self::CreateUser { .. } | Self::CreateInvite { .. } | Self::CreateKey { .. }
+            Self::Import(ImportArguments { dry_run: false, .. })
+                | Self::SetupLink
+                | Self::CreateUser { .. }
+                | Self::CreateInvite { .. }
+                | Self::CreateKey { .. }
         )
     }
 
@@ -404,9 +419,65 @@ impl AdminRequest {
     }
 
     /// Whether the command is only allowed over the admin socket: profiling slows the server down and reveals its internals.
+    /// Import and export name the server's files.
     pub(crate) fn is_local(&self) -> bool {
-        matches!(self, Self::Profile { .. })
+        matches!(self, Self::Profile { .. } | Self::Import(_) | Self::Export(_))
     }
+
+    /// The path that the server opens for the command.
+    pub(crate) fn path(&mut self) -> Option<&mut PathBuf> {
+        match self {
+            Self::Import(ImportArguments { path, .. }) | Self::Export(ExportArguments { file: path, .. }) => {
+                Some(path)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// What to import, and how.
+#[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ImportArguments {
+    /// A zip archive, a folder or a file of JSON Lines. The server has to be able to read it.
+    pub(crate) path: PathBuf,
+    /// Change nothing, and report what would happen.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Download the files of which the archive has only URLs, as Slack's does.
+    #[arg(long)]
+    pub(crate) fetch_files: bool,
+    /// Give a user of the archive an existing account, each by name or id. Can be repeated.
+    #[arg(long, value_name = "THEIRS=OURS", value_parser = pair)]
+    pub(crate) map: Vec<(String, String)>,
+    /// Make public rooms private, so that only their members can read them.
+    #[arg(long)]
+    pub(crate) private: bool,
+    /// A name for the system that the archive comes from. Imports with the same name continue each other, so give each Mattermost
+    /// server its own. Default: "slack", "mattermost", or the name in the archive.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) source: Option<String>,
+}
+
+fn pair(text: &str) -> Result<(String, String), &'static str> {
+    let (theirs, ours) = text.rsplit_once('=').ok_or("expected THEIRS=OURS")?;
+    Ok((theirs.trim().to_owned(), ours.trim().to_owned()))
+}
+
+/// What to export. Default: the whole server.
+#[derive(Debug, Clone, Args, Serialize, Deserialize)]
+pub(crate) struct ExportArguments {
+    /// File to create. It must not exist, and the server has to be able to write there.
+    pub(crate) file: PathBuf,
+    /// Only the room with this id.
+    #[arg(long, group = "scope")]
+    pub(crate) room: Option<RoomId>,
+    /// Only the users and rooms of the backend with this name.
+    #[arg(long, group = "scope")]
+    pub(crate) backend: Option<String>,
+    /// Only the profile, messages and files of the user with this name or id.
+    #[arg(long, group = "scope")]
+    pub(crate) user: Option<String>,
 }
 
 /// The database that a restore replaces.
@@ -459,6 +530,8 @@ impl fmt::Debug for NewPassword {
 pub(crate) enum OutputLine {
     /// A result.
     Item(Value),
+    /// How far a long command is, for people.
+    Progress(String),
     /// The end: the command succeeded.
     Done(bool),
     /// The end: the command failed with this message.

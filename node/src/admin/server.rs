@@ -47,7 +47,7 @@ use crate::{
 const CONNECTIONS: usize = 16;
 /// Maximum size of a request.
 const REQUEST_BYTES: usize = 64 * 1024;
-/// Time limit of a connection, long enough for the export of a large room.
+/// Time limit of a TCP connection, long enough for the export of a large room. The socket has none, because an import can take hours.
 const CONNECTION: Duration = Duration::from_secs(600);
 /// Time limit for the headers of a request, and for its body.
 const REQUEST: Duration = Duration::from_secs(5);
@@ -171,9 +171,10 @@ impl AdminServer {
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(REQUEST).keep_alive(false);
         let mut connection = std::pin::pin!(http.serve_connection(TokioIo::new(stream), service));
+        let limit = if matches!(access, Access::Full) { Duration::MAX } else { CONNECTION };
         // Errors on the connection are ignored: the client sees them.
         tokio::select! {
-            _ = timeout(CONNECTION, connection.as_mut()) => {}
+            _ = timeout(limit, connection.as_mut()) => {}
             () = self.stop.cancelled() => {
                 connection.as_mut().graceful_shutdown();
                 let _ = timeout(LAST, connection).await;

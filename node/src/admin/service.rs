@@ -181,6 +181,9 @@ impl AdminService {
             AdminRequest::CopyStore { .. } | AdminRequest::Backup { .. } | AdminRequest::Restore { .. } => {
                 bail!("this command opens the database itself: run it with `rookery admin`")
             }
+            AdminRequest::Import(arguments) => self.import_archive(arguments, output).await,
+            AdminRequest::ClaimLinks { users } => self.claim_links(&users, output).await,
+            AdminRequest::Export(arguments) => self.export_archive(arguments, output).await,
             AdminRequest::Files { limit } => self.files(limit, output).await,
             AdminRequest::ExpireSessions { .. } => bail!("stop all servers, and use --offline"),
             AdminRequest::CleanFiles => self.clean_files(output).await,

@@ -15,6 +15,7 @@
 //! * [`backup`]: a copy of a server in use, and a server from that copy; [`manual`]: the commands for that, as they are documented;
 //! * [`revocations`]: what a restore repeats although the backup shows no difference in an account or a member;
 //! * [`copy_store`]: moving from SQLite into a database;
+//! * [`import`]: history moves in and out;
 //! * [`files`]: people upload, open and delete files;
 //! * [`push`]: notifications for people who are not connected;
 //! * [`encrypted_rooms`]: what the server has of them, and what they outlast;
@@ -48,6 +49,7 @@ mod encrypted_clients;
 mod encrypted_rooms;
 mod erased_names;
 mod files;
+mod import;
 mod invalid_input;
 mod lifecycle;
 mod mail;

@@ -11,6 +11,7 @@
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
 //! * [`mass_return`]: everybody connects at once;
 //! * [`upgrade`]: operators update from a release to this build and back;
+//! * [`import`]: history moves in while nodes fail;
 //! * [`files`]: people upload files while a node fails;
 //! * [`administration`]: what an administrator does on one server holds on the others; [`many_people`]: their lists with many accounts;
 //! * [`single_sign_on`]: an identity provider;
@@ -44,6 +45,7 @@ mod database_cuts;
 mod diagnostics;
 mod failover;
 mod files;
+mod import;
 mod many_people;
 mod mass_return;
 mod message_hook;

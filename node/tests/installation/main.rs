@@ -12,6 +12,7 @@
 //! * [`installation`]: the server and requests to it; [`accounts`]: its users; [`receivers`]: the services that it calls;
 //! * [`features`], [`encrypted`]: what is stored to stay; [`subjects`]: what is stored to be removed;
 //! * [`operator`]: backups, restores and moves; [`storage`], [`cql`]: direct access to databases and files;
+//! * [`archives`]: export and import;
 //! * the checks: [`views`], [`probes`], [`work`], [`feed`], [`leftovers`] and [`coverage`]; [`violations`]: their results.
 //!
 //! [`lost_access`] is a test of its own, which shares the installation's parts.
@@ -19,6 +20,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod accounts;
+mod archives;
 mod coverage;
 mod cql;
 mod encrypted;

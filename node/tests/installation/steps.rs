@@ -28,6 +28,8 @@ pub(crate) enum Step {
     Restore {
         repeats_removals: bool,
     },
+    /// Imports an archive, exports everything, and imports that into a new server.
+    ExportAndImport,
     /// Moves to the other kind of database.
     Move,
 }
@@ -48,12 +50,14 @@ pub(crate) const SHORT_PLAN: &[Round] = &[
     &[Step::Restart],
     &[RESTORE_WITH_REMOVALS],
     &[Step::PurgeRooms, Step::CleanFiles],
+    &[Step::ExportAndImport],
     &[Step::Move],
     &[Step::BackUp, RESTORE],
     &[Step::Create],
     &[Step::Restart, Step::BackUp, REMOVE_ALL],
     &[RESTORE_WITH_REMOVALS],
     &[Step::Retain, Step::PurgeRooms, Step::CleanFiles],
+    &[Step::ExportAndImport],
     &[Step::Move],
 ];
 
@@ -102,6 +106,7 @@ pub(crate) async fn run(seed: u64, engine: Engine, plan: &[Round]) -> Installati
     let mut site = Installation::start(seed, engine, keyspaces_needed(engine, plan), SETTINGS).await;
     site.violations.begin_step(format!("seed {seed}, setup on {engine:?}"));
     features::use_all(&mut site).await;
+    site.import_history().await;
     site.accept_views().await;
     site.work(false).await;
     for (number, &round) in plan.iter().enumerate() {
@@ -152,6 +157,7 @@ impl Installation {
                 self.work(false).await;
             }
             Step::Restore { repeats_removals } => return self.restore(repeats_removals).await,
+            Step::ExportAndImport => self.export_and_import(),
             Step::Move => self.move_store().await,
         }
         Vec::new()

@@ -17,6 +17,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-outbound", &["rookery-credentials"]),
     ("rookery-identity", &["rookery-outbound"]),
     ("rookery-cards", &["rookery-protocol"]),
+    ("rookery-archive", &["rookery-protocol", "rookery-cards"]),
     ("rookery-encryption", &["rookery-protocol"]),
     ("rookery-encryption-wasm", &["rookery-protocol", "rookery-encryption", "rookery-pictures"]),
     ("rookery-profiler", &[]),
@@ -39,6 +40,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "rookery-operations",
         &[
+            "rookery-archive",
             "rookery-protocol",
             "rookery-cards",
             "rookery-credentials",
@@ -82,6 +84,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "rookery",
         &[
+            "rookery-archive",
             "rookery-protocol",
             "rookery-telemetry",
             "rookery-credentials",
@@ -104,7 +107,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
 
 /// Who alone may use a library; a name that ends in `*` stands for all that begin so.
 const SOLE_OWNERS: &[(&str, &[&str])] = &[
-    ("rusqlite", &["rookery-store", "rookery-search", "rookery-load", "rookery-chaos"]),
+    ("rusqlite", &["rookery-archive", "rookery-store", "rookery-search", "rookery-load", "rookery-chaos"]),
     ("scylla", &["rookery-store", "rookery-chaos"]),
     ("ractor", &["rookery-actors", "rookery-cluster"]),
     ("ractor_cluster", &["rookery-cluster"]),

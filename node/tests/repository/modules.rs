@@ -11,6 +11,7 @@ use std::{
 const CRATES: &[&str] = &[
     "actors",
     "cluster",
+    "crates/archive",
     "crates/cards",
     "crates/credentials",
     "crates/files",

@@ -4,7 +4,7 @@
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
 //! * [`administrators`]: administrators of the server; [`sign_in`]: an identity provider, and an authenticator app;
 //! * [`browser`]: the requests and frames of the web client; [`busy_user`]: a user with many rooms and threads;
-//! * [`uploads`]: files over connections that break;
+//! * [`uploads`]: files over connections that break; [`imports`]: archives, and what users see of them;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers; [`manual`]: the commands of the manual;
 //! * [`windows_text`]: files of Windows editors.
@@ -13,6 +13,7 @@ pub(crate) mod administrators;
 pub(crate) mod browser;
 pub(crate) mod busy_user;
 mod clients;
+pub(crate) mod imports;
 pub(crate) mod keys;
 pub(crate) mod manual;
 pub(crate) mod programs;

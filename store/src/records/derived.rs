@@ -174,9 +174,9 @@ pub struct Participants {
 }
 
 impl Participants {
-    /// Those of a row, if it is a reply in a thread.
+    /// Those of a row, if it is a reply in a thread. An imported reply moves no read mark, and makes nobody follow.
     pub fn of(row: &Row) -> Option<Self> {
-        let ThreadEntry { root, seq } = ThreadEntry::of(row)?;
+        let ThreadEntry { root, seq } = ThreadEntry::of(row).filter(|_| !row.is_imported())?;
         let mentioned = Mentions::of(&row.kind, row.body.as_ref()?).unwrap_or_default().users;
         Some(Self { root, seq, at: row.at, author: row.from, mentioned })
     }

@@ -50,7 +50,7 @@ pub struct InboxRecord {
 impl InboxUpdate {
     /// That of a row; `None` if it concerns nobody in particular. The replies of a thread are listed with their thread.
     pub fn of(row: &Row) -> Option<Self> {
-        let body = row.body.as_ref()?;
+        let body = row.body.as_ref().filter(|_| !row.is_imported())?;
         let users = Mentions::of(&row.kind, body).unwrap_or_default().users;
         let is_answer = matches!(row.kind, Kind::Reply | Kind::Reaction)
             && ThreadReply::of(&row.kind, row.target, body).is_none();

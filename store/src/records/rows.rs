@@ -16,7 +16,8 @@ pub struct Row {
     pub epoch: u64,
     /// The writer that `n` belongs to.
     pub writer: WriterId,
-    /// The writer's counter, from 1 without gaps. Entries created by the server have the nil writer and `n` 0.
+    /// The writer's counter, from 1 without gaps. Entries created by the server have the nil writer and `n` 0. An imported entry has
+    /// `n` 0, and its idempotency key as its writer.
     pub n: u64,
     /// The user who sent it or caused it.
     pub from: UserId,
@@ -49,19 +50,22 @@ impl Row {
 
     /// Whom it mentions in the room. Who is mentioned in a thread follows that.
     pub fn mentions(&self) -> Option<Mentions> {
-        Mentions::of(&self.kind, self.body.as_ref()?).filter(|_| self.is_room_message())
+        Mentions::of(&self.kind, self.body.as_ref()?).filter(|_| self.is_counted())
     }
 
-    fn is_room_message(&self) -> bool {
-        ThreadReply::is_room_message(&self.kind, self.target, self.body.as_ref())
+    /// Whether an import has added it. Unlike the mark in its body, this outlasts deletion and erasure.
+    pub fn is_imported(&self) -> bool {
+        self.n == 0 && self.writer != WriterId::default()
+    }
+
+    /// Whether it counts among the room's unread messages.
+    fn is_counted(&self) -> bool {
+        !self.is_imported() && ThreadReply::is_room_message(&self.kind, self.target, self.body.as_ref())
     }
 
     pub(crate) fn own_counts(&self) -> MessageCounts {
         let is_room_mention = self.mentions().is_some_and(|mentions| mentions.room);
-        MessageCounts {
-            messages: u64::from(self.is_room_message()),
-            room_mentions: u64::from(is_room_mention),
-        }
+        MessageCounts { messages: u64::from(self.is_counted()), room_mentions: u64::from(is_room_mention) }
     }
 
     /// The messages up to this row.
@@ -116,7 +120,7 @@ impl Row {
     /// they were. A reply without its body may have been in a thread.
     pub fn author_mark(&self) -> Option<AuthorMark> {
         let is_known = self.counts.is_some() && (self.body.is_some() || self.kind == Kind::Message);
-        (is_known && marks_read(&self.kind, self.target, self.body.as_ref()))
+        (is_known && !self.is_imported() && marks_read(&self.kind, self.target, self.body.as_ref()))
             .then_some(AuthorMark { user: self.from, seq: self.seq })
     }
 

@@ -370,9 +370,9 @@ type UnflushedRow = (i64, RoomId, LastAppend, Option<WriterMark>, Option<AuthorM
 /// Rows in the buffer's table that are not in their rooms' logs yet, in the order of their append.
 fn unflushed_rows(db: &Connection) -> Result<Vec<UnflushedRow>, SqliteError> {
     const _: () = assert!(BUCKET_ROWS == 4096, "the query has it in its text");
-    // Replies in threads are not buffered, so kind and counts are enough for what `Row::author_mark` decides.
+    // Replies in threads are not buffered, so kind, counter and counts are enough for what `Row::author_mark` decides.
     let mut query = db.prepare_cached(
-        "SELECT id, room, seq, write_id, dev_upto, writer, n, sender, kind IN ('message', 'reply') AND messages NOT NULL
+        "SELECT id, room, seq, write_id, dev_upto, writer, n, sender, kind IN ('message', 'reply') AND n > 0 AND messages NOT NULL
          FROM arrival WHERE seq >
              (SELECT last_seq FROM room_bucket AS known WHERE known.room = arrival.room AND bucket = (seq - 1) / 4096)
          ORDER BY id",

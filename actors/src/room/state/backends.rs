@@ -36,6 +36,7 @@ impl RoomState {
         match verdict {
             Verdict::Accept => first.hook = HookState::Passed,
             Verdict::Replace(body) => {
+                let body = protocol::imported::without_mark(&body).unwrap_or(body);
                 first.hook = HookState::Replaced(Box::new(mem::replace(&mut first.entry.body, body)))
             }
             Verdict::Refuse(refusal) => {

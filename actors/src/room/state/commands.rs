@@ -42,6 +42,17 @@ impl RoomState {
             };
             return self.answer(RoomOutput::AnswerCommand { to: reply, result }, out);
         }
+        let change = self.begin_record(&new, now);
+        self.enqueue_room(new.by, &change, now, TraceContext::NONE);
+        self.enqueue_member(new.by, &joined(new.by, Role::Owner), now, TraceContext::NONE);
+        if let Some(peer) = new.peer {
+            self.enqueue_member(new.by, &joined(peer, Role::Member), now, TraceContext::NONE);
+        }
+        self.respond_when_durable(reply);
+    }
+
+    /// Sets the record of a new room, and returns its first entry.
+    pub(super) fn begin_record(&mut self, new: &NewRoom, now: Millis) -> RoomChange {
         self.record = Some(RoomRecord {
             room: self.id,
             visibility: new.visibility,
@@ -61,7 +72,7 @@ impl RoomState {
             encryption: None,
         });
         let named = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        let change = RoomChange {
+        RoomChange {
             created: true,
             name: named(&new.name),
             topic: named(&new.topic),
@@ -69,13 +80,7 @@ impl RoomState {
             history: Some(new.history),
             durability: Some(new.durability),
             ..RoomChange::default()
-        };
-        self.enqueue_room(new.by, &change, now, TraceContext::NONE);
-        self.enqueue_member(new.by, &joined(new.by, Role::Owner), now, TraceContext::NONE);
-        if let Some(peer) = new.peer {
-            self.enqueue_member(new.by, &joined(peer, Role::Member), now, TraceContext::NONE);
         }
-        self.respond_when_durable(reply);
     }
 
     pub(super) fn command(

@@ -154,8 +154,11 @@ impl RoomState {
         if !ThreadReply::is_room_message(kind, *target, Some(body)) {
             return;
         }
-        self.counts.messages += 1;
         self.last_message = LastMessage::At { seq: waiting.seq, writer: *writer, n: *n };
+        if *n == 0 {
+            return; // imported
+        }
+        self.counts.messages += 1;
         if let Some(mentions) = Mentions::of(kind, body) {
             self.counts.room_mentions += u64::from(mentions.room);
             delivery.mentioned.extend(mentions.by_name(*user).map(|mentioned| (mentioned, waiting.seq)));
@@ -166,7 +169,8 @@ impl RoomState {
     fn note_deleted(&self, target: Seq, deletions: &mut Deletions) {
         match self.recent_entries.get(target).map(|entry| (entry, &entry.body)) {
             Some((entry, Some(body))) => {
-                if ThreadReply::is_room_message(&entry.kind, entry.target, Some(body)) {
+                if ThreadReply::is_room_message(&entry.kind, entry.target, Some(body)) && !entry.is_imported()
+                {
                     let is_room_mention = Mentions::of(&entry.kind, body).is_some_and(|whom| whom.room);
                     deletions.messages.push((target, is_room_mention));
                 }

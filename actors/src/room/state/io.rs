@@ -16,6 +16,7 @@ use telemetry::{Span, TraceContext};
 
 use crate::{
     admission::AdmissionPermit,
+    imported::{ImportBatch, ImportedContent},
     message_hooks::Verdict,
     messages::{
         AdmittedSession, BotOwners, CommandResponder, Delivery, NewEntry, NewRoom, OpenAttempt,
@@ -31,6 +32,21 @@ pub(crate) struct ErasedPart {
     pub(crate) rows: Erased,
     /// Only in a group conversation with erased people.
     pub(crate) names: Option<Box<GroupNames>>,
+}
+
+/// A batch of an import. It is answered like a send, with the position of its last entry.
+#[derive(Debug)]
+pub(crate) struct ImportCall {
+    pub(crate) batch: ImportBatch,
+    pub(crate) reply: ReplyTo,
+    pub(crate) permit: Option<AdmissionPermit>,
+}
+
+impl ImportCall {
+    pub(super) fn refused(self, refusal: Refusal) -> RoomOutput {
+        let Self { reply: to, permit, .. } = self;
+        RoomOutput::Refuse { to, writer: WriterId::default(), n: 0, refusal, span: Span::NONE, permit }
+    }
 }
 
 /// An input: a request, or an answer of the store.
@@ -62,6 +78,8 @@ pub(crate) enum RoomInput {
     Recent(RecentRequest),
     /// A request about a streamed message.
     Streamed(Box<StreamedCall>),
+    /// An import adds entries.
+    Import(Box<ImportCall>),
     /// The append that was requested may start now.
     AppendPermitted,
     /// Apply the retention policy. Without `reply`, the room itself looks whether something is due.
@@ -113,7 +131,14 @@ impl RoomInput {
 
     /// Whether it may create the room.
     pub(crate) fn creates(&self) -> bool {
-        matches!(self, Self::Create { .. })
+        match self {
+            Self::Import(call) => call
+                .batch
+                .entries
+                .first()
+                .is_some_and(|first| matches!(first.content, ImportedContent::Room(_))),
+            other => matches!(other, Self::Create { .. }),
+        }
     }
 
     /// Whether it is a request; otherwise it is an answer to the room.
@@ -125,6 +150,7 @@ impl RoomInput {
             | Self::Create { .. }
             | Self::Recent(_)
             | Self::Streamed(_)
+            | Self::Import(_)
             | Self::Retain { reply: Some(_) }
             | Self::Erase { .. } => true,
             Self::WriterLoaded { .. }

@@ -4,6 +4,7 @@ use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, UserId, WriterId,
     entry::{Durability, Role},
     files::{MAX_FILES, has_too_many_files},
+    imported::without_mark,
     limits,
     mentions::{self, Mentions},
     moderation::{self, Permitted},
@@ -36,6 +37,9 @@ impl RoomState {
         if send.entry.kind == Kind::Deletion {
             // Released clients may send something; it would outlive what is deleted.
             send.entry.body = Body::empty();
+        } else if let Some(body) = without_mark(&send.entry.body) {
+            // Not refused, because a client may copy all fields of a message that it edits or forwards.
+            send.entry.body = body;
         }
         if let Some(parked) = self.parked.get_mut(&send.entry.writer) {
             if parked.sends.len() < MAX_PARKED {
@@ -338,11 +342,16 @@ impl RoomState {
         (asked.0 == seq).then_some(asked.1)
     }
 
+    /// To be called before the deletion is queued.
+    pub(super) fn note_accepted_deletion(&mut self, deleted: Option<Seq>) {
+        let asked = self.parked.values_mut().filter_map(|parked| parked.asked.as_mut());
+        asked.for_each(|(target, is_deleted)| *is_deleted |= Some(*target) == deleted);
+        self.last_deletion_seq = self.last_seq + 1;
+    }
+
     pub(super) fn enqueue(&mut self, send: SendRequest, now: Millis) {
         if send.entry.kind == Kind::Deletion {
-            let asked = self.parked.values_mut().filter_map(|parked| parked.asked.as_mut());
-            asked.for_each(|(target, is_deleted)| *is_deleted |= Some(*target) == send.entry.target);
-            self.last_deletion_seq = self.last_seq + 1;
+            self.note_accepted_deletion(send.entry.target);
         }
         self.last_seq += 1;
         if self.durability() == Durability::Durable {

@@ -75,6 +75,9 @@ impl RoomState {
                 )
             })?;
         self.check(&send, now.wall)?;
+        if protocol::imported::without_mark(&send.entry.body).is_some() {
+            return Err(Refusal::new(ErrorCode::Forbidden, "only the server can write `imported`"));
+        }
         if !self.is_unfinished(message.writer) {
             let counted = counts.add(self.owner_of_account(message.account));
             self.check_unfinished_count(&counted)?;

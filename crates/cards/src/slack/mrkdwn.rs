@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// How much of a text is converted. No entry holds more, even if escapes make up most of it.
-const TEXT_BYTES: usize = 4 * BODY_BYTES;
+pub(super) const TEXT_BYTES: usize = 4 * BODY_BYTES;
 const FENCE: &str = "```";
 const ENTITIES: [(&str, char); 3] = [("&amp;", '&'), ("&lt;", '<'), ("&gt;", '>')];
 

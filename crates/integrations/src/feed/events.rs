@@ -23,6 +23,9 @@ use super::{CONCURRENT, event::FeedEvent, recipients::Search};
 const BATCH_EVENTS: usize = 100;
 /// Or after the event that passes so many bytes. Web frameworks often accept only 100 kB.
 const BATCH_BYTES: usize = 64 * 1024;
+/// What an imported entry counts as: a batch passes over about 4,000 of them.
+const SKIPPED_BYTES: usize = 16;
+
 /// Some events of a feed.
 #[derive(Debug, Serialize)]
 pub struct FeedBatch {
@@ -192,7 +195,12 @@ impl<'a> EventReader<'a> {
             }
             for entry in entries {
                 after = if item.unread_by.is_some() { item.upto } else { entry.seq };
-                self.add(item, entry).await?;
+                if entry.is_imported() {
+                    // It is no event, but counts, so that a batch ends in bounded time.
+                    self.bytes += SKIPPED_BYTES;
+                } else {
+                    self.add(item, entry).await?;
+                }
                 if self.is_full() {
                     break;
                 }

@@ -191,7 +191,7 @@ async fn read_unchecked(log: Readable<'_>, feed: &FeedRoom, until: Millis) -> Re
         after = last.seq;
         let counts =
             |entry: &Entry| (entry.kind.is_message() && entry.body.is_some()) || assigned_by(entry).is_some();
-        for entry in entries.into_iter().filter(counts) {
+        for entry in entries.into_iter().filter(|entry| counts(entry) && !entry.is_imported()) {
             if entry.at > until {
                 return Ok(Unchecked { waiting: Some(entry), ..found });
             }

@@ -41,7 +41,7 @@ pub(super) fn events(hook: &OutgoingHook, entries: &[Entry], roots: &[Row]) -> V
         let data = json!({ "room": hook.room, "after": hook.after, "upto": upto });
         Event { id, seq: upto, body: envelope("gap", first.at, &data) }
     });
-    let wanted = entries.iter().filter(|entry| hook.events.contains(&entry.kind));
+    let wanted = entries.iter().filter(|entry| hook.events.contains(&entry.kind) && !entry.is_imported());
     gap.into_iter().chain(wanted.filter_map(|entry| event(hook, entry, roots))).collect()
 }
 

@@ -160,6 +160,7 @@ impl Operations {
         self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::Disabled).await?;
         self.require_reauthentication(user).await?;
         self.delete_reset_link(user).await?;
+        self.revoke_claim_link(user).await?;
         self.revoke_issued(user).await
     }
 

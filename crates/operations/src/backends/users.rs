@@ -120,7 +120,7 @@ impl Operations {
     }
 
     /// The account of a user, which is created if it is new. `None` if it is erased.
-    pub(super) async fn create_user(
+    pub(crate) async fn create_user(
         &self,
         backend: &Backend,
         id: &ExternalId,
@@ -208,7 +208,7 @@ impl Operations {
 }
 
 impl Validator {
-    pub(super) fn picture(&mut self, url: &str) {
+    pub(crate) fn picture(&mut self, url: &str) {
         let is_url = ["https://", "http://"].iter().any(|scheme| url.starts_with(scheme));
         self.require(url.is_empty() || is_url, "picture", "must begin with https:// or http://");
         self.require(url.len() <= PICTURE_BYTES, "picture", "must have at most 2,000 bytes");

@@ -168,7 +168,7 @@ impl Operations {
         Ok(self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?)
     }
 
-    async fn erase_in_room(&self, room: RoomId, user: UserId) -> Result<Erased, Error> {
+    pub(crate) async fn erase_in_room(&self, room: RoomId, user: UserId) -> Result<Erased, Error> {
         let erased = self.rooms.erase(room, user).await?;
         // Also for entries that were erased before, because the index may not have been told.
         self.remove_from_index(Forget::Author(room, user)).await.map(|()| erased)

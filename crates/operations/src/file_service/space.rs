@@ -66,12 +66,7 @@ impl FileService {
     /// Stores the record of a new file, unless it exceeds a limit. It counts while the limits are checked, so several at once
     /// can't exceed one together.
     pub(super) async fn create(&self, new: &FileRecord) -> Result<(), FileServiceError> {
-        let limit = self.settings.file_bytes;
-        let largest = if new.is_encrypted() { file_format::max_file_bytes(limit) } else { limit };
-        if new.purpose == FilePurpose::Message && new.size > largest {
-            let most = limit_name(limit);
-            return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
-        }
+        self.check_size(new)?;
         let holder = quota_holder(&*self.store, new.user).await?;
         self.new_files.take(&holder)?;
         self.store.create_file(new, new.created_at + UNUSED).await?;
@@ -79,6 +74,27 @@ impl FileService {
         if new.purpose == FilePurpose::UserAvatar {
             return Ok(());
         }
+        self.keep_if_it_fits(new, holder).await
+    }
+
+    /// The same without the limit on the rate. Counting reads all of a user's files, so it is skipped unless there is a quota.
+    pub(super) async fn create_imported(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+        self.check_size(new)?;
+        self.store.create_file(new, new.created_at + UNUSED).await?;
+        if self.settings.user_bytes.is_some() { self.keep_if_it_fits(new, new.user).await } else { Ok(()) }
+    }
+
+    fn check_size(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+        let limit = self.settings.file_bytes;
+        let largest = if new.is_encrypted() { file_format::max_file_bytes(limit) } else { limit };
+        if new.purpose == FilePurpose::Message && new.size > largest {
+            let most = limit_name(limit);
+            return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
+        }
+        Ok(())
+    }
+
+    async fn keep_if_it_fits(&self, new: &FileRecord, holder: UserId) -> Result<(), FileServiceError> {
         let checked = self.require_space(new, holder).await;
         if checked.is_err() {
             self.store.delete_file(new).await?;

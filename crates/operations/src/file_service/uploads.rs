@@ -8,10 +8,13 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use files::{FileError, FinishedFile};
-use futures_util::{Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use protocol::{FileId, Millis, RoomId, UserId};
 use store::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::{
+    io::AsyncReadExt,
+    time::{Instant, MissedTickBehavior, interval, sleep},
+};
 
 use super::{FileService, FileServiceError, key_of, transfers, upload_of};
 
@@ -25,6 +28,8 @@ const ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(500);
 /// The shortest and the longest pause between two looks at an upload that is being processed.
 const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
+/// Bytes of an imported file that are read at once.
+const CHUNK_BYTES: usize = 256 * 1024;
 
 impl FileService {
     /// Begins an upload. Its length counts for its user from now on. An empty name marks it as encrypted.
@@ -38,6 +43,27 @@ impl FileService {
         let upload = FileRecord { name, ..self.new_record(FilePurpose::Message, room, user, length) };
         self.create(&upload).await?;
         Ok(upload)
+    }
+
+    /// Stores and processes a file of an import. Only the rate of new files is not limited.
+    pub(crate) async fn import(
+        &self,
+        room: RoomId,
+        user: UserId,
+        name: String,
+        size: u64,
+        content: tokio::fs::File,
+    ) -> Result<Option<FileRecord>, FileServiceError> {
+        let upload = FileRecord { name, ..self.new_record(FilePurpose::Message, room, user, size) };
+        self.create_imported(&upload).await?;
+        let chunks = stream::try_unfold(content, async |mut content| {
+            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+            content.read_buf(&mut chunk).await.map(|read| (read > 0).then(|| (Bytes::from(chunk), content)))
+        });
+        let file = upload.file;
+        self.storage.receive(upload_of(file), 0, size, chunks).await?;
+        self.claim_and_finish(upload).await?;
+        Ok(self.file(file).await?)
     }
 
     /// The record of a file whose bytes are still to come.

@@ -23,6 +23,11 @@ impl Record for OwnArchival {
 }
 
 impl Operations {
+    /// Lets the administrators of a room undo the archival that an import is about to make.
+    pub(crate) async fn allow_unarchiving(&self, room: RoomId) -> Result<(), Error> {
+        Ok(self.records().create(&OwnArchival { room }).await.map(drop)?)
+    }
+
     /// Makes a room read-only or writable again, for a caller whose right to do so has been checked.
     pub async fn archive_as_member(
         &self,

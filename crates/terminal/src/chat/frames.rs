@@ -136,7 +136,9 @@ impl ChatState {
         }
         let known = self.timelines.get(&id).and_then(|timeline| timeline.get(target));
         match known.and_then(|entry| Some((entry, entry.body.as_ref()?))) {
-            Some((entry, body)) if entry.from != self.me && is_shown_in_room(entry) => {
+            Some((entry, body))
+                if entry.from != self.me && is_shown_in_room(entry) && !entry.is_imported() =>
+            {
                 let mentions = Mentions::of(&entry.kind, body).unwrap_or_default();
                 let is_mentioned = mentions.room || mentions.users.contains(&self.me);
                 room.unread -= 1;
@@ -162,7 +164,7 @@ impl ChatState {
             return;
         }
         room.last = Some(entry.clone());
-        let Some(body) = &entry.body else { return };
+        let Some(body) = entry.body.as_ref().filter(|_| !entry.is_imported()) else { return };
         let mentions = Mentions::of(&entry.kind, body).unwrap_or_default();
         let is_mentioned = mentions.room || mentions.users.contains(&me);
         if is_shown_in_room(entry) {

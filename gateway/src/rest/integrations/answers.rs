@@ -95,7 +95,7 @@ async fn advance(
 }
 
 /// Answer an entry of a durable room, once. If you have answered it before, with any content and from any process, this succeeds
-/// and stores nothing. Repeat it after `unknown` and after transient errors.
+/// and stores nothing. So does an answer to an imported entry. Repeat it after `unknown` and after transient errors.
 #[utoipa::path(put, path = "/v1/rooms/{room}/entries/{seq}/answer", tag = "bots", operation_id = "answer_entry",
     params(("room" = String, Path), ("seq" = u64, Path)), request_body = AnswerRequest,
     responses((status = 200, body = StoredAnswer)))]
@@ -113,6 +113,11 @@ async fn answer(
     }
     let body = sendable_body(&kind, request.body)?;
     require_durable(Some(&access.room))?;
+    // Bots on released SDKs take imported messages for new ones.
+    let question = rest.store.rows_at(room, &[seq.clamp(1, protocol::limits::MAX_COUNTER)].into()).await?;
+    if question.iter().any(store::log::Row::is_imported) {
+        return Ok(Answer(StoredAnswer { seq: None }));
+    }
     let writer = at_least(&rest, room, user, 0).await?.writer_of_answer(seq);
     let target = match ThreadReply::of(&kind, Some(seq), &body) {
         Some(_) => Some(root_of(&rest, room, user, seq).await?),

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
     bots::Scope,
+    log::Row,
     paging::MAX_EXAMINED,
     readable::Readable,
     reader::ReadAs,
@@ -264,19 +265,32 @@ async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<S
     let replies = threads::without_deleted(store, room, replies).await?;
     let is_new = |reply: &&ThreadEntry| marks.get(&reply.root).is_some_and(|read| reply.seq > *read);
     let first_new = replies.iter().filter(is_new).map(|reply| reply.seq).min();
-    let erased = match first_new {
+    let mut never_unread = match first_new {
         Some(seq) => erased::after(store, room, seq - 1).await?,
         None => BTreeSet::new(),
     };
     let threads: Vec<&[ThreadEntry]> = replies.chunk_by(|one, next| one.root == next.root).collect();
-    let lasts: Vec<Seq> = threads.iter().filter_map(|thread| Some(thread.last()?.seq)).collect();
-    let times: HashMap<Seq, Millis> =
-        readable.rows(&lasts).await?.iter().map(|row| (row.seq, row.at)).collect();
+    // Only an imported thread can have imported replies, so its root says whether the replies before the last have to be read.
+    let earlier: Vec<&ThreadEntry> =
+        threads.iter().flat_map(|thread| thread.iter().rev().skip(1)).filter(is_new).collect();
+    let lasts = threads.iter().filter_map(|thread| Some(thread.last()?.seq));
+    let rows = readable.rows(&Vec::from_iter(lasts.chain(earlier.iter().map(|reply| reply.root)))).await?;
+    let imported =
+        |rows: &[Row]| BTreeSet::from_iter(rows.iter().filter(|row| row.is_imported()).map(|row| row.seq));
+    let known = imported(&rows);
+    let unclear =
+        Vec::from_iter(earlier.iter().filter(|reply| known.contains(&reply.root)).map(|reply| reply.seq));
+    for seqs in unclear.chunks(LISTED) {
+        never_unread.extend(imported(&readable.rows(seqs).await?));
+    }
+    never_unread.extend(known);
+    let times: HashMap<Seq, Millis> = rows.iter().map(|row| (row.seq, row.at)).collect();
     let summary = |thread: &[ThreadEntry]| {
         let ThreadEntry { root, seq: last } = *thread.last()?;
         let read = *marks.get(&root)?;
         let unread =
-            thread.iter().filter(|reply| reply.seq > read && !erased.contains(&reply.seq)).count() as u64;
+            thread.iter().filter(|reply| reply.seq > read && !never_unread.contains(&reply.seq)).count()
+                as u64;
         let place = Place { is_read: unread == 0, last_at: Reverse(*times.get(&last)?), room, root };
         Some(Summary { readable, place, replies: thread.len() as u64, unread, last, read })
     };

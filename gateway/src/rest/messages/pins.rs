@@ -23,7 +23,7 @@ use crate::rest::{
 };
 
 /// The maximum number of pinned messages in a room.
-const MOST: usize = 50;
+const MOST: usize = store::pins::MAX_PINS;
 /// How often a change is tried when others change the list at the same time.
 const ATTEMPTS: usize = 5;
 

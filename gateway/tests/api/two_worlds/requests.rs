@@ -43,6 +43,7 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         | "/v1/tickets"
         | "/v1/me/password"
         | "/v1/password-reset"
+        | "/v1/account-claim"
         | "/v1/email-confirmation" => "is about signing in",
         path if ["/v1/sessions", "/v1/device-codes", "/second-factor", "/sso/"]
             .iter()
@@ -70,6 +71,7 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         {
             "changes the caller's own settings"
         }
+        "/v1/me/export" | "/v1/exports/{token}" => "has only the caller's own messages",
         "/v1/rooms" if route.method == Method::POST => "answers with the new room alone",
         path if path.starts_with("/v1/me/keys") || path.contains("}/group") => {
             "is about keys, and reads no message"

@@ -67,6 +67,8 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         Kind::Administration => &[Holding::AdministratorRole],
         Kind::InviteDetails => &[Holding::ServerInvitation],
         Kind::ResetLink => &[Holding::IssuedResetLink, Holding::ReceivedResetLink],
+        // Its user has never had access. `black_box/import.rs` tests when its link ends.
+        Kind::UnclaimedAccount => &[],
         // These grant no access to a user.
         Kind::DeletedBot
         | Kind::Position
@@ -105,6 +107,7 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         | Kind::Job
         | Kind::PendingPurge
         | Kind::Restore
+        | Kind::ImportedId
         | Kind::ListedBot
         | Kind::DailyUsage
         | Kind::StorageUsage => &[],

@@ -93,9 +93,14 @@ impl Operations {
         if self.providers.is_empty() || !self.settings().await?.requires_provider_of(account.kind) {
             return Ok(());
         }
-        let token =
-            self.begin_step(LinkToken { user: account.user, account_state: account_state(account) }).await?;
-        Err(Error::NextStep(NextStep::UseProvider { link_token: token.text() }))
+        Err(Error::NextStep(NextStep::UseProvider { link_token: self.create_link_token(account).await? }))
+    }
+
+    pub(crate) async fn create_link_token(&self, account: &UserRecord) -> Result<String, Error> {
+        Ok(self
+            .begin_step(LinkToken { user: account.user, account_state: account_state(account) })
+            .await?
+            .text())
     }
 
     /// Uses a link token up, and returns its user.

@@ -1,0 +1,210 @@
+//! The files of a zip archive or a folder, by names that don't depend on the system that has packed them. Nothing is unpacked.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, BufReader, Read},
+    path::{Path, PathBuf},
+};
+
+use unicode_normalization::UnicodeNormalization;
+use zip::ZipArchive;
+
+use crate::error::{ArchiveError, refused, unreadable};
+
+/// Most files of an archive. Their names are in memory.
+const MAX_FILES: usize = 2_000_000;
+/// A zip archive may unpack to so many times its size, and in any case to [`ALWAYS_ALLOWED_BYTES`].
+const MAX_RATIO: u64 = 200;
+const ALWAYS_ALLOWED_BYTES: u64 = 1 << 30;
+
+enum Storage {
+    Zip(Box<ZipArchive<BufReader<File>>>),
+    Folder(Vec<PathBuf>),
+    /// A single file of records. What it names is looked up beside it.
+    File(PathBuf),
+}
+
+/// The files of an archive.
+pub struct Container {
+    storage: Storage,
+    /// The index of each file in the storage.
+    names: BTreeMap<String, usize>,
+}
+
+impl Container {
+    /// Opens a zip archive, a folder or a single file, and checks all names. `tick` is called for each file.
+    pub(crate) fn open(
+        path: &Path,
+        tick: &dyn Fn() -> Result<(), ArchiveError>,
+    ) -> Result<Self, ArchiveError> {
+        let failed = |error: io::Error| unreadable(path.display(), error);
+        let (path, mut names, mut start) =
+            (path.canonicalize().map_err(failed)?, BTreeMap::new(), Vec::new());
+        if path.is_dir() {
+            let mut files = Vec::new();
+            list(&path, "", &mut names, &mut files)?;
+            return Ok(Self { storage: Storage::Folder(files), names });
+        }
+        if !path.is_file() {
+            return refused(format!("{} is neither a file nor a folder", path.display()));
+        }
+        File::open(&path).and_then(|file| file.take(262).read_to_end(&mut start)).map_err(failed)?;
+        if start.starts_with(&[0x1f, 0x8b]) || start.ends_with(b"ustar") {
+            return refused("this is a tar or gzip file: unpack it, and import the folder");
+        }
+        if start.starts_with(b"PK") {
+            let zip = open_zip(File::open(&path).map_err(failed)?, &mut names, tick)?;
+            return Ok(Self { storage: Storage::Zip(Box::new(zip)), names });
+        }
+        add(&mut names, &path.file_name().unwrap_or_default().to_string_lossy(), 0)?;
+        Ok(Self { storage: Storage::File(path), names })
+    }
+
+    /// All names, in order.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.names.keys().map(String::as_str)
+    }
+
+    /// Makes a folder, whose name ends with a slash, the root. What is outside it can't be read any more.
+    pub(crate) fn enter(&mut self, folder: &str) {
+        let inside = |(name, index): (String, usize)| Some((name.strip_prefix(folder)?.to_owned(), index));
+        self.names = std::mem::take(&mut self.names).into_iter().filter_map(inside).collect();
+    }
+
+    /// The size and the content of a file.
+    ///
+    /// # Errors
+    /// When the archive has no such file, or the path leaves it.
+    pub fn file(&mut self, path: &str) -> io::Result<(u64, Box<dyn Read + '_>)> {
+        let leaves = || io::Error::other("its path leaves the archive");
+        let missing = || io::Error::other("it is not in the archive");
+        let name = normalise(path).ok_or_else(leaves)?;
+        let index = self.index_of(&name);
+        let path = match (&mut self.storage, index) {
+            (Storage::Zip(zip), Some(index)) => {
+                let file = zip.by_index(index)?;
+                return Ok((file.size(), Box::new(file)));
+            }
+            (Storage::Folder(files), Some(index)) => files[index].clone(),
+            (Storage::File(path), Some(_)) => path.clone(),
+            (Storage::File(path), None) => {
+                let root = path.parent().ok_or_else(missing)?;
+                let found = root
+                    .join(name)
+                    .canonicalize()
+                    .ok()
+                    .filter(|found| found.is_file())
+                    .ok_or_else(missing)?;
+                Some(found).filter(|found| found.starts_with(root)).ok_or_else(leaves)?
+            }
+            (Storage::Zip(_) | Storage::Folder(_), None) => return Err(missing()),
+        };
+        let file = File::open(path)?;
+        Ok((file.metadata()?.len(), Box::new(file)))
+    }
+
+    fn index_of(&self, name: &str) -> Option<usize> {
+        self.names.get(name).or_else(|| garbled(name).iter().find_map(|name| self.names.get(name))).copied()
+    }
+}
+
+/// Reads every file once, so that damage is found before anything is imported.
+fn open_zip(
+    file: File,
+    names: &mut BTreeMap<String, usize>,
+    tick: &dyn Fn() -> Result<(), ArchiveError>,
+) -> Result<ZipArchive<BufReader<File>>, ArchiveError> {
+    let mut left = file.metadata()?.len().saturating_mul(MAX_RATIO).max(ALWAYS_ALLOWED_BYTES);
+    let damaged = |error| unreadable("the zip archive, which may be incomplete", error);
+    let mut zip = ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
+    for index in 0..zip.len() {
+        tick()?;
+        let file = zip.by_index(index).map_err(damaged)?;
+        // Many programs write UTF-8 without the flag that says so.
+        let (name, size) = (str::from_utf8(file.name_raw()).unwrap_or(file.name()).to_owned(), file.size());
+        if file.is_symlink() {
+            return refused(format!("{name:?} is a symbolic link, which could leave the archive"));
+        }
+        if file.is_dir() {
+            continue;
+        }
+        add(names, &name, index)?;
+        let Some(rest) = left.checked_sub(size) else {
+            return refused(format!(
+                "the zip archive unpacks to more than 1 GiB and {MAX_RATIO} times its size"
+            ));
+        };
+        left = rest;
+        if io::copy(&mut file.take(size + 1), &mut io::sink()).map_err(|error| unreadable(&name, error))?
+            != size
+        {
+            return Err(unreadable(name, "it does not have the size that the zip archive states"));
+        }
+    }
+    Ok(zip)
+}
+
+fn list(
+    folder: &Path,
+    prefix: &str,
+    names: &mut BTreeMap<String, usize>,
+    files: &mut Vec<PathBuf>,
+) -> Result<(), ArchiveError> {
+    let failed = |error| unreadable(folder.display(), error);
+    for entry in fs::read_dir(folder).map_err(failed)? {
+        let entry = entry.map_err(failed)?;
+        let (name, kind) =
+            (format!("{prefix}{}", entry.file_name().display()), entry.file_type().map_err(failed)?);
+        if kind.is_symlink() {
+            return refused(format!("{name:?} is a symbolic link, which could leave the archive"));
+        } else if kind.is_dir() {
+            list(&entry.path(), &(name + "/"), names, files)?;
+        } else if kind.is_file() {
+            add(names, &name, files.len())?;
+            files.push(entry.path());
+        }
+    }
+    Ok(())
+}
+
+fn add(names: &mut BTreeMap<String, usize>, name: &str, index: usize) -> Result<(), ArchiveError> {
+    let Some(name) = normalise(name) else { return refused(format!("the path {name:?} leaves the archive")) };
+    if names.len() >= MAX_FILES {
+        return refused(format!("the archive has more than {MAX_FILES} files"));
+    }
+    let is_of_macos = |part: &str| part == "__MACOSX" || part.starts_with("._") && part.contains(".json");
+    if !name.split('/').any(is_of_macos) {
+        names.insert(name, index);
+    }
+    Ok(())
+}
+
+/// With forward slashes and composed characters; `None` if the path leaves its folder.
+pub(crate) fn normalise(path: &str) -> Option<String> {
+    let parts: Vec<&str> = path.split(['/', '\\']).filter(|part| !matches!(*part, "" | ".")).collect();
+    let is_absolute = path.starts_with(['/', '\\']) || matches!(path.get(1..3), Some(":/" | ":\\"));
+    (!is_absolute && !parts.contains(&"..")).then(|| parts.join("/").nfc().collect())
+}
+
+/// The upper halves of the code pages 437, 850 and 866, and of Mac OS Roman.
+const CODE_PAGES: [&str; 4] = [
+    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
+     └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}",
+    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐\
+     └┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
+    "АБВГДЕЖЗИЙКЛМНОПРСТУФХЦЧШЩЪЫЬЭЮЯабвгдежзийклмноп░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
+     └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀рстуфхцчшщъыьэюяЁёЄєЇїЎў°∙·√№¤■\u{a0}",
+    "ÄÅÇÉÑÖÜáàâäãåçéèêëíìîïñóòôöõúùûü†°¢£§•¶ß®©™´¨≠ÆØ∞±≤≥¥µ∂∑∏π∫ªºΩæø\
+     ¿¡¬√ƒ≈∆«»…\u{a0}ÀÃÕŒœ–—“”‘’÷◊ÿŸ⁄€‹›ﬁﬂ‡·‚„‰ÂÊÁËÈÍÎÏÌÓÔ\u{f8ff}ÒÚÛÙıˆ˜¯˘˙˚¸˝˛ˇ",
+];
+
+/// What programs make of a name in UTF-8 if they unpack it with their system's code page.
+pub(crate) fn garbled(name: &str) -> [String; 4] {
+    CODE_PAGES.map(|page| {
+        let decode = |byte: u8| {
+            if byte.is_ascii() { Some(byte.into()) } else { page.chars().nth(usize::from(byte) - 128) }
+        };
+        name.bytes().filter_map(decode).nfc().collect()
+    })
+}

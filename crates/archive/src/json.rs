@@ -1,0 +1,108 @@
+//! The records of a file with their line numbers, in UTF-8 or UTF-16, and lenient access to their fields.
+
+use std::io::{BufRead, BufReader, Read};
+
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use serde_json::{Value, value::RawValue};
+
+use crate::{
+    container::Container,
+    error::{ArchiveError, refused, unreadable},
+    notes::Skipped,
+};
+
+/// Longest line of a file of JSON Lines, in MiB. Mattermost has a whole thread in one.
+const LINE_MIB: u64 = 32;
+/// Largest JSON file, in MiB.
+const FILE_MIB: u64 = 256;
+/// Bytes in which a header is looked for.
+const HEADER_BYTES: u64 = 64 * 1024;
+
+/// Takes `FILE:LINE` and the record there.
+pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&str, Result<Value, Skipped>) -> Result<(), ArchiveError>;
+
+fn open<'a>(files: &'a mut Container, name: &str) -> Result<impl BufRead + use<'a>, ArchiveError> {
+    let (_, file) = files.file(name).map_err(|error| unreadable(name, error))?;
+    Ok(BufReader::new(DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file)))
+}
+
+/// The first value of a file; null if it begins with something else.
+pub(crate) fn first_value(files: &mut Container, name: &str) -> Result<Value, ArchiveError> {
+    let mut values = serde_json::Deserializer::from_reader(open(files, name)?.take(HEADER_BYTES)).into_iter();
+    Ok(values.next().and_then(Result::ok).unwrap_or_default())
+}
+
+/// Visits the lines that are not blank.
+pub(crate) fn read_lines(files: &mut Container, name: &str, visit: Visitor<'_>) -> Result<(), ArchiveError> {
+    let (mut file, mut line, mut number) = (open(files, name)?, Vec::new(), 0_u64);
+    let most = LINE_MIB << 20;
+    while file
+        .by_ref()
+        .take(most + 1)
+        .read_until(b'\n', &mut line)
+        .map_err(|error| unreadable(name, error))?
+        > 0
+    {
+        number += 1;
+        if line.len() as u64 > most {
+            return refused(format!("{name}:{number} is longer than {LINE_MIB} MiB"));
+        }
+        if !line.trim_ascii().is_empty() {
+            match serde_json::from_slice(&line) {
+                Err(error) if error.is_eof() && !line.ends_with(b"\n") => {
+                    return refused(format!("{name} is incomplete: it ends within line {number}"));
+                }
+                parsed => visit(&format!("{name}:{number}"), parsed.map_err(|_| NOT_JSON.into()))?,
+            }
+        }
+        line.clear();
+    }
+    Ok(())
+}
+
+const NOT_JSON: &str = "a record that is not valid JSON in UTF-8";
+
+/// Visits the items of a file that is one list.
+pub(crate) fn read_list(files: &mut Container, name: &str, visit: Visitor<'_>) -> Result<(), ArchiveError> {
+    let (mut bytes, most) = (Vec::new(), FILE_MIB << 20);
+    open(files, name)?.take(most + 1).read_to_end(&mut bytes).map_err(|error| unreadable(name, error))?;
+    if bytes.len() as u64 > most {
+        return refused(format!("{name} is larger than {FILE_MIB} MiB"));
+    }
+    let items: Vec<&RawValue> = serde_json::from_slice(&bytes).map_err(|error| {
+        unreadable(name, format!("it is no list in JSON, or is damaged in line {}", error.line()))
+    })?;
+    let (mut number, mut counted) = (1, 0);
+    for item in items {
+        let start = item.get().as_ptr().addr() - bytes.as_ptr().addr();
+        number += bytes[counted..start].iter().filter(|byte| **byte == b'\n').count();
+        counted = start;
+        visit(&format!("{name}:{number}"), serde_json::from_str(item.get()).map_err(|_| NOT_JSON.into()))?;
+    }
+    Ok(())
+}
+
+/// A field that is missing, null or of another type is empty.
+pub(crate) trait Fields {
+    fn text(&self, key: &str) -> &str;
+    fn list(&self, key: &str) -> &[Value];
+
+    fn texts(&self, key: &str) -> impl Iterator<Item = &str> {
+        self.list(key).iter().filter_map(Value::as_str).filter(|text| !text.is_empty())
+    }
+
+    /// The first of these texts that is not empty.
+    fn first_text(&self, keys: &[&str]) -> Option<&str> {
+        keys.iter().map(|key| self.text(key)).find(|text| !text.is_empty())
+    }
+}
+
+impl Fields for Value {
+    fn text(&self, key: &str) -> &str {
+        self[key].as_str().unwrap_or_default()
+    }
+
+    fn list(&self, key: &str) -> &[Value] {
+        self[key].as_array().map_or(&[], Vec::as_slice)
+    }
+}

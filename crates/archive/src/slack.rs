@@ -1,0 +1,282 @@
+//! Translates Slack's export: lists of users and rooms, and a folder for each room with a list of messages for each day.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use cards::{People, slack::exported};
+use serde_json::{Value, json};
+
+use crate::{
+    container::{garbled, normalise},
+    format::{Attachment, Id, Member, MemberRole, Message, Reaction, Room, RoomKind, Time, User, UserKind},
+    json::Fields,
+    notes::Skipped,
+};
+
+pub(crate) const USER_FILES: [&str; 2] = ["users.json", "org_users.json"];
+pub(crate) const ROOM_FILES: [(&str, RoomKind); 4] = [
+    ("channels.json", RoomKind::Public),
+    ("groups.json", RoomKind::Private),
+    ("mpims.json", RoomKind::Group),
+    ("dms.json", RoomKind::Direct),
+];
+const SLACKBOT: &str = "USLACKBOT";
+pub(crate) const NOTICES: Skipped = Skipped::Expected("notices of joins, topics, pins and the like");
+
+/// Takes the users first, then the rooms, then the messages.
+#[derive(Default)]
+pub(crate) struct Slack {
+    users: BTreeMap<String, User>,
+    /// The user of each bot id.
+    bots: HashMap<String, String>,
+    room_names: HashMap<String, String>,
+    /// The rooms that a folder may belong to, by its path in lower case.
+    folders: HashMap<String, HashSet<Id>>,
+    pins: HashMap<Id, HashSet<String>>,
+}
+
+impl Slack {
+    pub(crate) fn user(&mut self, user: &Value) -> Result<(), Skipped> {
+        let (id, profile) = (user.first_text(&["id"]).ok_or("a user without an id")?, &user["profile"]);
+        let is = |flags: &[&str]| flags.iter().any(|flag| user[flag] == true);
+        let kind = if is(&["is_bot"]) || id == SLACKBOT {
+            UserKind::Bot
+        } else if is(&["is_restricted", "is_ultra_restricted", "is_stranger"]) {
+            UserKind::Guest
+        } else {
+            UserKind::Member
+        };
+        self.bots.extend(profile.first_text(&["bot_id"]).map(|bot| (bot.to_owned(), id.to_owned())));
+        self.users.entry(id.to_owned()).or_insert(User {
+            id: Id::new(id),
+            name: user.text("name").to_owned(),
+            display_name: profile.text("display_name").to_owned(),
+            full_name: profile.first_text(&["real_name"]).unwrap_or(user.text("real_name")).to_owned(),
+            email: profile.text("email").to_owned(),
+            kind,
+            disabled: is(&["deleted"]),
+            administrator: is(&["is_admin", "is_owner"]),
+            ..User::default()
+        });
+        Ok(())
+    }
+
+    /// `folder` has the room's list: it is empty, or names one workspace of an organisation.
+    pub(crate) fn room(&mut self, room: &Value, kind: RoomKind, folder: &str) -> Result<Room, Skipped> {
+        let (id, name) =
+            (Id::new(room.first_text(&["id"]).ok_or("a room without an id")?), room.text("name"));
+        self.room_names.insert(id.0.clone(), name.to_owned());
+        for name in garbled(name).into_iter().chain(normalise(name)).chain([id.0.clone()]) {
+            self.folders.entry(format!("{folder}{name}").to_lowercase()).or_default().insert(id.clone());
+        }
+        self.pins.insert(id.clone(), room.list("pins").iter().map(|pin| pin.text("id").to_owned()).collect());
+        let member = |user| Member {
+            role: if user == room.text("creator") { MemberRole::Owner } else { MemberRole::Member },
+            ..Member::new(user)
+        };
+        let topic = room["topic"].first_text(&["value"]).unwrap_or(room["purpose"].text("value"));
+        // The public channels of one workspace are hidden from the others.
+        let is_hidden = kind == RoomKind::Public && (room["is_private"] == true || !folder.is_empty());
+        let is_named = matches!(kind, RoomKind::Public | RoomKind::Private);
+        Ok(Room {
+            id,
+            kind: if is_hidden { RoomKind::Private } else { kind },
+            name: if is_named { name.to_owned() } else { String::new() },
+            topic: if is_named { exported::plain(&self.resolved(topic)) } else { String::new() },
+            created_at: time(&room["created"]),
+            archived: is_named && room["is_archived"] == true,
+            members: room.texts("members").map(member).collect(),
+            ..Room::default()
+        })
+    }
+
+    pub(crate) fn room_of_folder(&self, folder: &str) -> Result<Id, Skipped> {
+        match Vec::from_iter(self.folders.get(&folder.to_lowercase()).into_iter().flatten())[..] {
+            [room] => Ok(room.clone()),
+            [] => Err("a file of messages whose folder belongs to no room".into()),
+            _ => Err("a file of messages whose folder may belong to several rooms".into()),
+        }
+    }
+
+    pub(crate) fn message(&mut self, room: &Id, record: &Value) -> Result<Message, Skipped> {
+        let subtype = record.text("subtype");
+        if matches!(subtype, "message_changed" | "message_deleted") {
+            return Err(Skipped::Expected("earlier versions of edited and deleted messages"));
+        }
+        let notices =
+            ["channel_", "group_", "pinned_", "unpinned_", "bot_add", "bot_remove", "message_replied"];
+        if notices.iter().any(|start| subtype.starts_with(start)) {
+            return Err(NOTICES);
+        }
+        let (id, at) =
+            stamp(&record["ts"]).zip(time(&record["ts"])).ok_or("a message without a valid `ts`")?;
+        let reply_to = stamp(&record["thread_ts"]).filter(|parent| *parent != id).map(Id);
+        let reaction = |one: &Value| Reaction {
+            emoji: exported::reaction(one.text("name")),
+            users: one.texts("users").map(Id::new).collect(),
+        };
+        let old_file = Some(&record["file"])
+            .filter(|file| file.is_object() && subtype == "file_share" && record.list("files").is_empty());
+        let mut message = Message {
+            pinned: self.pins.get(room).is_some_and(|pins| pins.contains(&id))
+                || record.texts("pinned_to").any(|to| to == &**room),
+            id: Id(id),
+            room: room.clone(),
+            from: self.author(record)?,
+            at,
+            thread: reply_to.is_some(),
+            also_in_room: reply_to.is_some() && matches!(subtype, "thread_broadcast" | "reply_broadcast"),
+            reply_to,
+            edited_at: time(&record["edited"]["ts"]),
+            deleted: subtype == "tombstone",
+            reactions: record.list("reactions").iter().map(reaction).collect(),
+            ..Message::default()
+        };
+        self.add_content(record, &mut message);
+        record.list("files").iter().chain(old_file).for_each(|file| self.add_file(file, &mut message));
+        Ok(message)
+    }
+
+    pub(crate) fn into_users(self) -> impl Iterator<Item = User> {
+        self.users.into_values()
+    }
+
+    /// Bots, and people of other organisations, are known only from their messages.
+    fn author(&mut self, record: &Value) -> Result<Id, Skipped> {
+        let bot = record.first_text(&["bot_id"]).map(|bot| self.bots.get(bot).map_or(bot, String::as_str));
+        let nameless = matches!(record.text("subtype"), "bot_message" | "tombstone").then_some(SLACKBOT);
+        let user = record.first_text(&["user"]).or(record["comment"].first_text(&["user"]));
+        let id = user.or(bot).or(nameless).ok_or("a message without an author")?;
+        if !self.users.contains_key(id) {
+            let (kind, name) = match bot {
+                _ if id == SLACKBOT => (UserKind::Bot, Some("Slackbot")),
+                Some(_) => (
+                    UserKind::Bot,
+                    record["bot_profile"].first_text(&["name"]).or(record.first_text(&["username"])).or(bot),
+                ),
+                None => (UserKind::Placeholder, record["user_profile"].first_text(&["real_name", "name"])),
+            };
+            let user =
+                |name: &str| User { id: Id::new(id), kind, display_name: name.to_owned(), ..User::default() };
+            self.users.extend(name.map(|name| (id.to_owned(), user(name))));
+        }
+        Ok(Id::new(id))
+    }
+
+    fn add_content(&self, record: &Value, message: &mut Message) {
+        let mut text =
+            self.resolved(record["comment"].first_text(&["comment"]).unwrap_or(record.text("text")));
+        if record.text("subtype") == "me_message" && !text.trim().is_empty() {
+            text = format!("_{}_", text.trim());
+        }
+        message.text = exported::from_mrkdwn(&text);
+        // Rich text repeats `text`, and this server makes its own previews of links.
+        let has_blocks =
+            text.is_empty() || record.list("blocks").iter().any(|block| block["type"] != "rich_text");
+        let blocks = if has_blocks { record.list("blocks") } else { &[] };
+        let is_content = |one: &&Value| one["from_url"].is_null() || one["is_share"] == true;
+        let attachments: Vec<_> = record.list("attachments").iter().filter(is_content).collect();
+        if !blocks.is_empty() || !attachments.is_empty() {
+            let mut payload = json!({ "blocks": blocks, "attachments": attachments });
+            if !blocks.is_empty() {
+                // It is shown unless the blocks repeat it.
+                (payload["text"], message.text) = (text.into(), String::new());
+            }
+            self.resolve_all(&mut payload);
+            add_cards(&payload, message);
+        }
+        if let Some(name) = record
+            .first_text(&["username"])
+            .filter(|_| record["user"].is_null() || !record["bot_id"].is_null())
+        {
+            message.fields.insert("sender".to_owned(), json!({ "name": name }));
+        }
+    }
+
+    fn add_file(&self, file: &Value, message: &mut Message) {
+        let (name, url) = (
+            file.first_text(&["name", "title"]).unwrap_or_default(),
+            file.first_text(&["url_private_download", "url_private"]),
+        );
+        match url.filter(|_| file["is_external"] == true) {
+            Some(url) => {
+                let link =
+                    exported::from_mrkdwn(&self.resolved(&format!("<{url}|{}>", cards::slack::escape(name))));
+                message.text = format!("{}\n{link}", message.text).trim_start().to_owned();
+            }
+            None => message.files.push(Attachment {
+                name: name.to_owned(),
+                path: None,
+                url: url.map(str::to_owned),
+            }),
+        }
+    }
+
+    /// The text with names instead of ids, and without the export's tokens.
+    fn resolved(&self, text: &str) -> String {
+        let mut parts = text.split('<');
+        let mut resolved = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            match part.split_once('>').and_then(|(inside, rest)| Some((self.name_for(inside)?, rest))) {
+                Some((name, rest)) => resolved.extend([&name, rest]),
+                None => resolved.extend(["<", part]),
+            }
+        }
+        let mut parts = resolved.split("t=xox");
+        let is_token = |char: char| char.is_ascii_alphanumeric() || char == '-';
+        parts.next().into_iter().chain(parts.map(|part| part.trim_start_matches(is_token))).collect()
+    }
+
+    fn name_for(&self, reference: &str) -> Option<String> {
+        let (target, label) = reference.split_once('|').unwrap_or((reference, ""));
+        let (sign, id) = target.split_at_checked(1)?;
+        let (name, unknown) = match sign {
+            "@" => (
+                self.users
+                    .get(id)
+                    .map(|user| if user.name.is_empty() { &*user.display_name } else { &*user.name }),
+                "deleted-user",
+            ),
+            "#" => (self.room_names.get(id).map(String::as_str), "unknown-channel"),
+            _ => return None,
+        };
+        let name =
+            [name.unwrap_or_default(), label].into_iter().find(|name| !name.is_empty()).unwrap_or(unknown);
+        Some(format!("{sign}{}", cards::slack::escape(name)))
+    }
+
+    fn resolve_all(&self, value: &mut Value) {
+        match value {
+            Value::String(text) => *text = self.resolved(text),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.resolve_all(item)),
+            Value::Object(fields) => fields.values_mut().for_each(|field| self.resolve_all(field)),
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+}
+
+/// Adds the content of a payload in the format of Slack's webhooks below the message's text.
+pub(crate) fn add_cards(payload: &Value, message: &mut Message) {
+    let parsed =
+        cards::slack::parse(Some("application/json"), payload.to_string().as_bytes(), &People::default());
+    let Ok(cards::Post { message: shown, .. }) = parsed else { return };
+    if !shown.cards.is_empty() {
+        let lead = Some(message.text.clone()).filter(|text| !text.is_empty()).or(shown.lead);
+        message.fields.extend(lead.map(|lead| ("lead".to_owned(), lead.into())));
+        message.fields.insert("cards".to_owned(), json!(shown.cards));
+    }
+    message.text = format!("{}\n\n{}", message.text, shown.text).trim_start_matches('\n').to_owned();
+}
+
+/// A message's `ts`, which is also its id. Some tools turn it into a number.
+fn stamp(value: &Value) -> Option<String> {
+    value
+        .as_f64()
+        .map(|seconds| format!("{seconds:.6}"))
+        .or_else(|| Some(value.as_str().filter(|text| !text.is_empty())?.to_owned()))
+}
+
+fn time(value: &Value) -> Option<Time> {
+    let stamp = stamp(value)?;
+    let (seconds, fraction) = stamp.split_once('.').unwrap_or((&stamp, ""));
+    Time::new(format!("{seconds}{fraction:0<3.3}").parse().ok()?)
+}

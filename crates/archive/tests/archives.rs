@@ -1,0 +1,193 @@
+//! Archives as users bring them: packed again, damaged, or with bad records.
+#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
+
+use std::{
+    fs,
+    io::{Cursor, Write},
+    path::{Path, PathBuf},
+};
+
+use rookery_archive::{Archive, ArchiveError, ArchiveWriter, Container, format::Record, staging::Position};
+use serde_json::{Value, json};
+use unicode_normalization::UnicodeNormalization;
+use zip::{CompressionMethod, ZipWriter, write::SimpleFileOptions};
+
+type Files = Vec<(String, Vec<u8>)>;
+
+const HEADER: &str = r#"{"type":"archive","version":1,"source":"test"}"#;
+const ROOM: &str = r#"{"type":"room","id":1}"#;
+
+fn fixture(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name)
+}
+
+fn files_of(name: &str) -> Files {
+    let Ok(entries) = fs::read_dir(fixture(name)) else {
+        return vec![(name.trim_start_matches("slack-export/").to_owned(), fs::read(fixture(name)).unwrap())];
+    };
+    entries.flat_map(|entry| files_of(&format!("{name}/{}", entry.unwrap().file_name().display()))).collect()
+}
+
+fn zipped(files: Files) -> Vec<u8> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, bytes) in files {
+        zip.start_file(name, SimpleFileOptions::default().compression_method(CompressionMethod::Stored))
+            .unwrap();
+        zip.write_all(&bytes).unwrap();
+    }
+    zip.finish().unwrap().into_inner()
+}
+
+fn read_path(path: &Path) -> Result<(Archive, Container), ArchiveError> {
+    Archive::read(path, &std::env::temp_dir(), &|| true)
+}
+
+fn read(bytes: impl AsRef<[u8]>) -> Result<Archive, ArchiveError> {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("export"), bytes).unwrap();
+    Ok(read_path(&folder.path().join("export"))?.0)
+}
+
+fn records(archive: &Archive) -> Vec<Record> {
+    let pages = archive
+        .staging
+        .rooms()
+        .values()
+        .flat_map(|room| archive.staging.page(room.number, Position::default()).unwrap());
+    let (users, rooms) = (
+        archive.users.values().cloned().map(Record::User),
+        archive.rooms.values().cloned().map(Record::Room),
+    );
+    users.chain(rooms).chain(pages.map(|one| Record::Message(one.message))).collect()
+}
+
+fn messages(archive: &Archive) -> Vec<Value> {
+    records(archive).iter().map(|record| json!(record)).filter(|record| record["type"] == "message").collect()
+}
+
+#[test]
+fn an_export_that_was_packed_again_gives_the_same_records() {
+    let changes: [fn(String, String) -> Files; 4] = [
+        |name, text| {
+            let name = format!("My export/{}", String::from_iter(name.nfd()));
+            vec![(format!("__MACOSX/{name}"), vec![0, 5]), (name, text.into())]
+        },
+        |name, text| vec![(format!("a/b/{}", name.replace('ü', "├╝")).replace('/', "\\"), text.into())],
+        |name, text| vec![(format!("./{name}"), format!("\u{feff}{text}").replace('\n', "\r\n").into())],
+        |name, text| {
+            vec![(name, format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect())]
+        },
+    ];
+    for (sample, count) in [("slack-export", 24), ("mattermost-bulk.jsonl", 12)] {
+        let (plain, _) = read_path(&fixture(sample)).unwrap();
+        assert_eq!(messages(&plain).len(), count);
+        for change in changes {
+            let files = files_of(sample)
+                .into_iter()
+                .flat_map(|(name, bytes)| change(name, String::from_utf8(bytes).unwrap()));
+            assert_eq!(records(&read(zipped(files.collect())).unwrap()), records(&plain));
+        }
+    }
+}
+
+#[test]
+fn names_in_utf8_need_no_flag() {
+    let files = files_of("slack-export").into_iter().map(|(name, bytes)| (name.replace('ü', "##"), bytes));
+    let mut zip = zipped(files.collect());
+    while let Some(at) = zip.windows(6).position(|name| name == b"k##che") {
+        zip[at..at + 6].copy_from_slice("küche".as_bytes());
+    }
+    assert_eq!(messages(&read(zip).unwrap()).len(), 24);
+}
+
+#[test]
+fn a_wrong_or_damaged_archive_is_refused_with_the_reason() {
+    let with = |name: &str, text: &str| {
+        zipped([files_of("slack-export"), vec![(name.to_owned(), text.into())]].concat())
+    };
+    let mut flipped = with("notes.txt", "unharmed");
+    let at = flipped.windows(8).position(|text| text == b"unharmed").unwrap();
+    flipped[at] ^= 1;
+    for (bytes, reason) in [
+        (Vec::new(), "no known export"),
+        (zipped(vec![("holiday.jpg".to_owned(), vec![1])]), "no known export"),
+        (zipped(vec![("users.json".to_owned(), "[]".into())]), "channels.json is missing"),
+        (flipped[..2_000].to_vec(), "may be incomplete"),
+        (flipped, "can't read notes.txt"),
+        (with("../outside.txt", ""), "leaves the archive"),
+        (with("C:\\outside.txt", ""), "leaves the archive"),
+        (
+            with("general/2026-03-30.json", "[\n{\"ts\":"),
+            "2026-03-30.json: it is no list in JSON, or is damaged in line 2",
+        ),
+        (with("other.jsonl", HEADER), "separate exports"),
+        (HEADER.replace('1', "2").into(), "has the version 2"),
+        (format!("{HEADER}\n{ROOM}\n{{\"type\":\"mess").into(), "ends within line 3"),
+        (format!("{HEADER}\n{}", " ".repeat(33 << 20)).into(), "export:2 is longer than 32 MiB"),
+    ] {
+        let error = read(bytes).err().unwrap().to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn no_file_outside_the_archive_is_read() {
+    let root = tempfile::tempdir().unwrap();
+    let (outside, folder) = (root.path().join("outside.txt"), root.path().join("export"));
+    fs::create_dir(&folder).unwrap();
+    fs::write(&outside, "").unwrap();
+    fs::write(folder.join("rookery.jsonl"), format!("{HEADER}\n{ROOM}")).unwrap();
+    std::os::unix::fs::symlink(&outside, folder.join("link")).unwrap();
+    assert!(read_path(&folder).err().unwrap().to_string().contains("symbolic link"));
+    let (_, mut files) = read_path(&folder.join("rookery.jsonl")).unwrap();
+    for path in ["../outside.txt", "link", outside.to_str().unwrap()] {
+        assert_eq!(files.file(path).err().unwrap().to_string(), "its path leaves the archive");
+    }
+}
+
+#[test]
+fn a_bad_record_is_reported_with_its_line_and_replies_follow_their_parents() {
+    let message = |id: u8, at: Value, reply_to: Option<u8>| {
+        json!({ "type": "message", "id": id, "room": "1", "from": 7, "at": at, "reply_to": reply_to, "thread": true, "text": null }).to_string()
+    };
+    let lines = [
+        HEADER,
+        &message(3, json!(1_774_684_700_000_u64), Some(2)),
+        &message(2, json!(1_774_684_900_000_u64), Some(1)),
+        &message(1, json!("2026-03-28T09:00:00+01:00"), None),
+        &message(4, json!(1_774_684_800), None),
+        "{oops",
+        ROOM,
+    ];
+    let archive = read(lines.join("\n")).unwrap();
+    let order =
+        Vec::from_iter(messages(&archive).iter().map(|message| json!([message["id"], message["reply_to"]])));
+    assert_eq!(json!(order), json!([["1", null], ["3", "1"], ["2", "1"]]));
+    assert_eq!(
+        Vec::from_iter(archive.notes.take().into_iter().flat_map(|note| note.places)),
+        ["export:6", "export:5"]
+    );
+}
+
+#[test]
+fn what_is_written_fits_the_schema_and_is_read_again() {
+    let schema =
+        serde_json::from_str(&fs::read_to_string(fixture("../../../docs/archive.schema.json")).unwrap())
+            .unwrap();
+    let schema = jsonschema::validator_for(&schema).unwrap();
+    let manual = fs::read_to_string(fixture("../../../docs/archive-format.md")).unwrap();
+    let example = read(manual.split("```jsonl\n").nth(1).unwrap().split("```").next().unwrap()).unwrap();
+    assert_eq!(example.notes.take(), []);
+    for archive in [example, read(zipped(files_of("slack-export"))).unwrap()] {
+        let mut bytes = Vec::new();
+        let mut writer = ArchiveWriter::new(&mut bytes);
+        for record in records(&archive) {
+            assert!(schema.is_valid(&json!(record)), "{record:?}");
+            writer.add(&record).unwrap();
+        }
+        writer.finish(archive.header.clone(), &[]).unwrap();
+        let again = read(bytes).unwrap();
+        assert_eq!((records(&again), again.notes.take()), (records(&archive), Vec::new()));
+    }
+    assert!(!schema.is_valid(&json!({ "type": "message", "id": 1 })));
+}

@@ -1,0 +1,79 @@
+//! Moves history in and out.
+//!
+//! * [`import`]: adds the users, rooms and messages of an archive, as far as they are new;
+//! * [`export`]: writes the server, a room, a backend or a user's own data as an archive; `downloads`: the links for the latter.
+
+mod downloads;
+pub mod export;
+pub mod import;
+
+use std::sync::Arc;
+
+use archive::ArchiveError;
+use protocol::ErrorCode;
+use store::backends::Backend;
+use tokio::runtime::Handle;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    context::Operations,
+    error::Error,
+    file_service::{FileAccess, FileService},
+};
+
+/// Fields of a body that are no content: the format has its own for them, or they mean something only on the server that wrote them.
+const RESERVED_FIELDS: [&str; 10] = [
+    "text",
+    "files",
+    "thread",
+    "also_in_room",
+    "mentions",
+    "imported",
+    "replaced",
+    "mark_read",
+    "command",
+    "answer_id",
+];
+
+impl Operations {
+    /// Runs work on a thread of its own, where it may block and compute without delaying messages. Dropping the future cancels the work
+    /// at its next `await`, and the token that it gets.
+    async fn on_own_thread<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl AsyncFnOnce(&Self, &CancellationToken) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let (operations, stop) = (Arc::clone(self), CancellationToken::new());
+        let _cancels = stop.clone().drop_guard();
+        let run =
+            move || Handle::current().block_on(stop.run_until_cancelled(Box::pin(work(&operations, &stop))));
+        self.tasks.spawn_blocking(run).await?.ok_or(ArchiveError::Interrupted)?
+    }
+
+    async fn existing_backend(&self, name: &str) -> Result<Backend, Error> {
+        let missing =
+            || invalid(format!("there is no backend {name:?}: `rookery admin create-key` creates one"));
+        self.auth.backend_named(name).await?.ok_or_else(missing)
+    }
+}
+
+/// `None` if the server keeps no files. An outage of their storage is an error, so that it does not make files look lost.
+fn reachable(files: &FileAccess) -> Result<Option<Arc<FileService>>, Error> {
+    if files.get().is_none() && !files.is_off() {
+        return Err(unavailable("the storage for files can't be reached at the moment"));
+    }
+    Ok(files.get().cloned())
+}
+
+fn invalid(reason: impl ToString) -> Error {
+    Error::new(ErrorCode::Invalid, reason.to_string())
+}
+
+fn unavailable(reason: impl ToString) -> Error {
+    Error::new(ErrorCode::Unavailable, reason.to_string())
+}
+
+impl From<ArchiveError> for Error {
+    fn from(error: ArchiveError) -> Self {
+        invalid(error)
+    }
+}

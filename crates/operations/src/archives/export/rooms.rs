@@ -1,0 +1,204 @@
+//! Exports one room, up to the entry that was its newest at the start.
+
+use std::collections::BTreeMap;
+
+use archive::format::{
+    Attachment, Id, Member, MemberRole, Message, Object, Reaction, Record, Room, RoomKind, Time,
+};
+use protocol::{
+    Millis, RoomId, Seq,
+    client::HistoryFrom,
+    current::{MAX_MESSAGES, TRUSTED},
+    encryption::is_sealed,
+    entry::{Durability, HistoryAccess, Role, Visibility},
+    files::files_of,
+    timeline::{TimelineItem, TimelineQuery},
+};
+use store::{
+    backends::BackendId,
+    groups::is_group,
+    log::newest_bucket,
+    members::{MemberRecord, MemberState},
+    openings::first_for_member,
+    pins,
+    readable::Readable,
+    reader::{RoomMembers, room_members},
+    timeline,
+};
+
+use super::Export;
+use crate::{archives::RESERVED_FIELDS, error::Error};
+
+/// For each entry from which some member reads: the time of the newest message between the previous such entry and this one.
+type Horizons = BTreeMap<Seq, Option<Millis>>;
+
+impl Export<'_> {
+    pub(super) async fn write_room(&mut self, id: RoomId) -> Result<(), Error> {
+        let store = &*self.operations.store;
+        // The members after the head, so that none of them was removed before one of the messages.
+        let (log, newest) = (Readable::unrestricted(store, id).await?, newest_bucket(store, id).await?);
+        let Some((log, (_, header))) = log.zip(newest) else { return Ok(()) };
+        let Some(roster) = room_members(store, id, header.member_seq).await? else { return Ok(()) };
+        if roster.room.deleted {
+            self.notes.left_out("a deleted room", "");
+            return Ok(());
+        }
+        if roster.room.durability == Durability::Ephemeral {
+            self.notes.left_out("a room that stores no messages", id);
+            return Ok(());
+        }
+        let mut horizons =
+            Horizons::from_iter(roster.members.iter().map(|member| (first_readable(&roster, member), None)));
+        let before = self.totals.messages;
+        self.write_messages(&log, &mut horizons).await?;
+        let room = match self.only_user() {
+            None => self.room(&roster, horizons).await?,
+            Some(_) if self.totals.messages == before => return Ok(()),
+            Some(user) => {
+                // The room may have got another name since the user has left it.
+                let is_member = roster.members.iter().any(|member| member.user == user && member.is_joined());
+                let name = if is_member { roster.room.name } else { String::new() };
+                Room {
+                    id: Id::new(id),
+                    name,
+                    members: vec![Member::new(user)],
+                    origin: Some(id),
+                    ..Room::default()
+                }
+            }
+        };
+        self.totals.rooms += 1;
+        self.write(&Record::Room(room)).await
+    }
+
+    async fn write_messages(&mut self, log: &Readable<'_>, horizons: &mut Horizons) -> Result<(), Error> {
+        let (pins, mut next) = (pins::read(&*self.operations.store, log.room()).await?, Some(0));
+        while let Some(after) = next {
+            let query = TimelineQuery {
+                from: Some(HistoryFrom::After(after)),
+                limit: MAX_MESSAGES,
+                replies: true,
+                ..TimelineQuery::default()
+            };
+            let Some(page) = timeline::page(log, query).await? else { break };
+            for item in &page.items {
+                let Some(mut message) = self.message(log.room(), item).await? else { continue };
+                let parent =
+                    item.entry.target.and_then(|seq| page.all_items().find(|other| other.entry.seq == seq));
+                message.reply_to = parent.map(id_of);
+                message.pinned = pins.contains(&item.entry.seq) && self.only_user().is_none();
+                if let Some((_, newest)) = horizons.range_mut(item.entry.seq + 1..).next() {
+                    *newest = Some(message.at.0).max(*newest);
+                }
+                self.totals.messages += 1;
+                self.write(&Record::Message(message)).await?;
+            }
+            next = page.newer;
+        }
+        Ok(())
+    }
+
+    async fn message(&mut self, room: RoomId, item: &TimelineItem) -> Result<Option<Message>, Error> {
+        let (entry, only) = (&item.entry, self.only_user());
+        if only.is_some_and(|user| user != entry.from) {
+            return Ok(None);
+        }
+        let has_sealed_edit = item.changes.iter().any(|change| change.kind == protocol::Kind::Edit);
+        if has_sealed_edit || entry.body.as_ref().is_some_and(is_sealed) {
+            self.notes.left_out("an encrypted message, which the server can't read", "");
+            return Ok(None);
+        }
+        let (id, from, at) = (id_of(item), self.name(entry.from), Time(entry.written_at()));
+        let mut message =
+            Message { id, room: Id::new(room), from, at, thread: item.thread_only, ..Message::default() };
+        // It stays as the parent of its replies, and tells a later import to delete its copy.
+        let Some(body) = &entry.body else { return Ok(Some(Message { deleted: true, ..message })) };
+        let mut fields: Object = body.parse().unwrap_or_default();
+        let is_set = |flag| entry.target.is_some() && fields.get(flag).is_some_and(|value| *value == true);
+        (message.thread, message.also_in_room) = (is_set("thread"), is_set("also_in_room"));
+        message.text = fields.get("text").and_then(|text| text.as_str()).unwrap_or_default().to_owned();
+        let mut object =
+            |name: &str| fields.get(name)?.as_object().cloned().inspect(|_| _ = fields.remove(name));
+        (message.data, message.trusted) = (object("data"), object(TRUSTED));
+        fields.retain(|name, _| !RESERVED_FIELDS.contains(&name.as_str()));
+        for file in files_of(&entry.kind, body) {
+            let written = self.write_file(file, |file| (file.room, file.user) == (room, entry.from)).await?;
+            message.files.push(
+                written
+                    .map(|(name, path)| Attachment { name, path: Some(path), url: None })
+                    .unwrap_or_default(),
+            );
+        }
+        for reaction in item.reactions.iter().filter(|_| only.is_none()) {
+            let users = reaction.users.iter().map(|one| self.name(one.user)).collect();
+            message.reactions.push(Reaction { emoji: reaction.emoji.clone(), users });
+        }
+        if only.is_none() && (item.reactions_truncated || !item.changes.is_empty()) {
+            self.notes
+                .left_out("reactions that are encrypted or too large", format_args!("{room}:{}", entry.seq));
+        }
+        Ok(Some(Message { fields, edited_at: item.edited_at.map(Time), ..message }))
+    }
+
+    async fn room(&mut self, roster: &RoomMembers, mut horizons: Horizons) -> Result<Room, Error> {
+        let (record, mut members, mut newest) = (&roster.room, Vec::new(), None);
+        for horizon in horizons.values_mut() {
+            newest = newest.max(*horizon);
+            *horizon = newest;
+        }
+        let kind = match record.visibility {
+            Visibility::Direct => RoomKind::Direct,
+            _ if is_group(record.room) => RoomKind::Group,
+            Visibility::Private => RoomKind::Private,
+            Visibility::Public => RoomKind::Public,
+        };
+        for member in &roster.members {
+            let role = match (member.state, member.role) {
+                (MemberState::Banned, _) => MemberRole::Banned,
+                (MemberState::Joined, Role::Owner) => MemberRole::Owner,
+                (MemberState::Joined, Role::Admin) => MemberRole::Admin,
+                (state, _) if state == MemberState::Joined || kind == RoomKind::Direct => MemberRole::Member,
+                _ => continue,
+            };
+            let hidden = horizons[&first_readable(roster, member)].filter(|_| role != MemberRole::Banned);
+            members.push(Member {
+                user: self.name(member.user),
+                role,
+                reads_from: hidden.map(|at| Time(at + 1)),
+            });
+        }
+        let details = self.operations.room_details(record.room).await?;
+        let (external_id, own) =
+            details.map(|details| (Some(Id(details.id)), details.own)).unwrap_or_default();
+        Ok(Room {
+            id: Id::new(record.room),
+            kind,
+            name: record.name.clone(),
+            topic: record.topic.clone(),
+            created_at: Some(Time(record.created_at)),
+            archived: record.archived,
+            // What was written before a room was opened must stay hidden from those who join later.
+            history: Some(if roster.openings.is_empty() {
+                record.history
+            } else {
+                HistoryAccess::SinceJoined
+            }),
+            members,
+            origin: Some(record.room),
+            backend: BackendId::of_room(record.room)
+                .and_then(|id| Some(self.backends.get(&id)?.name.clone())),
+            external_id,
+            data: own.data,
+            trusted: own.trusted,
+        })
+    }
+}
+
+fn first_readable(roster: &RoomMembers, member: &MemberRecord) -> Seq {
+    first_for_member(roster.room.history, &roster.openings, member.joined_seq)
+}
+
+/// With the time: after a backup was restored, a sequence number may belong to another entry.
+fn id_of(item: &TimelineItem) -> Id {
+    Id(format!("{}-{}", item.entry.seq, item.entry.at))
+}

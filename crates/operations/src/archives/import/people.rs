@@ -1,0 +1,311 @@
+//! Finds or creates an account for each user of an archive, and a placeholder for each id that has no record.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use archive::format::{Id, User, UserKind};
+use protocol::{
+    UserId,
+    limits::{DISPLAY_NAME_CHARS, USER_NAME_CHARS},
+};
+use store::{
+    accounts::{AccountKind, AccountState, NewUser, UserRecord},
+    backends::{Backend, ExternalId, OwnData, UserDetails},
+    bots::bot_id,
+    fold,
+};
+
+use super::Import;
+use crate::{archives::invalid, error::Error, validate::Validator};
+
+/// The accounts for the ids of an archive. An id that is missing belongs to a record that was left out.
+#[derive(Default)]
+pub(super) struct People {
+    accounts: HashMap<Id, Person>,
+    /// The user names that differ here, by the archive's name in lower case.
+    pub(super) renamed: HashMap<String, String>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Person {
+    pub(super) user: UserId,
+    pub(super) kind: AccountKind,
+    pub(super) state: AccountState,
+}
+
+impl People {
+    pub(super) fn get(&self, id: &Id) -> Option<Person> {
+        self.accounts.get(id).copied()
+    }
+}
+
+pub(super) const fn is_erased(state: AccountState) -> bool {
+    matches!(state, AccountState::Erasing | AccountState::Erased)
+}
+
+/// The user names of an archive, which no changed name may take, and those that this run has given.
+struct Names {
+    wanted: HashSet<String>,
+    given: HashSet<String>,
+}
+
+impl Import<'_> {
+    /// The accounts that the operator has chosen.
+    pub(super) async fn checked_mapping(&self) -> Result<HashMap<Id, UserId>, Error> {
+        let (store, mut mapping) = (&self.operations.store, HashMap::new());
+        for (theirs, ours) in &self.options.mapping {
+            let wrong = |reason: &str| Err(invalid(format!("--map {theirs}={ours}: {reason}")));
+            let by_name = || {
+                self.archive.users.values().filter(|user| user.name.eq_ignore_ascii_case(theirs)).collect()
+            };
+            let user =
+                match self.archive.users.get(&Id::new(theirs)).map_or_else(by_name, |user| vec![user])[..] {
+                    [user] if self.backend(user.backend.as_ref()).is_none() => user,
+                    [_] => return wrong("the users of a backend are found by their ids"),
+                    [] => return wrong("the archive has no user with this id or name"),
+                    _ => return wrong("several users of the archive have this name: use the id"),
+                };
+            let account = match ours.parse() {
+                Ok(id) => store.user(id).await?,
+                Err(_) => store.user_by_name(ours).await?,
+            };
+            let Some(account) =
+                account.filter(|one| matches!(one.kind, AccountKind::Member | AccountKind::Guest))
+            else {
+                return wrong("this server has no member or guest with this id or name");
+            };
+            let earlier = self.assigned_id(&["user", &user.id]).await?.map(UserId::from_u128);
+            if mapping
+                .insert(user.id.clone(), account.user)
+                .or(earlier)
+                .is_some_and(|other| other != account.user)
+            {
+                return wrong(
+                    "this user already has another account, from an earlier import or another --map",
+                );
+            }
+        }
+        Ok(mapping)
+    }
+
+    pub(super) async fn add_people(&self, mapping: &HashMap<Id, UserId>) -> Result<People, Error> {
+        // First, so that an interrupted import has them even if it is repeated without the mapping.
+        for (id, user) in mapping {
+            self.assign_id(&["user", id], user.as_u128()).await?;
+        }
+        let (users, mut people) = (&self.archive.users, People::default());
+        let mut names = Names {
+            wanted: users.values().map(|user| user.name.to_lowercase()).collect(),
+            given: HashSet::new(),
+        };
+        for user in users.values().chain(&self.placeholders()) {
+            let account = match self.backend(user.backend.as_ref()) {
+                Some(backend) => self.backend_account(backend, user).await?,
+                None => Some(self.account(user, mapping.get(&user.id).copied(), &mut names).await?),
+            };
+            let Some(account) = account else { continue };
+            if !user.name.is_empty() && account.kind != AccountKind::BackendUser {
+                people.renamed.entry(user.name.to_lowercase()).or_insert(account.shown_name());
+            }
+            people.accounts.insert(
+                user.id.clone(),
+                Person { user: account.user, kind: account.kind, state: account.state },
+            );
+        }
+        people.renamed.retain(|theirs, ours| theirs != ours);
+        Ok(people)
+    }
+
+    fn placeholders(&self) -> Vec<User> {
+        let mut ids = BTreeSet::new();
+        for room in self.archive.rooms.values() {
+            let authors =
+                self.archive.staging.rooms().get(&room.id).into_iter().flat_map(|staged| &staged.authors);
+            let named = room.members.iter().map(|member| &member.user).chain(authors);
+            ids.extend(named.filter(|id| !self.archive.users.contains_key(id)));
+        }
+        ids.into_iter()
+            .map(|id| User { id: id.clone(), kind: UserKind::Placeholder, ..User::default() })
+            .collect()
+    }
+
+    async fn account(
+        &self,
+        user: &User,
+        mapped: Option<UserId>,
+        names: &mut Names,
+    ) -> Result<UserRecord, Error> {
+        let bits = self.operations.random.bits();
+        let random = if kind_of(user).is_person() { bits } else { bot_id(bits).as_u128() };
+        let id = UserId::from_u128(
+            self.assign_id(&["user", &user.id], mapped.map_or(random, UserId::as_u128)).await?,
+        );
+        if let Some(account) = self.operations.store.user(id).await? {
+            self.totals.borrow_mut().existing_users += 1;
+            self.update_account(user, &account).await?;
+            return Ok(account);
+        }
+        self.totals.borrow_mut().users += 1;
+        if matches!(user.kind, UserKind::Member | UserKind::Guest) && !self.options.is_dry_run {
+            self.operations.offer_account(id, user.administrator).await?;
+        }
+        let account = self.create_account(user, id, names).await?;
+        self.add_picture(user, id).await?;
+        let note =
+            |text, theirs: &str| self.archive.notes.note(text, format_args!("{theirs} is {}", account.name));
+        if user.kind == UserKind::Placeholder {
+            note("a user without a record gets a disabled account", &user.id);
+        } else if !user.name.is_empty() && !user.name.eq_ignore_ascii_case(&account.name) {
+            note("a user name is changed, because it is taken or not allowed", &user.name);
+        }
+        if user.administrator && !user.disabled {
+            let text = "an administrator of the source gets that role only on a server without one, or by `rookery admin appoint`";
+            self.archive.notes.note(text, &account.name);
+        }
+        Ok(account)
+    }
+
+    /// An unclaimed account loses what its user has lost in the source. A claimed one is for this server's administrators to change.
+    async fn update_account(&self, user: &User, account: &UserRecord) -> Result<(), Error> {
+        let is_demoted = user.kind == UserKind::Guest && account.kind == AccountKind::Member;
+        let lacks_picture = user.picture.is_some() && account.avatar.is_none();
+        if !account.may_receive() || !(user.disabled || is_demoted || lacks_picture) {
+            return Ok(());
+        }
+        if !self.operations.is_claimable(account).await? {
+            if user.disabled || is_demoted {
+                self.archive
+                    .notes
+                    .note("a user is deactivated or a guest in the source, but not here", &account.name);
+            }
+            return Ok(());
+        }
+        if is_demoted && !self.options.is_dry_run {
+            self.operations.change_kind(account.user, AccountKind::Guest).await?;
+        }
+        if user.disabled && !self.options.is_dry_run {
+            self.operations.disable(account.user).await?;
+        }
+        if lacks_picture { self.add_picture(user, account.user).await } else { Ok(()) }
+    }
+
+    async fn create_account(&self, user: &User, id: UserId, names: &mut Names) -> Result<UserRecord, Error> {
+        let (store, is_placeholder) = (&self.operations.store, user.kind == UserKind::Placeholder);
+        let fallback = if is_placeholder { "Deleted user" } else { "User" };
+        let display_name = display_name_of(user).unwrap_or_else(|| fallback.to_owned());
+        let base = [&*user.name, &display_name].into_iter().map(user_name).find(|name| !name.is_empty());
+        let mut account = UserRecord {
+            display_name,
+            full_name: Some(Validator::shortened(&user.full_name, DISPLAY_NAME_CHARS))
+                .filter(|name| !name.is_empty()),
+            email: Validator::check(|rules| rules.email(&user.email, None)).ok(),
+            kind: kind_of(user),
+            state: if user.disabled || is_placeholder {
+                AccountState::Disabled
+            } else {
+                AccountState::Active
+            },
+            ..self.operations.blank_record(id, String::new())
+        };
+        for name in candidates(base.as_deref().unwrap_or("user"), self.hash(&["name", &user.id])) {
+            let is_of_other = names.wanted.contains(&name) && !user.name.eq_ignore_ascii_case(&name);
+            if is_of_other
+                || Validator::check(|rules| rules.user_name(&name)).is_err()
+                || !names.given.insert(name.clone())
+            {
+                continue;
+            }
+            account.name = name;
+            let is_free = if self.options.is_dry_run {
+                store.user_by_name(&account.name).await?.is_none()
+            } else {
+                store.create_user(&account).await? == NewUser::Created
+            };
+            if is_free {
+                return Ok(account);
+            }
+            // Another import of the same archive may have been faster.
+            if let Some(account) = store.user(id).await? {
+                return Ok(account);
+            }
+        }
+        Err(invalid(format!("no user name is free for {:?}", user.name)))
+    }
+
+    async fn backend_account(&self, backend: &Backend, user: &User) -> Result<Option<UserRecord>, Error> {
+        let operations = self.operations;
+        if user.kind == UserKind::System {
+            return Ok(operations.store.user(backend.id.system_user()).await?);
+        }
+        let own = OwnData { data: user.data.clone(), trusted: user.trusted.clone() };
+        let Some(id) = self.external_id(user.external_id.as_ref().unwrap_or(&user.id), &own) else {
+            return Ok(None);
+        };
+        let local = backend.user(&id);
+        if operations.store.user(local).await?.is_some() {
+            self.totals.borrow_mut().existing_users += 1;
+        } else {
+            self.totals.borrow_mut().users += 1;
+            if self.options.is_dry_run {
+                return Ok(Some(UserRecord {
+                    kind: AccountKind::BackendUser,
+                    ..operations.blank_record(local, String::new())
+                }));
+            }
+            let picture =
+                user.picture.clone().filter(|url| Validator::check(|rules| rules.picture(url)).is_ok());
+            let details = UserDetails { user: local, picture, own };
+            if details != UserDetails::empty(local) {
+                operations.records().create(&details).await?;
+            }
+            operations.create_user(backend, &id, display_name_of(user).as_deref()).await?;
+        }
+        if user.disabled && !self.options.is_dry_run {
+            operations.disable(local).await?;
+        }
+        Ok(operations.store.user(local).await?)
+    }
+
+    /// Applies the rules of the backends' API to a user or room, and reports one that breaks them.
+    pub(super) fn external_id(&self, id: &Id, own: &OwnData) -> Option<ExternalId> {
+        let checked = Validator::check(|rules| {
+            rules.own_data("data", own.data.as_ref());
+            rules.own_data("trusted", own.trusted.as_ref());
+        });
+        let checked = checked
+            .and_then(|()| ExternalId::new(id.0.clone()).map_err(|rule| invalid(format!("id: {rule}"))));
+        checked
+            .inspect_err(|rule| {
+                self.archive.notes.left_out(&format!("a backend's user or room: {rule}"), &id.0)
+            })
+            .ok()
+    }
+}
+
+const fn kind_of(user: &User) -> AccountKind {
+    match user.kind {
+        UserKind::Member => AccountKind::Member,
+        UserKind::Guest | UserKind::Placeholder => AccountKind::Guest,
+        UserKind::Bot | UserKind::System => AccountKind::RoomBot,
+    }
+}
+
+fn display_name_of(user: &User) -> Option<String> {
+    let allowed = |name: &String| {
+        Validator::check(|rules| rules.display_name(&Validator::shortened(name, DISPLAY_NAME_CHARS))).ok()
+    };
+    [&user.display_name, &user.full_name, &user.name].into_iter().find_map(allowed)
+}
+
+/// With only the characters of user names.
+fn user_name(text: &str) -> String {
+    let folded = if text.is_ascii() { text.to_ascii_lowercase() } else { fold(text) };
+    let words = folded.split(|char: char| !char.is_ascii_alphanumeric() && !"_.-".contains(char));
+    Vec::from_iter(words.filter(|word| !word.is_empty())).join("-")
+}
+
+/// `ada`, `ada-2` to `ada-9`, and then names with parts of a hash. A dry run arrives at the same ones.
+fn candidates(base: &str, hash: u128) -> impl Iterator<Item = String> {
+    let numbers = (2..10).chain((0..4).map(move |part| (hash >> (32 * part)) as u32));
+    let endings = [String::new()].into_iter().chain(numbers.map(|number| format!("-{number:x}")));
+    endings.map(move |ending| format!("{}{ending}", &base[..base.len().min(USER_NAME_CHARS - ending.len())]))
+}

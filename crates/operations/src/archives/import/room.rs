@@ -1,0 +1,243 @@
+//! Fills one room. Each step makes a [`Plan`] from the archive and from what the log has. After a conflict or an unknown outcome, the step
+//! reads the new end of the log and plans again.
+//!
+//! `log` reads and appends; `members` and `messages` plan; `forecast` says what retention will do.
+
+mod forecast;
+mod log;
+mod members;
+mod messages;
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use actors::{
+    imported::{ImportedContent, ImportedEntry},
+    rooms::is_group,
+};
+use archive::{
+    notes::Notes,
+    staging::{Position, StagedMessage},
+};
+use protocol::{
+    ErrorCode, Millis, RoomId, Seq, UserId, WriterId,
+    entry::{HistoryAccess, Visibility},
+};
+use store::{feed::FeedRoom, reader::RoomMembers};
+
+use self::{forecast::Forecast, messages::Pin};
+use super::{
+    ContentCounts, Import,
+    files::StoredFile,
+    people::is_erased,
+    targets::{Target, present},
+};
+use crate::{error::Error, server::settings::Registration};
+
+/// Entries to append, and what the report says about them.
+#[derive(Default)]
+struct Plan {
+    entries: Vec<Planned>,
+    keys: HashSet<WriterId>,
+    counts: ContentCounts,
+    notes: Notes,
+}
+
+struct Planned {
+    entry: ImportedEntry,
+    /// The key of the message that it refers to, which is in the log or earlier in the plan.
+    target: Option<WriterId>,
+}
+
+impl Plan {
+    fn push(&mut self, entry: ImportedEntry, target: Option<WriterId>) {
+        self.keys.insert(entry.key);
+        self.entries.push(Planned { entry, target });
+    }
+}
+
+struct RoomImport<'a> {
+    import: &'a Import<'a>,
+    target: Target,
+    id: RoomId,
+    /// The staging database has the imported entries and the deletions up to here.
+    known_upto: Seq,
+    /// The imported membership entries.
+    imported_memberships: HashSet<Seq>,
+    /// Retention has removed entries up to this time, and their keys with them.
+    removed_upto: Millis,
+    /// Those of the present page's authors who are not erased.
+    live_authors: BTreeSet<UserId>,
+    /// The files of the present page, by the key of their entry and their index, so that a second plan does not store them again.
+    stored_files: HashMap<(WriterId, usize), StoredFile>,
+    pins: Vec<Pin>,
+    forecast: Forecast,
+}
+
+impl Import<'_> {
+    pub(super) async fn fill_room(&self, target: Target) -> Result<(), Error> {
+        let (id, operations) = (target.new.room, self.operations);
+        let roster = self.roster(id).await?;
+        if let Some(reason) = roster.as_ref().and_then(|roster| obstacle(&target, roster)) {
+            self.archive.notes.left_out(reason, &target.label);
+            return Ok(());
+        }
+        if roster.is_some() {
+            self.totals.borrow_mut().existing_rooms += 1;
+        } else {
+            self.prepare_room(&target).await?;
+        }
+        let policy = operations.store.retention_policy(id).await?.unwrap_or(operations.policy.retention);
+        let mut room = RoomImport {
+            import: self,
+            target,
+            id,
+            known_upto: 0,
+            imported_memberships: HashSet::new(),
+            removed_upto: 0,
+            live_authors: BTreeSet::new(),
+            stored_files: HashMap::new(),
+            pins: Vec::new(),
+            forecast: Forecast::new(policy, operations.clock.now()),
+        };
+        match room.fill().await {
+            Err(Error::Refused(refusal))
+                if matches!(refusal.code, ErrorCode::NotFound | ErrorCode::Encrypted) =>
+            {
+                self.archive.notes.left_out(
+                    "the rest of a room that was deleted or encrypted meanwhile",
+                    &room.target.label,
+                );
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    async fn prepare_room(&self, target: &Target) -> Result<(), Error> {
+        let operations = self.operations;
+        self.totals.borrow_mut().rooms += 1;
+        if target.new.visibility == Visibility::Public
+            && operations.settings().await?.registration == Registration::Open
+        {
+            let text = "registration is open, so anybody can read a public room: restrict it, or import with --private";
+            self.archive.notes.note(text, &target.label);
+        }
+        if let Some(details) = target.details.as_ref().filter(|_| !self.options.is_dry_run) {
+            operations
+                .records()
+                .create(&FeedRoom { room: details.room, id: details.id.clone(), upto: 0, checked: 0 })
+                .await?;
+            operations.records().create(details).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Why an existing room can't take the archive's messages.
+fn obstacle(target: &Target, roster: &RoomMembers) -> Option<&'static str> {
+    let room = &roster.room;
+    let is_conversation = is_group(room.room) || room.visibility == Visibility::Direct;
+    if room.deleted {
+        Some("a room that was deleted here")
+    } else if room.encryption.is_some() {
+        Some("a room that is encrypted here")
+    } else if room.visibility == Visibility::Public && target.new.visibility != Visibility::Public {
+        Some("a private room that is public here: make it private, and import again")
+    } else if room.history == HistoryAccess::All && target.new.history != HistoryAccess::All {
+        Some("a room whose history is open here, but not in the archive")
+    } else if is_conversation && present(roster).iter().any(|user| !target.members.contains_key(user)) {
+        Some("a conversation that has further members here")
+    } else {
+        None
+    }
+}
+
+impl RoomImport<'_> {
+    async fn fill(&mut self) -> Result<(), Error> {
+        self.read_log().await?;
+        self.removed_upto = self.retention_horizon().await?;
+        self.commit(async |room| room.plan_members(0).await).await?;
+        self.add_messages().await?;
+        self.commit(async |room| room.plan_pins().await).await?;
+        if self.target.is_archived && !self.import.options.is_dry_run {
+            self.import.operations.allow_unarchiving(self.id).await?;
+        }
+        self.commit(async |room| room.plan_archival()).await?;
+        let mut totals = self.import.totals.borrow_mut();
+        totals.beyond_retention += self.forecast.too_old;
+        totals.retention_removes += self.forecast.removed(self.known_upto);
+        Ok(())
+    }
+
+    /// Members who may not read everything join between the messages.
+    async fn add_messages(&mut self) -> Result<(), Error> {
+        let mut joins = BTreeSet::from_iter(
+            self.target.members.values().map(|seat| seat.reads_from).filter(|at| *at > 0),
+        );
+        let (mut position, mut has_news) = (Position::default(), false);
+        loop {
+            let mut page = self.import.archive.staging.page(self.target.number, position)?;
+            let before_join =
+                page.iter().take_while(|one| joins.first().is_none_or(|at| one.message.at.0 < *at)).count();
+            page.truncate(before_join);
+            let Some(last) = page.last() else {
+                let Some(at) = joins.pop_first() else { return Ok(()) };
+                self.commit(async |room| room.plan_members(at).await).await?;
+                continue;
+            };
+            position = last.position;
+            self.live_authors = self.without_erased(self.authors_of(&page)).await?;
+            // Only an archive with new messages can be taken for a newer one.
+            if !has_news && self.has_new_message(&page)? {
+                has_news = true;
+                self.commit(async |room| room.plan_departures().await).await?;
+            }
+            self.commit(async |room| room.plan_messages(&page).await).await?;
+            self.stored_files.clear();
+            self.repeat_erasures().await?;
+            self.import.progress.send_modify(|progress| progress.done += page.len() as u64);
+        }
+    }
+
+    fn authors_of(&self, page: &[StagedMessage]) -> BTreeSet<UserId> {
+        let ids = page.iter().flat_map(|StagedMessage { message, .. }| {
+            message.reactions.iter().flat_map(|reaction| &reaction.users).chain([&message.from])
+        });
+        ids.filter_map(|id| self.import.people.get(id)).map(|person| person.user).collect()
+    }
+
+    async fn without_erased(&self, mut users: BTreeSet<UserId>) -> Result<BTreeSet<UserId>, Error> {
+        for account in self.import.operations.store.users(&Vec::from_iter(users.clone())).await? {
+            if is_erased(account.state) {
+                users.remove(&account.user);
+            }
+        }
+        Ok(users)
+    }
+
+    /// An erasure that has begun since the page was planned may have passed this room before the page arrived.
+    async fn repeat_erasures(&self) -> Result<(), Error> {
+        if !self.import.options.is_dry_run {
+            for user in self.live_authors.difference(&self.without_erased(self.live_authors.clone()).await?) {
+                self.import.operations.erase_in_room(self.id, *user).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Once, so a room that was made writable here stays so.
+    fn plan_archival(&self) -> Result<Plan, Error> {
+        let (mut plan, key) = (Plan::default(), self.key(&["archived"]));
+        if self.target.is_archived && self.stored(key)?.is_none() {
+            plan.push(
+                ImportedEntry { key, from: self.target.new.by, at: 0, content: ImportedContent::Archival },
+                None,
+            );
+        }
+        Ok(plan)
+    }
+
+    fn key(&self, parts: &[&str]) -> WriterId {
+        WriterId::from_u128(self.import.hash(parts).max(1))
+    }
+}

@@ -1,0 +1,157 @@
+//! The commands that move history in and out.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use archive::notes::Note;
+use bytes::Bytes;
+use operations::archives::{
+    export::{EXPORT_QUEUE, ExportScope},
+    import::{FileFetcher, ImportOptions, ImportProgress},
+};
+use serde_json::{Value, json};
+use tokio::{
+    fs::{self, File},
+    io::AsyncWriteExt,
+    sync::{mpsc, watch},
+    time::sleep,
+};
+
+use super::{
+    fetcher::Fetcher,
+    request::{ExportArguments, ImportArguments, OutputLine},
+    service::{AdminService, OutputSender, send_item},
+};
+
+/// The time between two lines about the progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+
+impl AdminService {
+    pub(super) async fn import_archive(
+        &self,
+        arguments: ImportArguments,
+        output: &OutputSender,
+    ) -> Result<()> {
+        let ImportArguments { path, dry_run, fetch_files, map, private, source } = arguments;
+        let folder = &self.node.config.store.folder;
+        fs::metadata(&path).await.with_context(|| {
+            format!(
+                "the server can't find {}, though it can read its data folder {}",
+                path.display(),
+                folder.display()
+            )
+        })?;
+        let fetcher = fetch_files.then(|| Fetcher::new(&self.node.config)).transpose()?;
+        let options = ImportOptions {
+            path,
+            // The system's temporary folder is often in memory.
+            scratch: if folder.is_dir() { folder.clone() } else { std::env::temp_dir() },
+            is_dry_run: dry_run,
+            source,
+            mapping: map,
+            is_private: private,
+            fetcher: fetcher.map(|fetcher| Box::new(fetcher) as Box<dyn FileFetcher>),
+        };
+        let (sender, progress) = watch::channel(ImportProgress::default());
+        let describe = || match *progress.borrow() {
+            ImportProgress { read, total: None, .. } => format!("checking the archive: {read} records"),
+            ImportProgress { done, total: Some(total), .. } => format!("{done} of {total} messages"),
+        };
+        let (notes, totals) =
+            self.watched(self.operations.import(options, &self.files, sender), describe, output).await??;
+        send_report(notes, json!(totals), output).await
+    }
+
+    pub(super) async fn claim_links(&self, users: &[String], output: &OutputSender) -> Result<()> {
+        let mut accounts =
+            if users.is_empty() { self.accounts_without_claim_link().await? } else { Vec::new() };
+        for user in users {
+            accounts.push(self.find(user).await?);
+        }
+        if accounts.is_empty() {
+            output
+                .send(OutputLine::Progress(
+                    "no unclaimed account lacks a link: name a user to replace theirs".to_owned(),
+                ))
+                .await?;
+        }
+        for account in accounts {
+            let (url, expires_at) = self.create_claim_link(&account).await?;
+            let line = json!({
+                "user": account.user, "name": account.name, "display_name": account.display_name, "email": account.email,
+                "url": url, "expires_at": expires_at,
+            });
+            send_item(output, line).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn export_archive(
+        &self,
+        arguments: ExportArguments,
+        output: &OutputSender,
+    ) -> Result<()> {
+        let scope = match &arguments {
+            ExportArguments { room: Some(room), .. } => ExportScope::Room(*room),
+            ExportArguments { backend: Some(name), .. } => self.backend_scope(name).await?,
+            ExportArguments { user: Some(user), .. } => ExportScope::User(self.find(user).await?.user),
+            ExportArguments { .. } => ExportScope::Server,
+        };
+        let (path, (sender, chunks), (counter, bytes)) =
+            (arguments.file, mpsc::channel(EXPORT_QUEUE), watch::channel(0));
+        let file = File::options().write(true).create_new(true).mode(0o600).open(&path).await;
+        let file = file.with_context(|| format!("the server can't create {}", path.display()))?;
+        let work = async {
+            let (report, saved) =
+                tokio::join!(self.operations.export(scope, &self.files, sender), save(chunks, file, counter));
+            saved.with_context(|| format!("can't write {}", path.display()))?;
+            anyhow::Ok(report?)
+        };
+        match self.watched(work, || format!("{} MiB written", *bytes.borrow() >> 20), output).await.flatten()
+        {
+            Ok((notes, totals)) => send_report(notes, json!(totals), output).await,
+            Err(error) => {
+                let _ = fs::remove_file(&path).await; // an incomplete archive can't be imported
+                Err(error)
+            }
+        }
+    }
+
+    /// Reports the progress of `work`, and interrupts it if the client or the server stops.
+    async fn watched<T>(
+        &self,
+        work: impl Future<Output = T>,
+        describe: impl Fn() -> String,
+        output: &OutputSender,
+    ) -> Result<T> {
+        let mut work = Box::pin(work);
+        loop {
+            tokio::select! {
+                result = &mut work => return Ok(result),
+                () = sleep(PROGRESS_INTERVAL) => drop(output.try_send(OutputLine::Progress(describe()))),
+                () = output.closed() => bail!("the client has disconnected"),
+                () = self.node.leaving.cancelled() => bail!("the server is stopping: run the command again"),
+            }
+        }
+    }
+}
+
+async fn save(
+    mut chunks: mpsc::Receiver<Bytes>,
+    mut file: File,
+    counter: watch::Sender<usize>,
+) -> std::io::Result<()> {
+    while let Some(chunk) = chunks.recv().await {
+        file.write_all(&chunk).await?;
+        counter.send_modify(|bytes| *bytes += chunk.len());
+    }
+    file.flush().await?;
+    file.sync_all().await
+}
+
+async fn send_report(notes: Vec<Note>, totals: Value, output: &OutputSender) -> Result<()> {
+    for note in notes {
+        send_item(output, json!(note)).await?;
+    }
+    send_item(output, totals).await
+}
