@@ -251,7 +251,8 @@ class _Listener:
 
     def _is_for_handler(self, entry: Json) -> bool:
         author, body = entry["from"], entry.get("body")
-        if entry["kind"] not in ("message", "reply") or not body or "sealed" in body or author == self._me:
+        is_imported = isinstance(mark := (body or {}).get("imported"), dict) and isinstance(mark.get("at"), int)
+        if entry["kind"] not in ("message", "reply") or not body or "sealed" in body or is_imported or author == self._me:
             return False
         is_bot = self._is_bot.get(author)
         if not self._include_bots and is_bot is None:

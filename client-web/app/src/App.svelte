@@ -54,7 +54,7 @@
   let isSetupHeld = $state(false);
   const needsFactor = $derived(chat.phase === "ready" && (chat.permissions.needs_second_factor || isSetupHeld));
   const isLinking = $derived(chat.phase === "ready" ? !!linking.provider : !!linking.token);
-  const isAboutSignIn = $derived(route.page === "sso" || route.page === "sign-in" ? chat.phase !== "starting" : needsFactor || isLinking || (route.page === "device" && chat.phase === "ready"));
+  const isAboutSignIn = $derived(["sso", "sign-in", "claim"].includes(route.page) ? chat.phase !== "starting" : needsFactor || isLinking || (route.page === "device" && chat.phase === "ready"));
 </script>
 
 {#snippet starting(error?: string)}
@@ -72,9 +72,10 @@
   {#await loadSignIn()}{@render starting()}{:then { MailLink }}{#key route}<MailLink {route} />{/key}{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if isAboutSignIn}
   {#await loadSignIn()}{@render starting()}
-  {:then { DeviceApproval, LinkProvider, ProviderReturn, RequiredProvider, RequiredSetup, SignInLink }}
+  {:then { ClaimAccount, DeviceApproval, LinkProvider, ProviderReturn, RequiredProvider, RequiredSetup, SignInLink }}
     {#if route.page === "sso"}{#key route}<ProviderReturn {route} />{/key}
     {:else if route.page === "sign-in"}{#key route}<SignInLink token={route.token} />{/key}
+    {:else if route.page === "claim"}{#key route}<ClaimAccount token={route.token} />{/key}
     {:else if chat.phase !== "ready"}<RequiredProvider />
     {:else if linking.provider}<LinkProvider provider={linking.provider} />
     {:else if needsFactor}<RequiredSetup onhold={(isHeld) => (isSetupHeld = isHeld)} />

@@ -4,7 +4,7 @@
  * any request may be repeated.
  */
 import { backoff, BACKOFF_MAX_MS } from "./connection/backoff.js";
-import { isMessage, textOf } from "./protocol/bodies.js";
+import { isImported, isMessage, textOf } from "./protocol/bodies.js";
 import { defined } from "./runtime/defined.js";
 import { pause, systemClock } from "./runtime/retries.js";
 import type { EntriesGap } from "./messages/entries.js";
@@ -176,7 +176,7 @@ class RoomBot {
 
   async #isForHandler(entry: Entry): Promise<boolean> {
     const { from } = entry;
-    if (!isMessage(entry) || !entry.body || from === this.rookery.me) return false;
+    if (!isMessage(entry) || !entry.body || isImported(entry) || from === this.rookery.me) return false;
     if (entry.sealed) {
       this.#report("skipped", new Refusal("encrypted", `the message is ${entry.encryption}`, 0), entry.seq);
       return false;

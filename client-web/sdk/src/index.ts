@@ -27,6 +27,7 @@ export type {
 export type { TokenSource } from "./auth/tokens.js";
 export { Connection, type ConnectionState } from "./connection/connection.js";
 export { People } from "./people.js";
+export { isImported, writtenAt } from "./protocol/bodies.js";
 export { bodyOf, editedBody, isMessage, keepsReadMark, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./protocol/bodies.js";
 export type { EntriesOptions, EntriesGap } from "./messages/entries.js";
 export { Files } from "./files/files.js";

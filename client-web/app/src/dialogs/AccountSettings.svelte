@@ -7,6 +7,7 @@
   import Failure from "../parts/Failure.svelte";
   import BlockedPeople from "./BlockedPeople.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";
+  import OwnData from "./OwnData.svelte";
 
   /** What protects the account: devices, keys, the ways to sign in, and who is blocked. */
   const { rest } = chat.rookery;
@@ -46,6 +47,7 @@
 {#await loadSignIn() then { SignInSettings }}<SignInSettings onsessionsended={() => attempt.run(list)} />
 {:catch error}<Failure {error} why={() => t.reasons["unreachable"]!} />{/await}
 <BlockedPeople />
+<OwnData />
 {#if isAsking}
   <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
     onconfirm={() => { isAsking = false; void attempt.run(() => (chat.encryption ?? rest).signOutEverywhere()); }} />

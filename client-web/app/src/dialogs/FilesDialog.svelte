@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { filesOf, textOf, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
+  import { filesOf, textOf, writtenAt, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import FileRow from "../files/FileRow.svelte";
   import Picture from "../files/Picture.svelte";
@@ -39,7 +39,7 @@
 </script>
 
 {#snippet origin(message: Entry)}
-  <button class="origin soft tiny cut" type="button" title={t.showInRoom} onclick={() => show(message)}><span class="unseen">{t.showInRoom}: </span>{isolated(chat.author(message.from))} · {shortMoment(message.at)}</button>
+  <button class="origin soft tiny cut" type="button" title={t.showInRoom} onclick={() => show(message)}><span class="unseen">{t.showInRoom}: </span>{isolated(chat.author(message.from))} · {shortMoment(writtenAt(message))}</button>
 {/snippet}
 
 <Dialog title={words.files} {onclose} wide>

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { filesOf, mentionsOf, textOf, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
+  import { filesOf, mentionsOf, textOf, writtenAt, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
   import { onMount } from "svelte";
   import Files from "../files/Files.svelte";
   import { chat } from "../lib/chat.svelte.js";
@@ -32,7 +32,7 @@
   <ul>
     {#each pins as pin (pin.seq)}
       <li>
-        <p class="soft tiny"><strong dir="auto">{chat.author(pin.from)}</strong> · {shortMoment(pin.at)}</p>
+        <p class="soft tiny"><strong dir="auto">{chat.author(pin.from)}</strong> · {shortMoment(writtenAt(pin))}</p>
         {#if pin.sealed}<p class="soft">{chat.encryption?.whyHidden(pin)}</p>
         {:else}<div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>{/if}
         <div class="line">

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { filesOf, MessageFold, textOf, type ListedRoom, type Seq } from "@rookery/sdk";
+  import { filesOf, MessageFold, textOf, writtenAt, type ListedRoom, type Seq } from "@rookery/sdk";
   import { onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { nameFiles } from "../lib/messages/gist.js";
@@ -22,7 +22,7 @@
   async function load() {
     const page = await chat.rookery.rest.versions(room.id, line.seq, older);
     for (const entry of page.items) fold.add(entry);
-    loaded = fold.of(page.items[0]!).versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) }));
+    loaded = fold.of(page.items[0]!).versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) }));
     older = page.older;
   }
 </script>

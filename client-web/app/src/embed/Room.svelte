@@ -6,7 +6,7 @@
 </script>
 
 <script lang="ts">
-  import { isMessage, type ListedRoom } from "@rookery/sdk";
+  import { isImported, isMessage, type ListedRoom } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import Viewer from "../files/Viewer.svelte";
   import { dropZone } from "../lib/files/drop.js";
@@ -45,7 +45,7 @@
     let newest = room.head;
     const stop = chat.rookery.timelines.on("entries", (heard) => {
       for (const entry of heard.room === id ? heard.entries : []) {
-        if (entry.seq <= newest || entry.masked) continue;
+        if (entry.seq <= newest || entry.masked || isImported(entry)) continue;
         newest = entry.seq;
         if (isMessage(entry)) owner.emit("rookery-message", messageDetail(opened, entry));
         else if (entry.kind === "edit") owner.emit("rookery-edit", messageDetail(opened, { ...entry, seq: entry.target! }));

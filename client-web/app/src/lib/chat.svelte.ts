@@ -1,6 +1,6 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isMessage, isOnlyInThread, keepsReadMark, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
+  isImported, isMessage, isOnlyInThread, keepsReadMark, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
   type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
   type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
@@ -171,7 +171,7 @@ class Chat {
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // As on the server, writing in the room moves its mark. A deleted reply does not say whether it was in a thread.
-        if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
+        if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !isImported(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, translated(profile))));

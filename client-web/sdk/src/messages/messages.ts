@@ -2,7 +2,7 @@
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
  * answer. Made from pages, from the log and from what is being sent. Functions without side effects.
  */
-import { bodyOf, isMessage, type Mentions } from "../protocol/bodies.js";
+import { bodyOf, isMessage, writtenAt, type Mentions } from "../protocol/bodies.js";
 import { isObject } from "../protocol/decode.js";
 import type { FileInfo } from "../files/fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
@@ -127,7 +127,7 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
     return {
       ...({ ...(isObject(data) && { data }), ...(isObject(trusted) && { trusted }) } as WithOwnData<"message">),
       ...(said.from === system && { system: true }), ...(verdict && { verdict }),
-      key, seq: said.seq ?? null, state, local, at: said.at, from: person(said.from), ...content, mentions: mentionsOf(said),
+      key, seq: said.seq ?? null, state, local, at: writtenAt(said), from: person(said.from), ...content, mentions: mentionsOf(said),
       reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
       thread: threadOf(said), encryption: said.encryption,

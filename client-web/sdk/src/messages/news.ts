@@ -1,5 +1,5 @@
 /** Finds the messages that are new since this client has begun, each once, whether their room is open or not. */
-import { isMessage } from "../protocol/bodies.js";
+import { isImported, isMessage } from "../protocol/bodies.js";
 import type { Entry, Id, Seq } from "../protocol/wire.js";
 
 /** For each known room, the entry after which messages are new. */
@@ -19,6 +19,6 @@ export class News extends Map<Id, Seq> {
     const known = this.get(room);
     if (known === undefined || !entries.length) return [];
     this.skip(room, entries.at(-1)!.seq);
-    return entries.filter((entry) => entry.seq > known && entry.from !== me && !entry.masked && isMessage(entry));
+    return entries.filter((entry) => entry.seq > known && entry.from !== me && !entry.masked && isMessage(entry) && !isImported(entry));
   }
 }

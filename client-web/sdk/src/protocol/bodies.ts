@@ -40,6 +40,14 @@ export interface Bodies {
 /** Whether people see an entry as a message of its own, unlike an edit or a reaction. */
 export const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
 
+const originalTime = (body: Body | undefined): unknown => (body?.["imported"] as Body | undefined)?.["at"];
+
+/** Whether an import has added an entry. It is history: never unread, and nothing to answer. */
+export const isImported = ({ body }: Pick<Entry, "body">): boolean => typeof originalTime(body) === "number";
+
+/** The time to show. For an imported entry, that may be before its `at`, which never decreases in a room. */
+export const writtenAt = (entry: Pick<Entry, "at" | "body">): number => (isImported(entry) ? (originalTime(entry.body) as number) : entry.at);
+
 /** Whether a message leaves its author's read mark in place, as an automatic reply does. It is then unread for its author, too. */
 export const keepsReadMark = ({ body }: Pick<Entry, "body">): boolean => body?.["mark_read"] === false;
 
@@ -64,8 +72,8 @@ export function bodyOf<K extends keyof Bodies>(entry: Pick<Entry, "kind" | "body
 
 /** The body of a message after an edit: whom it mentions and where it is shown stay as they were, and so does `trusted` if the edit has none. */
 export function editedBody(original: Body | undefined, edit: Body): Body {
-  const { mentions, thread, also_in_room, trusted } = original ?? {};
-  return defined({ trusted, ...edit, mentions, thread, also_in_room });
+  const { mentions, thread, also_in_room, imported, trusted } = original ?? {};
+  return defined({ trusted, ...edit, mentions, thread, also_in_room, imported });
 }
 
 /** The body of an edit that changes some fields, and keeps the message's files, own data and hidden previews. */

@@ -32,7 +32,7 @@ async function saveDecrypted(place: Omit<FilePlace, "file">, file: FileInfo): Pr
   save((await loaded.finally(() => setTimeout(release, SAVING_MS))).url, file.name);
 }
 
-function save(url: string, name: string): void {
+export function save(url: string, name: string): void {
   const link = document.createElement("a");
   link.href = url;
   link.download = name;

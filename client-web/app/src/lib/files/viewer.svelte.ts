@@ -1,5 +1,5 @@
 /** The pictures and videos that are shown over the whole window. */
-import { filesOf, type Entry, type FileInfo, type Id, type Millis, type Seq } from "@rookery/sdk";
+import { filesOf, writtenAt, type Entry, type FileInfo, type Id, type Millis, type Seq } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { dropDecrypted } from "./decrypted.svelte.js";
 import { kindOf } from "./files.js";
@@ -35,7 +35,7 @@ class Viewer {
   /** Opens a file of one of these messages, between the others. */
   open(room: Id, messages: readonly Shown[], seq: Seq, file: string): void {
     this.items = messages.flatMap(({ files, ...message }) =>
-      files.filter((one) => kindOf(one) === "picture" || kindOf(one) === "video").map((one) => ({ room, seq: message.seq, from: message.from, at: message.at, text: message.text, file: one })));
+      files.filter((one) => kindOf(one) === "picture" || kindOf(one) === "video").map((one) => ({ room, seq: message.seq, from: message.from, at: writtenAt(message), text: message.text, file: one })));
     this.current = this.items.find((one) => one.seq === seq && one.file.id === file) ?? null;
   }
 

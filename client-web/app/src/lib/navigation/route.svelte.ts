@@ -42,6 +42,8 @@ export type Route =
   | MailLinkRoute
   | ProviderRoute
   | { page: "sign-in"; token: string }
+  /** Takes over an imported account. */
+  | { page: "claim"; token: string }
   /** Approves the sign-in of another device. */
   | { page: "device"; code?: string }
   | { page: "rooms" }
@@ -66,7 +68,7 @@ export function parseRoute(hash: string): Route {
   if (page === "invite" && room && ID.test(room) && rest) return { page, room, secret: decoded(rest) };
   if ((page === "confirm-email" || page === "reset-password" || page === "end-digest") && room) return { page, secret: decoded(room) };
   if (page === "setup") return room ? { page, token: decoded(room) } : { page };
-  if (page === "sign-in" && room) return { page, token: decoded(room) };
+  if ((page === "sign-in" || page === "claim") && room) return { page, token: decoded(room) };
   if (page === "device") return room ? { page, code: decoded(room) } : { page };
   if (page === "admin") return adminRoute(room, rest);
   const view = VIEWS.find((one) => one === page);

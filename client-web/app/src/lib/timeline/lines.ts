@@ -1,6 +1,6 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
 import {
-  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, type Body, type Entry, type FileInfo,
+  filesOf, isChange, isImported, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, writtenAt, type Body, type Entry, type FileInfo,
   type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
   type TimelineItem,
 } from "@rookery/sdk";
@@ -299,7 +299,7 @@ export class Lines {
     const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
     return {
       body, text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
-      versions: versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) })),
+      versions: versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) })),
     };
   }
 
@@ -314,7 +314,8 @@ export class Lines {
       this.#count(this.#threads.get(entry.target!), -1);
       this.#threads.delete(entry.target!);
     }
-    const what = happening(entry);
+    // An import does not know when people joined or pinned.
+    const what = isImported(entry) && entry.kind !== "room" ? null : happening(entry);
     const { direct, group, isManaged } = this.#options;
     if (isManaged && what && !isByAdministrator(what) && (what.type === "settings" || this.#places.size === 0)) return;
     const isExpected = direct ? what && isSetUp(what) : group && this.#places.size === 0 && what && (isSetUp(what) || isInvitation(what));
@@ -333,7 +334,7 @@ export class Lines {
     const root = threadOf(entry);
     if (root === null || this.#options.thread || this.#options.isFlat || entry.seq <= (this.message(root)?.entry.thread?.last_seq ?? 0)) return;
     this.#threads.set(entry.seq, root);
-    this.#count(root, 1, entry.at);
+    this.#count(root, 1, writtenAt(entry));
   }
 
   #count(root: Seq | undefined, by: number, at?: number): void {
@@ -350,15 +351,16 @@ export class Lines {
     if (content.masked === "deleted" && !isRoot) return void this.#hidden.add(entry.seq);
     const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
     if (this.#options.isManaged && hasOnlyData && !isRoot && !this.#options.isDrawn?.(this.#lineOf(entry, content, true))) return void this.#hidden.add(entry.seq);
-    this.#date(entry.seq, entry.at);
+    const at = writtenAt(entry);
+    this.#date(entry.seq, at);
     const { unread, me } = this.#options;
-    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
+    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && !isImported(entry) && entry.seq !== this.#options.thread) {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }
     const formerKey = this.#claimKey(entry, sent);
     // A streamed message always has a heading. Otherwise that would depend on when it ends, and the list would jump.
-    const group = join(formerKey ? null : this.#group, { ...entry, body: sent ?? {} });
+    const group = join(formerKey ? null : this.#group, { ...entry, at, body: sent ?? {} });
     const heading = group !== this.#group;
     this.#group = group;
     this.#push({ ...this.#lineOf(entry, content, heading), formerKey });
@@ -377,7 +379,7 @@ export class Lines {
   #lineOf(entry: TimelineItem, content: Content, heading: boolean): MessageLine {
     const { thread, original: sent = entry.body } = entry;
     return {
-      type: "message", key: `e${entry.seq}`, entry, sent, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
+      type: "message", key: `e${entry.seq}`, entry, sent, seq: entry.seq, at: writtenAt(entry), from: entry.from, ...content, mentions: mentionsOf(entry),
       heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry),
       thread: thread && !this.#options.thread && !this.#options.isFlat ? { replies: thread.replies, at: thread.last_at } : null,
     };
@@ -423,7 +425,7 @@ const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
   const appearance = appearanceOf(next.body);
-  const fits = group !== null && group.from === next.from && group.appearance === appearance && next.at - group.since < TOGETHER_MS && group.size < TOGETHER_MOST;
+  const fits = group !== null && group.from === next.from && group.appearance === appearance && Math.abs(next.at - group.since) < TOGETHER_MS && group.size < TOGETHER_MOST;
   if (!fits) return { from: next.from, appearance, since: next.at, size: 1 };
   group.size += 1;
   return group;
