@@ -24,6 +24,7 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
+    imported::{ImportBatch, ImportTarget, ImportedContent, ImportedEntry},
     messages::{AdminCommand, NewEntry, NewRoom, PermissionChange, RetentionOutcome, RoomCommand},
     peers::PeerId,
     remote::{
@@ -550,6 +551,22 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         ("recent, around", recent(Some(HistoryFrom::Around(42)))),
         ("recent", recent(None)),
         ("streamed", RoomRequest::Streamed(StreamedRequest::Expire(StreamedId::from_u128(9)))),
+        (
+            "import",
+            RoomRequest::Import(ImportBatch {
+                known_upto: 5,
+                entries: vec![ImportedEntry {
+                    key: WriterId::from_u128(6),
+                    from: BOB,
+                    at: 7,
+                    content: ImportedContent::Post {
+                        kind: Kind::Reply,
+                        target: Some(ImportTarget::Stored(4)),
+                        body: Body::empty(),
+                    },
+                }],
+            }),
+        ),
         ("retain", RoomRequest::Retain),
         ("erase", RoomRequest::Erase { user: BOB }),
     ]
