@@ -150,6 +150,7 @@ impl Comparison<'_> {
         self.update("scheduled_items", user.as_u128(), |_, later: Scheduled| later).await?;
         self.restored.enqueue_scheduled_again(user).await?;
         self.mirror("staff", Kind::Staff, (user.as_u128() % SLOTS, user.as_u128())).await?;
+        self.mirror("claim_links", Kind::UnclaimedAccount, (user.as_u128() % SLOTS, user.as_u128())).await?;
         self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
     }
 

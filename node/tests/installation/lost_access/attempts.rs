@@ -6,6 +6,7 @@ use client::{
 };
 use protocol::{Encoding, ServerFrame};
 use serde_json::{Value, json};
+use tokio::sync::Mutex;
 
 use super::{
     ADMINISTRATOR,
@@ -19,6 +20,9 @@ use crate::{
 
 /// The text of the messages that are sent after the loss.
 pub(super) const NEWS: &str = "Confidential news";
+
+/// A server runs fewer exports at once than there are cases.
+static DOWNLOADS: Mutex<()> = Mutex::const_new(());
 
 /// How a holding is tried.
 pub(super) enum Attempt {
@@ -157,7 +161,10 @@ impl Case<'_> {
                 open_room(&mut socket, &self.room).await;
                 is_served(&mut socket).await
             }
-            Attempt::Download(url) => uploads::open(server, &url).await.status == 200,
+            Attempt::Download(url) => {
+                let _turn = DOWNLOADS.lock().await;
+                uploads::open(server, &url).await.status == 200
+            }
             Attempt::Receive => self.has_received(holding).await,
             Attempt::SignIn => {
                 let (request, body) = login(self.site, self.loss.origin(), &self.name).await;

@@ -191,6 +191,9 @@ impl<'a> Case<'a> {
                 let token = send(user, "POST /v1/me/second-factor-setups", json!({})).await;
                 Attempt::anonymous("POST /v1/second-factor/totp", token)
             }
+            Holding::ExportLink => {
+                Attempt::Download(text(&send(user, "POST /v1/me/export", Value::Null).await["url"]))
+            }
             Holding::AdministratorRole => Attempt::request(user, "GET /v1/admin/settings", ""),
             Holding::History => Attempt::request(user, &history, NEWS),
             Holding::Socket => Attempt::Listen(self.listen(user).await),

@@ -63,7 +63,9 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         Kind::ProviderAccess | Kind::Confirmation | Kind::ResumedSession => {
             &[Holding::AccessToken, Holding::RefreshToken]
         }
-        Kind::PendingSignIn => &[Holding::ApprovedDeviceCode, Holding::SetupToken, Holding::SignInLink],
+        Kind::PendingSignIn => {
+            &[Holding::ApprovedDeviceCode, Holding::SetupToken, Holding::SignInLink, Holding::ExportLink]
+        }
         Kind::Administration => &[Holding::AdministratorRole],
         Kind::InviteDetails => &[Holding::ServerInvitation],
         Kind::ResetLink => &[Holding::IssuedResetLink, Holding::ReceivedResetLink],

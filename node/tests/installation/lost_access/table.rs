@@ -68,6 +68,8 @@ listed! {
         ApprovedDeviceCode,
         /// For adding a second factor.
         SetupToken,
+        /// For the download of their own data.
+        ExportLink,
         AdministratorRole,
         /// Reading a message that was sent after the loss.
         History,
@@ -236,7 +238,7 @@ pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
         Holding::RoomInvitation => invite,
         Holding::ServerInvitation | Holding::IssuedResetLink => issued,
         Holding::CustomerRoom | Holding::Assignment if loss == Loss::StaffRemoved => NO,
-        Holding::CustomerRoom => session.filter(|_| has_devices),
+        Holding::CustomerRoom | Holding::ExportLink => session.filter(|_| has_devices),
         Holding::SearchResult | Holding::Assignment => found,
         Holding::Digest => digest,
     }
