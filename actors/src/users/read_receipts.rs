@@ -1,4 +1,4 @@
-//! Tells the other members of a room with [receipts](store::receipts) that a read mark has moved.
+//! Tells the other members of a room with [receipts] that a read mark has moved.
 //!
 //! The node that has stored a mark announces it. It knows from memory which backends and users may have receipts on, so the marks of
 //! all others cost neither a request to the store nor a message between nodes.
