@@ -7,6 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use encoding_rs::{BIG5, EUC_KR, GBK, SHIFT_JIS};
 use unicode_normalization::UnicodeNormalization;
 use zip::ZipArchive;
 
@@ -105,7 +106,10 @@ impl Container {
     }
 
     fn index_of(&self, name: &str) -> Option<usize> {
-        self.names.get(name).or_else(|| garbled(name).iter().find_map(|name| self.names.get(name))).copied()
+        let changed = || {
+            garbled(name).into_iter().chain(packed_by_windows(name)).find_map(|name| self.names.get(&name))
+        };
+        self.names.get(name).or_else(changed).copied()
     }
 }
 
@@ -201,10 +205,34 @@ const CODE_PAGES: [&str; 4] = [
 
 /// What programs make of a name in UTF-8 if they unpack it with their system's code page.
 pub(crate) fn garbled(name: &str) -> [String; 4] {
-    CODE_PAGES.map(|page| {
-        let decode = |byte: u8| {
-            if byte.is_ascii() { Some(byte.into()) } else { page.chars().nth(usize::from(byte) - 128) }
-        };
-        name.bytes().filter_map(decode).nfc().collect()
+    CODE_PAGES.map(|page| decode(name.as_bytes(), page))
+}
+
+/// How a name is read here if Windows has packed it in its system's code page. A zip archive doesn't say which that is.
+pub(crate) fn packed_by_windows(name: &str) -> impl Iterator<Item = String> {
+    let narrow = CODE_PAGES[1..3]
+        .iter()
+        .filter_map(move |page| name.chars().map(|char| encode(char, page)).collect::<Option<Vec<u8>>>());
+    let wide = [SHIFT_JIS, GBK, BIG5, EUC_KR].into_iter().filter_map(move |encoding| {
+        let (bytes, _, is_lossy) = encoding.encode(name);
+        (!is_lossy).then(|| bytes.into_owned())
+    });
+    narrow.chain(wide).filter_map(|bytes| {
+        normalise(&String::from_utf8(bytes).unwrap_or_else(|error| decode(error.as_bytes(), CODE_PAGES[0])))
     })
+}
+
+fn encode(char: char, page: &str) -> Option<u8> {
+    if char.is_ascii() {
+        Some(char as u8)
+    } else {
+        Some(128 + page.chars().position(|own| own == char)? as u8)
+    }
+}
+
+fn decode(bytes: &[u8], page: &str) -> String {
+    let char_of = |&byte: &u8| {
+        if byte.is_ascii() { Some(char::from(byte)) } else { page.chars().nth(usize::from(byte) - 128) }
+    };
+    bytes.iter().filter_map(char_of).nfc().collect()
 }

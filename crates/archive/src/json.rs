@@ -48,7 +48,7 @@ pub(crate) fn read_lines(files: &mut Container, name: &str, visit: Visitor<'_>) 
             return refused(format!("{name}:{number} is longer than {LINE_MIB} MiB"));
         }
         if !line.trim_ascii().is_empty() {
-            match serde_json::from_slice(&line) {
+            match parse(&line) {
                 Err(error) if error.is_eof() && !line.ends_with(b"\n") => {
                     return refused(format!("{name} is incomplete: it ends within line {number}"));
                 }
@@ -58,6 +58,30 @@ pub(crate) fn read_lines(files: &mut Container, name: &str, visit: Visitor<'_>) 
         line.clear();
     }
     Ok(())
+}
+
+fn parse(json: &[u8]) -> serde_json::Result<Value> {
+    serde_json::from_slice(json).or_else(|_| serde_json::from_slice(&without_lone_surrogates(json)))
+}
+
+/// A program that cuts a text in UTF-16 may leave half of an emoji. That becomes the replacement character.
+fn without_lone_surrogates(json: &[u8]) -> Vec<u8> {
+    let unit = |at: usize| {
+        u16::from_str_radix(str::from_utf8(json.get(at..at + 6)?.strip_prefix(b"\\u")?).ok()?, 16).ok()
+    };
+    let (mut repaired, mut at) = (json.to_vec(), 0);
+    while at < json.len() {
+        at += match unit(at) {
+            Some(0xd800..0xdc00) if matches!(unit(at + 6), Some(0xdc00..0xe000)) => 12,
+            Some(0xd800..0xe000) => {
+                repaired[at..at + 6].copy_from_slice(b"\\ufffd");
+                6
+            }
+            _ if json[at] == b'\\' => 2,
+            _ => 1,
+        };
+    }
+    repaired
 }
 
 const NOT_JSON: &str = "a record that is not valid JSON in UTF-8";
@@ -77,7 +101,7 @@ pub(crate) fn read_list(files: &mut Container, name: &str, visit: Visitor<'_>) -
         let start = item.get().as_ptr().addr() - bytes.as_ptr().addr();
         number += bytes[counted..start].iter().filter(|byte| **byte == b'\n').count();
         counted = start;
-        visit(&format!("{name}:{number}"), serde_json::from_str(item.get()).map_err(|_| NOT_JSON.into()))?;
+        visit(&format!("{name}:{number}"), parse(item.get().as_bytes()).map_err(|_| NOT_JSON.into()))?;
     }
     Ok(())
 }

@@ -4,6 +4,7 @@
 //!
 //! * [`format`](mod@format): the records of Rookery's own format;
 //! * `slack` and `mattermost`: translate the exports of those products into such records, without I/O;
+//! * [`post_id`]: the ids that Mattermost's posts get;
 //! * `container`: the files of a zip archive or a folder; `json`: their records, with line numbers;
 //! * `read`: recognises the format, and reads the whole [`Archive`];
 //! * [`staging`]: a temporary database that sorts the messages, so that their number does not matter for memory;
@@ -22,6 +23,7 @@ pub mod format;
 mod json;
 mod mattermost;
 pub mod notes;
+pub mod post_id;
 mod read;
 mod slack;
 pub mod staging;

@@ -12,6 +12,9 @@ use crate::{
     slack::{NOTICES, add_cards},
 };
 
+/// The author of what webhooks have posted. No user can have this name.
+const WEBHOOK: &str = "(webhook)";
+
 #[derive(Default)]
 struct Team {
     name: String,
@@ -163,11 +166,11 @@ impl Mattermost {
         Ok(self.rooms.entry(Id(names.join(","))).or_insert_with_key(new))
     }
 
-    fn thread(&self, room: &Id, post: &Value) -> Vec<Result<Message, Skipped>> {
+    fn thread(&mut self, room: &Id, post: &Value) -> Vec<Result<Message, Skipped>> {
         [post].into_iter().chain(post.list("replies")).map(|post| self.message(room, post)).collect()
     }
 
-    fn message(&self, room: &Id, post: &Value) -> Result<Message, Skipped> {
+    fn message(&mut self, room: &Id, post: &Value) -> Result<Message, Skipped> {
         if post.text("type").starts_with("system_") {
             return Err(NOTICES);
         }
@@ -185,7 +188,7 @@ impl Mattermost {
             ..Attachment::default()
         };
         let mut message = Message {
-            // Without the text, which an edit changes.
+            // The caller makes a `PostId` of it.
             id: Id(format!("{} {}", at.0, &*from)),
             room: room.clone(),
             from,
@@ -200,7 +203,26 @@ impl Mattermost {
         if !post["props"].list("attachments").is_empty() {
             add_cards(&json!({ "props": { "attachments": post["props"]["attachments"] } }), &mut message);
         }
+        if post["props"]["from_webhook"] == "true" || post["props"]["from_webhook"] == true {
+            self.attribute_to_webhook(&post["props"], &mut message);
+        }
         Ok(message)
+    }
+
+    /// The export names the webhook's creator as the author.
+    fn attribute_to_webhook(&mut self, props: &Value, message: &mut Message) {
+        if self.users.get(&message.from).is_none_or(|user| user.kind != UserKind::Bot) {
+            message.from = Id::new(WEBHOOK);
+            self.users.entry(Id::new(WEBHOOK)).or_insert_with_key(|id| User {
+                id: id.clone(),
+                kind: UserKind::Bot,
+                display_name: "Webhook".to_owned(),
+                ..User::default()
+            });
+        }
+        if let Some(name) = props.first_text(&["override_username", "webhook_display_name"]) {
+            message.fields.insert("sender".to_owned(), json!({ "name": name }));
+        }
     }
 
     /// `~name` becomes `#name`, outside of code.

@@ -15,7 +15,8 @@ use crate::{
     json::{Fields, first_value, read_lines, read_list},
     mattermost::Mattermost,
     notes::{INVALID, Notes, Skipped},
-    slack::{ROOM_FILES, Slack, USER_FILES},
+    post_id::PostId,
+    slack::{ROOM_FILES, Slack, UPLOADS_FOLDER, USER_FILES},
     staging::{Position, Staging},
 };
 
@@ -110,7 +111,7 @@ impl Archive {
     }
 
     fn read_slack(&mut self, files: &mut Container, tick: Tick<'_>) -> Result<(), ArchiveError> {
-        let mut slack = Slack::default();
+        let mut slack = Slack::new(files.names());
         // The export of an organisation has the lists of each workspace in `teams/NAME/`.
         let lists = |files: &Container, wanted: &str| {
             let is_list =
@@ -136,7 +137,9 @@ impl Archive {
             }
         }
         let is_day = |name: &&str| {
-            name.ends_with(".json") && split(name).1.starts_with(|first: char| first.is_ascii_digit())
+            name.ends_with(".json")
+                && !name.starts_with(UPLOADS_FOLDER)
+                && split(name).1.starts_with(|first: char| first.is_ascii_digit())
         };
         for name in Vec::from_iter(files.names().filter(is_day).map(str::to_owned)) {
             let room = slack.room_of_folder(split(&name).0.trim_end_matches('/'));
@@ -167,11 +170,10 @@ impl Archive {
             for post in thread {
                 match post {
                     Ok(post) => {
-                        let id = self.add_post(
-                            Message { thread: root.is_some(), reply_to: root.clone(), ..post },
-                            place,
-                        )?;
-                        root.get_or_insert(id);
+                        let mut post = Message { thread: root.is_some(), reply_to: root.clone(), ..post };
+                        post.id = PostId::of(&post).to_id();
+                        root.get_or_insert_with(|| post.id.clone());
+                        self.add_message(post, place)?;
                     }
                     Err(skipped) => self.notes.skipped(&skipped, place),
                 }
@@ -185,24 +187,10 @@ impl Archive {
     }
 
     fn add_message(&mut self, mut message: Message, place: &str) -> Result<(), ArchiveError> {
-        if self.staging.add(&mut message, place)?.is_some() {
+        if !self.staging.add(&mut message, place)? {
             self.notes.left_out(DUPLICATE, place);
         }
         Ok(())
-    }
-
-    /// Posts of one author and time are told apart by their content. Returns the id that the post has got.
-    fn add_post(&mut self, mut post: Message, place: &str) -> Result<Id, ArchiveError> {
-        let content = |post: &Message| {
-            blake3::hash(json!([post.text, post.files, post.reply_to]).to_string().as_bytes())
-        };
-        if let Some(earlier) = self.staging.add(&mut post, place)? {
-            if content(&earlier) != content(&post) {
-                post.id = Id(format!("{} {}", &*post.id, content(&post)));
-            }
-            self.add_message(post.clone(), place)?;
-        }
-        Ok(post.id)
     }
 
     fn note_messages_without_room(&self) -> Result<(), ArchiveError> {

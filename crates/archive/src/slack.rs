@@ -6,7 +6,7 @@ use cards::{People, slack::exported};
 use serde_json::{Value, json};
 
 use crate::{
-    container::{garbled, normalise},
+    container::{garbled, normalise, packed_by_windows},
     format::{Attachment, Id, Member, MemberRole, Message, Reaction, Room, RoomKind, Time, User, UserKind},
     json::Fields,
     notes::Skipped,
@@ -19,6 +19,8 @@ pub(crate) const ROOM_FILES: [(&str, RoomKind); 4] = [
     ("mpims.json", RoomKind::Group),
     ("dms.json", RoomKind::Direct),
 ];
+/// Where slackdump and similar tools add the files, each as `ID/NAME`.
+pub(crate) const UPLOADS_FOLDER: &str = "__uploads/";
 const SLACKBOT: &str = "USLACKBOT";
 pub(crate) const NOTICES: Skipped = Skipped::Expected("notices of joins, topics, pins and the like");
 
@@ -31,10 +33,25 @@ pub(crate) struct Slack {
     room_names: HashMap<String, String>,
     /// The rooms that a folder may belong to, by its path in lower case.
     folders: HashMap<String, HashSet<Id>>,
+    /// The same for paths in the code pages of Windows, in which case matters.
+    windows_folders: HashMap<String, HashSet<Id>>,
+    /// The paths of the files that the archive contains, by their ids.
+    uploads: HashMap<String, String>,
     pins: HashMap<Id, HashSet<String>>,
 }
 
 impl Slack {
+    /// `paths` are those of all files in the archive.
+    pub(crate) fn new<'a>(paths: impl Iterator<Item = &'a str>) -> Self {
+        let upload = |path: &str| {
+            let (id, name) = path.strip_prefix(UPLOADS_FOLDER)?.split_once('/')?;
+            let is_of_system =
+                name.starts_with("._") || matches!(name, ".DS_Store" | "Thumbs.db" | "desktop.ini");
+            (!is_of_system).then(|| (id.to_owned(), path.to_owned()))
+        };
+        Self { uploads: paths.filter_map(upload).collect(), ..Self::default() }
+    }
+
     pub(crate) fn user(&mut self, user: &Value) -> Result<(), Skipped> {
         let (id, profile) = (user.first_text(&["id"]).ok_or("a user without an id")?, &user["profile"]);
         let is = |flags: &[&str]| flags.iter().any(|flag| user[flag] == true);
@@ -68,6 +85,9 @@ impl Slack {
         for name in garbled(name).into_iter().chain(normalise(name)).chain([id.0.clone()]) {
             self.folders.entry(format!("{folder}{name}").to_lowercase()).or_default().insert(id.clone());
         }
+        for name in packed_by_windows(name) {
+            self.windows_folders.entry(format!("{folder}{name}")).or_default().insert(id.clone());
+        }
         self.pins.insert(id.clone(), room.list("pins").iter().map(|pin| pin.text("id").to_owned()).collect());
         let member = |user| Member {
             role: if user == room.text("creator") { MemberRole::Owner } else { MemberRole::Member },
@@ -90,9 +110,12 @@ impl Slack {
     }
 
     pub(crate) fn room_of_folder(&self, folder: &str) -> Result<Id, Skipped> {
-        match Vec::from_iter(self.folders.get(&folder.to_lowercase()).into_iter().flatten())[..] {
+        let rooms = self.folders.get(&folder.to_lowercase()).or(self.windows_folders.get(folder));
+        match Vec::from_iter(rooms.into_iter().flatten())[..] {
             [room] => Ok(room.clone()),
-            [] => Err("a file of messages whose folder belongs to no room".into()),
+            [] => {
+                Err("a file of messages whose folder belongs to no room: name it as its channel's id".into())
+            }
             _ => Err("a file of messages whose folder may belong to several rooms".into()),
         }
     }
@@ -133,6 +156,14 @@ impl Slack {
         };
         self.add_content(record, &mut message);
         record.list("files").iter().chain(old_file).for_each(|file| self.add_file(file, &mut message));
+        // Without content it would be left out, and its replies would lose their thread.
+        if message.text.trim().is_empty() && message.files.is_empty() && !message.deleted {
+            if subtype == "huddle_thread" {
+                message.text = "_Huddle_".to_owned();
+            } else if stamp(&record["thread_ts"]).as_ref() == Some(&message.id.0) {
+                message.text = "_No text_".to_owned();
+            }
+        }
         Ok(message)
     }
 
@@ -143,7 +174,8 @@ impl Slack {
     /// Bots, and people of other organisations, are known only from their messages.
     fn author(&mut self, record: &Value) -> Result<Id, Skipped> {
         let bot = record.first_text(&["bot_id"]).map(|bot| self.bots.get(bot).map_or(bot, String::as_str));
-        let nameless = matches!(record.text("subtype"), "bot_message" | "tombstone").then_some(SLACKBOT);
+        let nameless = matches!(record.text("subtype"), "bot_message" | "tombstone" | "huddle_thread")
+            .then_some(SLACKBOT);
         let user = record.first_text(&["user"]).or(record["comment"].first_text(&["user"]));
         let id = user.or(bot).or(nameless).ok_or("a message without an author")?;
         if !self.users.contains_key(id) {
@@ -205,7 +237,7 @@ impl Slack {
             }
             None => message.files.push(Attachment {
                 name: name.to_owned(),
-                path: None,
+                path: self.uploads.get(file.text("id")).cloned(),
                 url: url.map(str::to_owned),
             }),
         }

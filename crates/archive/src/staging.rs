@@ -81,12 +81,8 @@ impl Staging {
         &self.rooms
     }
 
-    /// Adds a message. If its room has one with this id, returns that one instead.
-    pub(crate) fn add(
-        &mut self,
-        message: &mut Message,
-        place: &str,
-    ) -> Result<Option<Message>, ArchiveError> {
+    /// Adds a message. Returns `false` if its room already has one with this id.
+    pub(crate) fn add(&mut self, message: &mut Message, place: &str) -> Result<bool, ArchiveError> {
         for url in message.files.iter_mut().filter_map(|file| file.url.as_mut()) {
             if let Some(start) = url.find('?') {
                 let query = url.split_off(start + 1);
@@ -117,16 +113,14 @@ impl Staging {
             .execute(values)?
             == 0
         {
-            let mut query =
-                self.db.prepare_cached("SELECT json FROM message WHERE origin = ?1 AND id = ?2")?;
-            return decode(&query.query_row(&values[..2], |row| row.get::<_, String>(0))?).map(Some);
+            return Ok(false);
         }
         room.messages += 1;
         room.first_at = room.first_at.min(message.at.0);
         room.authors.extend(
             message.reactions.iter().flat_map(|reaction| &reaction.users).chain([&message.from]).cloned(),
         );
-        Ok(None)
+        Ok(true)
     }
 
     /// Flattens threads within threads. Then moves each reply that would precede its parent behind that, and behind the reply before it.
@@ -183,6 +177,44 @@ impl Staging {
             });
         }
         Ok(page)
+    }
+
+    /// The messages of one of the archive's rooms from one id to another. Their URLs are not usable.
+    pub fn messages_between(&self, room: &Id, [first, last]: &[Id; 2]) -> Result<Vec<Message>, ArchiveError> {
+        let mut query =
+            self.db.prepare_cached("SELECT json FROM message WHERE origin = ?1 AND id BETWEEN ?2 AND ?3")?;
+        let rows = query
+            .query_map(params![self.rooms[room].number, first.0, last.0], |row| row.get::<_, String>(0))?;
+        rows.map(|json| decode(&json?)).collect()
+    }
+
+    /// Gives a message an id that is free in its room. It keeps its replies.
+    pub fn rename(&self, message: &Message, id: &Id) -> Result<(), ArchiveError> {
+        for statement in [
+            "UPDATE message SET id = ?3, json = json_set(json, '$.id', ?3) WHERE origin = ?1 AND id = ?2",
+            "UPDATE message SET parent = ?3 WHERE origin = ?1 AND parent = ?2",
+        ] {
+            self.db.prepare_cached(statement)?.execute(params![
+                self.rooms[&message.room].number,
+                message.id.0,
+                id.0
+            ])?;
+        }
+        Ok(())
+    }
+
+    /// The entries from one key to another.
+    pub fn entries_between(
+        &self,
+        room: RoomNumber,
+        [first, last]: [WriterId; 2],
+    ) -> Result<Vec<(WriterId, Seq)>, ArchiveError> {
+        let mut query =
+            self.db.prepare_cached("SELECT key, seq FROM entry WHERE room = ?1 AND key BETWEEN ?2 AND ?3")?;
+        let rows = query.query_map(params![room, first.to_bytes(), last.to_bytes()], |row| {
+            Ok((WriterId::from_u128(u128::from_be_bytes(row.get(0)?)), row.get::<_, i64>(1)?.cast_unsigned()))
+        })?;
+        Ok(rows.collect::<Result<_, _>>()?)
     }
 
     /// Notes that a room's log has the entry with this key.

@@ -100,6 +100,60 @@ fn names_in_utf8_need_no_flag() {
     assert_eq!(messages(&read(zip).unwrap()).len(), 24);
 }
 
+fn slack_channel(name: &str, folder: &str, day: &str) -> Files {
+    vec![
+        ("users.json".to_owned(), "[]".into()),
+        ("channels.json".to_owned(), json!([{ "id": "C1", "name": name }]).to_string().into()),
+        (format!("{folder}/2026-03-28.json"), day.into()),
+    ]
+}
+
+#[test]
+fn folders_are_found_in_the_code_pages_of_windows() {
+    use encoding_rs::{GBK, IBM866, SHIFT_JIS};
+    // The second byte of ソ is a backslash.
+    for (name, encoding) in [("общий", IBM866), ("がぞう", SHIFT_JIS), ("ソフト", SHIFT_JIS), ("综合", GBK)]
+    {
+        let bytes = encoding.encode(name).0;
+        let blank = "#".repeat(bytes.len());
+        let mut zip = zipped(slack_channel(name, &blank, r#"[{"user":"U1","ts":"1774684800.1"}]"#));
+        while let Some(at) = zip.windows(blank.len()).rposition(|name| name == blank.as_bytes()) {
+            zip[at..at + blank.len()].copy_from_slice(&bytes);
+        }
+        assert_eq!(messages(&read(zip).unwrap()).len(), 1, "{name}");
+    }
+}
+
+#[test]
+fn empty_roots_bundled_files_and_cut_emoji_of_slack_arrive() {
+    let day = r#"[
+        {"user":"U1","ts":"1774684800.1","subtype":"huddle_thread","text":""},
+        {"user":"U1","ts":"1774684800.2","thread_ts":"1774684800.2"},
+        {"user":"U1","ts":"1774684800.3","files":[{"id":"F1","name":"1?.json"}]},
+        {"user":"U1","ts":"1774684800.4","text":"\ud83d\ude00 `\\ud83d` \ud83d"}
+    ]"#;
+    let mut files = slack_channel("general", "general", day);
+    files.extend(["1_.json", "Thumbs.db"].map(|name| (format!("__uploads/F1/{name}"), Vec::new())));
+    let archive = read(zipped(files)).unwrap();
+    let found = messages(&archive);
+    assert_eq!([&found[0]["text"], &found[1]["text"]], ["_Huddle_", "_No text_"]);
+    assert_eq!(found[2]["files"][0]["path"], "__uploads/F1/1_.json");
+    assert_eq!(found[3]["text"], "😀 `\\ud83d` \u{fffd}");
+    assert_eq!(archive.notes.take(), []);
+}
+
+#[test]
+fn the_post_of_a_webhook_is_not_from_its_creator() {
+    let props = json!({ "from_webhook": "true", "override_username": "Jenkins" });
+    let post =
+        json!({ "user": "mia", "create_at": 1_774_684_800_000_u64, "message": "Built", "props": props });
+    let lines = [json!({ "type": "version", "version": 1 }), json!({ "type": "post", "post": post })];
+    let archive = read(lines.map(|line| line.to_string()).join("\n")).unwrap();
+    let found = json!(records(&archive));
+    assert_eq!([&found[0]["kind"], &found[1]["fields"]["sender"]["name"]], ["bot", "Jenkins"]);
+    assert_eq!(found[1]["from"], found[0]["id"]);
+}
+
 #[test]
 fn a_wrong_or_damaged_archive_is_refused_with_the_reason() {
     let with = |name: &str, text: &str| {

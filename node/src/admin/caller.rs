@@ -113,17 +113,22 @@ async fn ask(socket: &Path, advice: &str, request: &AdminRequest) -> Result<()> 
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let body: Bytes = serde_json::to_vec(request)?.into();
     let mut printer = Printer::new(request);
+    let lost = if matches!(request, AdminRequest::Import { .. }) {
+        "the connection to the server was lost: run the same command again to continue the import"
+    } else {
+        "the connection to the server was lost: the output is incomplete"
+    };
     let request = HttpRequest::builder()
         .method(Method::POST)
         .uri("/admin")
         .header("host", "rookery")
         .body(Full::new(body))?;
     let exchange = async move {
-        let mut response = sender.send_request(request).await?;
+        let mut response = sender.send_request(request).await.context(lost)?;
         let accepted = response.status().is_success();
         let mut text = Vec::new();
         while let Some(frame) = response.frame().await {
-            let Ok(data) = frame?.into_data() else { continue };
+            let Ok(data) = frame.context(lost)?.into_data() else { continue };
             text.extend_from_slice(&data);
             while let Some(end) = text.iter().position(|byte| accepted && *byte == b'\n') {
                 let line: Vec<u8> = text.drain(..=end).collect();

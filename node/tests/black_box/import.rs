@@ -201,12 +201,103 @@ async fn a_newer_export_adds_only_what_is_new_and_tells_nobody() {
 }
 
 #[tokio::test]
+async fn posts_of_one_author_and_millisecond_are_never_mixed_up() {
+    let server = Server::start(&[]);
+    let import = |version: u64, posts: &[&str]| {
+        let mut lines = json!({ "type": "version", "version": 1 }).to_string();
+        let teams = json!([{ "name": "t", "channels": [{ "name": "plans" }] }]);
+        let mut records = vec![
+            ("channel", json!({ "team": "t", "name": "plans" })),
+            ("user", json!({ "username": "mia", "teams": teams })),
+        ];
+        for text in posts {
+            let mut post = json!({ "team": "t", "channel": "plans", "user": "mia", "create_at": MORNING, "message": text });
+            if text.len() > 1 {
+                post["edit_at"] = json!(MORNING + version);
+            }
+            if text.starts_with("B ") {
+                post["replies"] = json!([{ "user": "mia", "create_at": MORNING + 1, "message": "reply" }]);
+            }
+            records.push(("post", post));
+        }
+        lines.extend(
+            records.iter().map(|&(kind, ref record)| format!("\n{}", json!({ "type": kind, kind: record }))),
+        );
+        server.write_file("own.jsonl", &lines);
+        server.import(OWN)
+    };
+    import(0, &["A"]);
+    assert_eq!(import(0, &["B", "A"])["messages"], 1);
+    let (mia, room) = (server.claim("mia").await, server.room_named("plans"));
+    for changed in [1, 0] {
+        assert_eq!(import(1, &["B edited"])["changed_messages"], changed);
+    }
+    assert_notes(&import(2, &["either"]), &["can't be told from others"]);
+    assert_eq!(texts(&mia, room).await, json!(["A", "B edited", "reply"]));
+    let now = items(&mia, room).await;
+    assert_eq!(now[2]["target"], now[1]["seq"]);
+    post(&mia, room, "deletion", now[0]["seq"].as_u64(), json!({})).await;
+    import(3, &["B rewritten", "A"]);
+    import(4, &["A edited"]);
+    assert_eq!(texts(&mia, room).await, json!([null, "B rewritten", "reply"]));
+}
+
+#[tokio::test]
+async fn the_parts_of_a_long_message_follow_its_edits() {
+    let (server, long) = (Server::start(&[]), "long ".repeat(5_000));
+    let import = |version: u64, text: &str| {
+        let edit = json!({ "text": text, "edited_at": MORNING + 600_000 + version });
+        server.write_archive(&[message(1, "ann", edit), message(2, "bob", json!({}))]);
+        server.import(OWN)["changed_messages"].take()
+    };
+    import(0, &long);
+    let (ann, room) = (server.claim("ann").await, server.room_named("plans"));
+    assert_eq!([import(1, "short"), import(1, "short"), import(0, &long)], [1, 0, 0]);
+    assert_eq!(texts(&ann, room).await, json!(["short", null, "old 2"]));
+    assert_eq!([import(2, &long), import(2, &long), import(1, "short")], [1, 0, 0]);
+    let (now, parts) = (items(&ann, room).await, texts(&ann, room).await);
+    assert_eq!([0, 3].map(|index| parts[index].as_str().unwrap()).join(" "), long);
+    assert_eq!(now[3]["target"], now[0]["seq"]);
+
+    // The newer archive lacks the file.
+    let file = server.write_file("near.txt", "packed");
+    let mut third = message(3, "ann", json!({ "text": long, "files": [{ "path": "near.txt" }] }));
+    server.write_archive(&[third.clone(), message(1, "ann", json!({ "deleted": true }))]);
+    server.import(OWN);
+    fs::remove_file(file).unwrap();
+    (third["text"], third["edited_at"]) = (json!("short"), json!(MORNING + 700_000));
+    server.write_archive(&[third]);
+    server.import(OWN);
+    assert_eq!(texts(&ann, room).await, json!([null, null, "old 2", null, "short", ""]));
+    assert_eq!(items(&ann, room).await[5]["body"]["files"][0]["name"], "near.txt");
+}
+
+#[test]
+fn the_time_of_an_edit_is_kept_and_a_long_reaction_is_shortened() {
+    let (server, edited_at) = (Server::start(&[]), MORNING + 600_000);
+    let reaction =
+        json!({ "emoji": ":a-very-long-custom-emoji-name-that-teams-really-use:", "users": ["bob"] });
+    server.write_archive(&[message(1, "ann", json!({ "edited_at": edited_at, "reactions": [reaction] }))]);
+    assert_notes(&server.import(OWN), &["is shortened"]);
+    server.admin(&["export", "all.zip"], "");
+    let records =
+        String::from_iter(unzipped(fs::read(server.folder().join("all.zip")).unwrap()).into_values());
+    assert!(records.contains(&format!("\"edited_at\":{edited_at}")), "{records}");
+    assert!(records.contains(":a-very-long-cus…ams-really-use:"), "{records}");
+}
+
+#[tokio::test]
 async fn a_killed_import_continues_and_what_retention_has_removed_stays_away() {
     let mut server = Server::start(&[]);
     server.write_archive(&long_history(4_400));
-    let mut import = server.begin_import("own.jsonl", 200).await;
+    let import = server.begin_import("own.jsonl", 200).await;
     server.kill();
-    import.wait().unwrap();
+    let ended = import.wait_with_output().unwrap();
+    assert!(
+        ended.status.success()
+            || String::from_utf8_lossy(&ended.stderr).contains("run the same command again"),
+        "{ended:?}"
+    );
     server.run();
     let mut rival = server.begin_import("own.jsonl", 0).await;
     server.import(OWN);

@@ -81,11 +81,18 @@ impl Export<'_> {
                 ..TimelineQuery::default()
             };
             let Some(page) = timeline::page(log, query).await? else { break };
+            // Only an imported edit itself has its original time.
+            let imported = page.items.iter().filter(|item| item.entry.is_imported());
+            let seqs = Vec::from_iter(imported.filter_map(|item| item.edit_seq));
+            let edits = if seqs.is_empty() { BTreeMap::new() } else { log.entries(&seqs).await? };
             for item in &page.items {
                 let Some(mut message) = self.message(log.room(), item).await? else { continue };
                 let parent =
                     item.entry.target.and_then(|seq| page.all_items().find(|other| other.entry.seq == seq));
                 message.reply_to = parent.map(id_of);
+                if let Some(edit) = item.edit_seq.and_then(|seq| edits.get(&seq)) {
+                    message.edited_at = Some(Time(edit.written_at()));
+                }
                 message.pinned = pins.contains(&item.entry.seq) && self.only_user().is_none();
                 if let Some((_, newest)) = horizons.range_mut(item.entry.seq + 1..).next() {
                     *newest = Some(message.at.0).max(*newest);

@@ -1,12 +1,14 @@
 //! Fills one room. Each step makes a [`Plan`] from the archive and from what the log has. After a conflict or an unknown outcome, the step
 //! reads the new end of the log and plans again.
 //!
-//! `log` reads and appends; `members` and `messages` plan; `forecast` says what retention will do.
+//! `log` reads and appends; `members` and `messages` plan; `posts` recognises Mattermost's edited posts; `forecast` says
+//! what retention will do.
 
 mod forecast;
 mod log;
 mod members;
 mod messages;
+mod posts;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -69,6 +71,8 @@ struct RoomImport<'a> {
     live_authors: BTreeSet<UserId>,
     /// The files of the present page, by the key of their entry and their index, so that a second plan does not store them again.
     stored_files: HashMap<(WriterId, usize), StoredFile>,
+    /// The keys of changed posts that could be any of several imported ones.
+    ambiguous_posts: HashSet<WriterId>,
     pins: Vec<Pin>,
     forecast: Forecast,
 }
@@ -96,6 +100,7 @@ impl Import<'_> {
             removed_upto: 0,
             live_authors: BTreeSet::new(),
             stored_files: HashMap::new(),
+            ambiguous_posts: HashSet::new(),
             pins: Vec::new(),
             forecast: Forecast::new(policy, operations.clock.now()),
         };
@@ -155,6 +160,7 @@ fn obstacle(target: &Target, roster: &RoomMembers) -> Option<&'static str> {
 impl RoomImport<'_> {
     async fn fill(&mut self) -> Result<(), Error> {
         self.read_log().await?;
+        self.recognise_posts().await?;
         self.removed_upto = self.retention_horizon().await?;
         self.commit(async |room| room.plan_members(0).await).await?;
         self.add_messages().await?;

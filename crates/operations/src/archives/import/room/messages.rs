@@ -11,6 +11,7 @@ use protocol::{
     imported::IMPORTED,
     moderation::{PINS, Pins},
 };
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use store::{
     bots::is_bot,
@@ -32,6 +33,8 @@ use crate::{
 const CLOCK_DIFFERENCE: Millis = 24 * 60 * 60_000;
 /// Longest emoji of a reaction, in bytes.
 const EMOJI_BYTES: usize = 128;
+/// Longest reaction that the web client shows, in units of UTF-16.
+const SHOWN_EMOJI_UNITS: usize = 32;
 
 /// A pinned message. Pins follow all messages, because their entries name sequence numbers.
 pub(super) struct Pin {
@@ -46,6 +49,8 @@ struct Draft<'a> {
     part: Part<'a>,
     from: UserId,
     key: WriterId,
+    /// The first part, if an edit adds this one after other entries.
+    continues: Option<WriterId>,
 }
 
 impl RoomImport<'_> {
@@ -86,13 +91,20 @@ impl RoomImport<'_> {
                 plan.notes.note(text, place);
             }
         };
-        for (index, part) in parts_of(message, &self.import.people.renamed, &report).into_iter().enumerate() {
-            let key = if index == 0 { first } else { self.part_key(&message.room, &message.id, index) };
-            let draft = Draft { staged, part, from, key };
-            match if index == 0 { stored } else { self.stored(key)? } {
-                None => self.plan_new(&draft, plan).await?,
-                Some(seq) if !message.deleted => self.plan_change(&draft, seq, plan).await?,
-                Some(_) => plan.counts.changed_messages += 1,
+        let parts = parts_of(message, &self.import.people.renamed, &report);
+        match stored {
+            None => {
+                for (index, part) in parts.into_iter().enumerate() {
+                    let key =
+                        if index == 0 { first } else { self.part_key(&message.room, &message.id, index) };
+                    self.plan_new(&Draft { staged, part, from, key, continues: None }, plan).await?;
+                }
+            }
+            Some(_) if message.deleted => plan.counts.changed_messages += 1,
+            Some(seq) => {
+                let before = plan.entries.len();
+                self.plan_update(staged, parts, (from, seq), plan).await?;
+                plan.counts.changed_messages += u64::from(plan.entries.len() > before);
             }
         }
         if message.deleted {
@@ -120,6 +132,11 @@ impl RoomImport<'_> {
         } else if message.text.trim().is_empty() && message.files.is_empty() && !has_data && !message.deleted
         {
             Some("a message without content")
+        } else if self
+            .post_key(&message.room, &message.id)
+            .is_some_and(|key| self.ambiguous_posts.contains(&key))
+        {
+            Some("a changed post that can't be told from others of the same author and millisecond")
         } else {
             None
         }
@@ -153,6 +170,10 @@ impl RoomImport<'_> {
         {
             fields.extend((is_set && parent.is_some()).then(|| (flag.to_owned(), true.into())));
         }
+        if draft.continues.is_some() {
+            plan.notes.note("an edit has made a message too long, so its rest follows as a reply", place);
+            parent = parent.filter(|_| message.thread).or(draft.continues);
+        }
         let kind = if parent.is_some() { Kind::Reply } else { Kind::Message };
         plan.push(
             ImportedEntry {
@@ -164,41 +185,101 @@ impl RoomImport<'_> {
         // Clients know from such an entry that a message is edited.
         if let Some((at, fields)) = edit {
             plan.push(
-                post(self.edit_key(draft, at), draft.from, Kind::Edit, fields.into(), at)?,
+                post(self.edit_key(draft.key, at), draft.from, Kind::Edit, fields.into(), at)?,
                 Some(draft.key),
             );
         }
         Ok(())
     }
 
+    /// Changes, adds and deletes the parts of the message that begins at `seq`.
+    async fn plan_update(
+        &mut self,
+        staged: &StagedMessage,
+        parts: Vec<Part<'_>>,
+        (from, seq): (UserId, Seq),
+        plan: &mut Plan,
+    ) -> Result<(), Error> {
+        let (message, mut parts) = (&staged.message, Vec::from_iter(parts.into_iter().enumerate()));
+        let (first, mut continues) = (self.current_key(message, 0)?, None);
+        if let Some(edited_at) = message.edited_at {
+            let is_new_edit = self.stored(self.edit_key(first, edited_at.0))?.is_none();
+            continues = (is_new_edit && seq < self.known_upto).then_some(first);
+            self.plan_surplus(message, &mut parts, (from, seq), plan).await?;
+        }
+        for (index, part) in parts {
+            let draft = Draft { staged, part, from, key: self.current_key(message, index)?, continues };
+            if let Some(own) = self.stored(draft.key)? {
+                self.plan_change(&draft, own, plan).await?;
+            } else if self.replaceable(message, from, seq).await?.is_some() {
+                self.plan_new(&draft, plan).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes the parts that an edit has made needless. One with files is added to `parts` instead, and only loses its text, because
+    /// the files may not be available again.
+    async fn plan_surplus(
+        &self,
+        message: &Message,
+        parts: &mut Vec<(usize, Part<'_>)>,
+        (from, first): (UserId, Seq),
+        plan: &mut Plan,
+    ) -> Result<(), Error> {
+        let (needed, count) = (parts.len(), self.part_count(message, plan)?);
+        if count <= needed || self.replaceable(message, from, first).await?.is_none() {
+            return Ok(());
+        }
+        for index in needed..count {
+            let key = self.current_key(message, index)?;
+            let Some(seq) = self.stored(key)? else { continue };
+            let Some(newest) = self.replaceable(message, from, seq).await? else { continue };
+            let present: Vec<Value> = field_of(&newest, "files");
+            let is_present = |name: String| present.iter().any(|file| file["name"] == name);
+            let holder = parts[..needed]
+                .iter_mut()
+                .find(|(_, part)| !part.text.is_empty() && part.files.iter().map(file_name).any(is_present));
+            match holder.map(|(_, part)| std::mem::take(&mut part.files)) {
+                Some(files) => parts.push((index, Part { files, ..Part::default() })),
+                None => self.delete_part(key, from, plan)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` if the message is deleted.
+    pub(super) async fn newest_version(&self, seq: Seq) -> Result<Option<Entry>, Error> {
+        let Some(log) = Readable::unrestricted(&*self.import.operations.store, self.id).await? else {
+            return Ok(None);
+        };
+        Ok(versions(&log, seq, Seq::MAX).await?.0.pop())
+    }
+
+    /// The newest version of a part, unless it was changed here or by a newer archive.
+    async fn replaceable(&self, message: &Message, from: UserId, seq: Seq) -> Result<Option<Entry>, Error> {
+        let (at, newest) = (message.edited_at.unwrap_or(message.at).0, self.newest_version(seq).await?);
+        Ok(newest.filter(|newest| newest.is_imported() && newest.written_at() <= at && newest.from == from))
+    }
+
     /// Adds the source's newer text, and files that an earlier import could not get, unless the message was changed here.
     async fn plan_change(&mut self, draft: &Draft<'_>, seq: Seq, plan: &mut Plan) -> Result<(), Error> {
         let message = &draft.staged.message;
         let at = message.edited_at.unwrap_or(message.at).0;
-        let is_edited = message.edited_at.is_some() && self.stored(self.edit_key(draft, at))?.is_none();
+        let is_edited = message.edited_at.is_some() && self.stored(self.edit_key(draft.key, at))?.is_none();
         if !is_edited && draft.part.files.is_empty() {
             return Ok(());
         }
-        let Some(log) = Readable::unrestricted(&*self.import.operations.store, self.id).await? else {
-            return Ok(());
-        };
-        let (versions, _) = versions(&log, seq, Seq::MAX).await?;
-        let is_replaceable =
-            |newest: &&Entry| newest.is_imported() && newest.written_at() <= at && newest.from == draft.from;
-        let Some(Entry { body: Some(body), .. }) = versions.last().filter(is_replaceable) else {
-            return Ok(());
-        };
-        let present =
-            body.parse::<Value>().ok().and_then(|body| body["files"].as_array().cloned()).unwrap_or_default();
+        let Some(newest) = self.replaceable(message, draft.from, seq).await? else { return Ok(()) };
+        let present: Vec<Value> = field_of(&newest, "files");
         let before = present.len();
         let (fields, files) = self.content(draft, present, plan).await?;
         let key = if is_edited {
-            self.edit_key(draft, at)
+            self.edit_key(draft.key, at)
         } else {
             self.key(&["files", &draft.key.to_string(), &files.to_string()])
         };
         if (is_edited || files > before) && !self.has(key, plan)? {
-            plan.counts.changed_messages += 1;
             plan.push(post(key, draft.from, Kind::Edit, fields.into(), at)?, Some(draft.key));
         }
         Ok(())
@@ -250,22 +331,18 @@ impl RoomImport<'_> {
     }
 
     fn plan_deletion(&self, message: &Message, from: UserId, plan: &mut Plan) -> Result<(), Error> {
-        let mut parts = Vec::new();
-        for key in (0..).map(|index| self.part_key(&message.room, &message.id, index)) {
-            if !self.has(key, plan)? {
-                break;
-            }
-            parts.push(key);
-        }
         // The first part last: once that is deleted, no import looks at the others.
-        for part in parts.into_iter().rev() {
-            let (key, content) = (
-                self.key(&["deletion", &part.to_string()]),
-                ImportedContent::Post { kind: Kind::Deletion, target: None, body: Body::empty() },
-            );
-            if !self.has(key, plan)? {
-                plan.push(ImportedEntry { key, from, at: 0, content }, Some(part));
-            }
+        for index in (0..self.part_count(message, plan)?).rev() {
+            self.delete_part(self.current_key(message, index)?, from, plan)?;
+        }
+        Ok(())
+    }
+
+    fn delete_part(&self, part: WriterId, from: UserId, plan: &mut Plan) -> Result<(), Error> {
+        let key = self.deletion_key(part);
+        if self.has(part, plan)? && !self.has(key, plan)? {
+            let content = ImportedContent::Post { kind: Kind::Deletion, target: None, body: Body::empty() };
+            plan.push(ImportedEntry { key, from, at: 0, content }, Some(part));
         }
         Ok(())
     }
@@ -287,6 +364,11 @@ impl RoomImport<'_> {
                 }
                 Err(reason) => plan.notes.left_out(reason, place),
                 Ok(from) => {
+                    let short = shortened_name(emoji);
+                    if short.is_some() {
+                        plan.notes.note("the long name of a custom emoji is shortened in a reaction", place);
+                    }
+                    let emoji = short.as_ref().unwrap_or(emoji);
                     plan.counts.reactions += 1;
                     plan.push(
                         post(key, from, Kind::Reaction, json!({ "emoji": emoji }), message.at.0)?,
@@ -326,13 +408,52 @@ impl RoomImport<'_> {
         Ok(plan.keys.contains(&key) || self.stored(key)?.is_some())
     }
 
-    fn part_key(&self, room: &Id, message: &Id, index: usize) -> WriterId {
-        self.key(&["message", room, message, &index.to_string()])
+    /// The most parts that a message has ever had.
+    fn part_count(&self, message: &Message, plan: &Plan) -> Result<usize, Error> {
+        let mut count = 1;
+        while self.has(self.part_key(&message.room, &message.id, count), plan)? {
+            count += 1;
+        }
+        Ok(count)
     }
 
-    fn edit_key(&self, draft: &Draft<'_>, at: Millis) -> WriterId {
-        self.key(&["edit", &draft.key.to_string(), &at.to_string()])
+    pub(super) fn part_key(&self, room: &Id, message: &Id, index: usize) -> WriterId {
+        let of_post = self.post_key(room, message).filter(|_| index == 0);
+        of_post.unwrap_or_else(|| self.key(&["message", room, message, &index.to_string()]))
     }
+
+    /// A part that an import has deleted gets a new key, because the source's next edit may need it again.
+    fn current_key(&self, message: &Message, index: usize) -> Result<WriterId, Error> {
+        let mut key = self.part_key(&message.room, &message.id, index);
+        while index > 0 && self.stored(self.deletion_key(key))?.is_some() {
+            key = self.key(&["successor", &key.to_string()]);
+        }
+        Ok(key)
+    }
+
+    fn deletion_key(&self, part: WriterId) -> WriterId {
+        self.key(&["deletion", &part.to_string()])
+    }
+
+    fn edit_key(&self, part: WriterId, at: Millis) -> WriterId {
+        self.key(&["edit", &part.to_string(), &at.to_string()])
+    }
+}
+
+/// A field of an entry's body; empty if it is missing.
+pub(super) fn field_of<T: DeserializeOwned + Default>(entry: &Entry, name: &str) -> T {
+    let field = entry.body.as_ref().and_then(|body| body.parse::<Object>().ok()?.remove(name));
+    field.and_then(|field| serde_json::from_value(field).ok()).unwrap_or_default()
+}
+
+/// A `:name:` without its middle, if it is too long to be shown. Similar names often differ at the end.
+fn shortened_name(emoji: &str) -> Option<String> {
+    let half = SHOWN_EMOJI_UNITS / 2;
+    (emoji.starts_with(':') && emoji.encode_utf16().count() > SHOWN_EMOJI_UNITS).then(|| {
+        let (head, tail) =
+            (emoji.floor_char_boundary(half), emoji.ceil_char_boundary(emoji.len() + 1 - half));
+        format!("{}…{}", &emoji[..head], &emoji[tail..])
+    })
 }
 
 /// An entry that gets the time of the one before it, so that it does not push later messages off their own times.
