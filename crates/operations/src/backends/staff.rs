@@ -1,4 +1,4 @@
-//! [Staff](store::staff). Administrators name them; the backend and their colleagues add them to its rooms.
+//! The [staff](store::staff) of backends. Administrators name them; the backend and their colleagues add them to its rooms.
 
 use std::collections::BTreeMap;
 
