@@ -31,6 +31,7 @@ const RUN_ELSEWHERE: Record<string, [file: string, text: string]> = {
   "npm run test:services": ["tests/runner/src/vitest.rs", '"test:services"'],
   "npm run test:browser": ["tests/runner/src/vitest.rs", '"test:browser"'],
   "npm run test:firefox": ["Makefile", "npm run test:firefox"],
+  "npm run test:webkit": ["Makefile", "npm run test:webkit"],
   "npm run bench -- test/measure/list.ts": ["scripts/bench", "$web test/measure/list.ts"],
   "npm install ./rookery-sdk-0.3.0.tgz": ["client-web/test/integration/install.test.ts", "packed@file:"],
   "npm install git+https://git.example.org/rookery.git": ["client-web/test/integration/install.test.ts", "cloned@git+file:"],
