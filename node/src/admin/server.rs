@@ -47,7 +47,7 @@ use crate::{
 const CONNECTIONS: usize = 16;
 /// Maximum size of a request.
 const REQUEST_BYTES: usize = 64 * 1024;
-/// Time limit of a TCP connection, long enough for the export of a large room. The socket has none, because an import can take hours.
+/// Time limit of a connection, long enough for the export of a large room. It is lifted for archives, which can take hours.
 const CONNECTION: Duration = Duration::from_secs(600);
 /// Time limit for the headers of a request, and for its body.
 const REQUEST: Duration = Duration::from_secs(5);
@@ -166,15 +166,17 @@ impl AdminServer {
     }
 
     async fn converse(&self, stream: impl AsyncRead + AsyncWrite + Unpin, access: Access) {
-        let service =
-            service_fn(|request| async { Ok::<_, Infallible>(self.answer(request, &access).await) });
+        let time_limit = CancellationToken::new();
+        let service = service_fn(|request| async {
+            Ok::<_, Infallible>(self.answer(request, &access, &time_limit).await)
+        });
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(REQUEST).keep_alive(false);
         let mut connection = std::pin::pin!(http.serve_connection(TokioIo::new(stream), service));
-        let limit = if matches!(access, Access::Full) { Duration::MAX } else { CONNECTION };
         // Errors on the connection are ignored: the client sees them.
         tokio::select! {
-            _ = timeout(limit, connection.as_mut()) => {}
+            _ = connection.as_mut() => {}
+            Some(()) = time_limit.run_until_cancelled(sleep(CONNECTION)) => {}
             () = self.stop.cancelled() => {
                 connection.as_mut().graceful_shutdown();
                 let _ = timeout(LAST, connection).await;
@@ -182,7 +184,12 @@ impl AdminServer {
         }
     }
 
-    async fn answer(&self, request: HttpRequest<Incoming>, access: &Access) -> HttpResponse {
+    async fn answer(
+        &self,
+        request: HttpRequest<Incoming>,
+        access: &Access,
+        time_limit: &CancellationToken,
+    ) -> HttpResponse {
         let path = request.uri().path().to_owned();
         if let Err(refusal) = access.authorize(&path, request.headers()) {
             return refusal;
@@ -196,7 +203,7 @@ impl AdminServer {
             (&Method::GET, "/metrics") => response_of_type(self.metrics.text(), Metrics::CONTENT_TYPE),
             (&Method::GET, "/" | "/cluster") => page_response(self.service.random.bits()),
             (&Method::GET, "/cluster.json") => self.cluster(),
-            (&Method::POST, "/admin") => self.carry_out(request, access).await,
+            (&Method::POST, "/admin") => self.carry_out(request, access, time_limit).await,
             _ => text_response(StatusCode::NOT_FOUND, "not found\n"),
         }
     }
@@ -208,7 +215,12 @@ impl AdminServer {
         response_of_type(text, "application/json")
     }
 
-    async fn carry_out(&self, request: HttpRequest<Incoming>, access: &Access) -> HttpResponse {
+    async fn carry_out(
+        &self,
+        request: HttpRequest<Incoming>,
+        access: &Access,
+        time_limit: &CancellationToken,
+    ) -> HttpResponse {
         let body = Limited::new(request.into_body(), REQUEST_BYTES).collect();
         let Ok(Ok(body)) = timeout(REQUEST, body).await else {
             return text_response(StatusCode::BAD_REQUEST, "the request took too long, or is too large\n");
@@ -224,6 +236,9 @@ impl AdminServer {
                 StatusCode::FORBIDDEN,
                 "this command is only available over the admin socket\n",
             );
+        }
+        if matches!(request, AdminRequest::Import(_) | AdminRequest::Export(_)) {
+            time_limit.cancel();
         }
         let (sender, mut receiver) = mpsc::channel(OUTPUT_QUEUE);
         let service = self.service.clone();
