@@ -19,6 +19,7 @@
 pub mod commands;
 pub mod counters;
 pub mod feed;
+mod imported;
 pub mod message_hooks;
 pub mod outgoing;
 pub mod previews;

@@ -177,6 +177,8 @@ async fn a_newer_export_adds_only_what_is_new_and_tells_nobody() {
             .unwrap(),
         plain()
     );
+    server.write_archive(&[message(11, "ann", json!({ "deleted": true }))]);
+    assert_eq!(server.import(OWN)["messages"], 1);
     sent.push(post(&bob, room, "message", None, json!({ "text": "last" })).await);
     receiver.assert_got(&sent).await;
     within("the index", async {

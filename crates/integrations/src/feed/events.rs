@@ -18,6 +18,7 @@ use store::{
 };
 
 use super::{CONCURRENT, event::FeedEvent, recipients::Search};
+use crate::imported::imported_among;
 
 /// A batch ends after so many events or items of the journal.
 const BATCH_EVENTS: usize = 100;
@@ -193,9 +194,10 @@ impl<'a> EventReader<'a> {
             if entries.is_empty() {
                 break;
             }
+            let imported = imported_among(self.store, item.room, &entries).await?;
             for entry in entries {
                 after = if item.unread_by.is_some() { item.upto } else { entry.seq };
-                if entry.is_imported() {
+                if imported.contains(&entry.seq) {
                     // It is no event, but counts, so that a batch ends in bounded time.
                     self.bytes += SKIPPED_BYTES;
                 } else {

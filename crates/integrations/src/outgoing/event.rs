@@ -33,7 +33,12 @@ fn thread_root(entry: &Entry) -> Option<Seq> {
 }
 
 /// The events of a page that begins behind the webhook's position.
-pub(super) fn events(hook: &OutgoingHook, entries: &[Entry], roots: &[Row]) -> Vec<Event> {
+pub(super) fn events(
+    hook: &OutgoingHook,
+    entries: &[Entry],
+    roots: &[Row],
+    imported: &BTreeSet<Seq>,
+) -> Vec<Event> {
     let gap =
         entries.first().filter(|first| first.seq > hook.after + 1 && hook.format == EventFormat::Rookery);
     let gap = gap.map(|first| {
@@ -41,7 +46,8 @@ pub(super) fn events(hook: &OutgoingHook, entries: &[Entry], roots: &[Row]) -> V
         let data = json!({ "room": hook.room, "after": hook.after, "upto": upto });
         Event { id, seq: upto, body: envelope("gap", first.at, &data) }
     });
-    let wanted = entries.iter().filter(|entry| hook.events.contains(&entry.kind) && !entry.is_imported());
+    let wanted =
+        entries.iter().filter(|entry| hook.events.contains(&entry.kind) && !imported.contains(&entry.seq));
     gap.into_iter().chain(wanted.filter_map(|entry| event(hook, entry, roots))).collect()
 }
 

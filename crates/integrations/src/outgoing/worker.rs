@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     counters::HookCounters,
+    imported::imported_among,
     receivers::{Receivers, SignedRequest, reason},
 };
 
@@ -122,7 +123,8 @@ impl HookWorker {
             Validity::Invalid => return self.stop(&hook, HookState::Forbidden).await,
         }
         let roots = self.parts.store.rows_at(hook.room, &thread_roots(&hook, &page.entries)).await?;
-        for event in events(&hook, &page.entries, &roots) {
+        let imported = imported_among(&*self.parts.store, hook.room, &page.entries).await?;
+        for event in events(&hook, &page.entries, &roots, &imported) {
             let Some((attempt, asked)) = self.attempt(&hook, event).await else {
                 return Ok(Next::Pause(OWN_PAUSE));
             };
