@@ -188,7 +188,8 @@ impl TimelineItem {
                 Kind::Deletion => self.entry.masked = Some(Mask::Deleted),
                 Kind::Reply if thread_reply(entry).is_some() => {
                     let replies = self.thread.map_or(0, |thread| thread.replies) + 1;
-                    self.thread = Some(ThreadSummary { replies, last_seq: entry.seq, last_at: entry.at });
+                    self.thread =
+                        Some(ThreadSummary { replies, last_seq: entry.seq, last_at: entry.written_at() });
                 }
                 _ => {}
             }

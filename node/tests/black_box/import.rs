@@ -167,6 +167,7 @@ async fn a_newer_export_adds_only_what_is_new_and_tells_nobody() {
     let now = items(&ann, room).await;
     assert!(now.is_sorted_by_key(|item| item["at"].as_u64()) && now[4]["body"]["imported"].is_null());
     assert_eq!(now[8]["body"]["imported"]["at"], MORNING + 8 * 60_000);
+    assert_eq!(now[0]["thread"]["last_at"], MORNING + 7 * 60_000);
     assert_eq!(get(&ann, "/v1/me/rooms").await["items"][0]["unread"], 1);
     assert_eq!(get(&ann, "/v1/threads").await["items"][0]["unread"], 1);
     assert_eq!(get(&ann, "/v1/inbox").await["items"], json!([]));

@@ -133,7 +133,7 @@ async fn threads(log: &Readable<'_>, all: &Changes) -> Result<BTreeMap<Seq, Thre
     let summary = |last: &Row| {
         let root = last.target?;
         let replies = seqs_of(all.get(&root)?, Change::Reply).len() as u64;
-        Some((root, ThreadSummary { replies, last_seq: last.seq, last_at: last.at }))
+        Some((root, ThreadSummary { replies, last_seq: last.seq, last_at: log.entry(last).written_at() }))
     };
     Ok(log.rows(&newest).await?.iter().filter_map(summary).collect())
 }
