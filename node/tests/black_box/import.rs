@@ -426,14 +426,19 @@ fn the_namesakes_of_another_mattermost_server_are_other_people() {
 #[tokio::test]
 async fn an_exported_room_keeps_its_early_messages_from_late_members() {
     let (server, next) = (Server::start(&[]), Server::start(&[]));
-    let members = json!([{ "user": "ann" }, { "user": "bob", "reads_from": MORNING + 90_000 }]);
+    let members =
+        json!([{ "user": "ann", "role": "owner" }, { "user": "bob", "reads_from": MORNING + 90_000 }]);
     server.write_archive(&[
         json!({ "type": "room", "id": "plans", "members": members }),
         message(1, "ann", json!({})),
         message(2, "bob", json!({})),
     ]);
     server.import(OWN);
-    server.admin(&["export", "room.zip", "--room", &server.room_named("plans").to_string()], "");
+    let (ann, room) = (server.claim("ann").await, server.room_named("plans"));
+    let permissions = format!("/v1/rooms/{room}/permissions");
+    ann.fetch::<Value>(HttpMethod::PATCH, &permissions, Some(json!({ "post": "admins" }))).await.unwrap();
+    let report = server.admin(&["export", "room.zip", "--room", &room.to_string()], "");
+    assert!(report[0]["left_out"].as_str().unwrap().contains("permissions"), "{report:?}");
     assert!(server.admin_error(&["export", "room.zip"], "").contains("can't create"));
     next.import(&[server.folder().join("room.zip").to_str().unwrap()]);
     let room = next.room_named("plans");

@@ -174,6 +174,10 @@ impl Export<'_> {
                 reads_from: hidden.map(|at| Time(at + 1)),
             });
         }
+        if !record.permissions.are_default() {
+            self.notes
+                .left_out("the permissions of a room, which get their defaults in an import", record.room);
+        }
         let details = self.operations.room_details(record.room).await?;
         let (external_id, own) =
             details.map(|details| (Some(Id(details.id)), details.own)).unwrap_or_default();
