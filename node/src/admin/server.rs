@@ -29,7 +29,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpListener,
-    sync::{Semaphore, mpsc},
+    sync::{Notify, Semaphore, mpsc},
     time::{sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -47,8 +47,8 @@ use crate::{
 const CONNECTIONS: usize = 16;
 /// Maximum size of a request.
 const REQUEST_BYTES: usize = 64 * 1024;
-/// Time limit of a connection, long enough for the export of a large room. It is lifted for archives, which can take hours.
-const CONNECTION: Duration = Duration::from_secs(600);
+/// Time limit of a connection that takes no output. Imports and exports can take hours, and report their progress meanwhile.
+const SILENCE: Duration = Duration::from_secs(600);
 /// Time limit for the headers of a request, and for its body.
 const REQUEST: Duration = Duration::from_secs(5);
 /// Time that a response may still take when the server stops.
@@ -166,9 +166,9 @@ impl AdminServer {
     }
 
     async fn converse(&self, stream: impl AsyncRead + AsyncWrite + Unpin, access: Access) {
-        let time_limit = CancellationToken::new();
+        let activity = Arc::new(Notify::new());
         let service = service_fn(|request| async {
-            Ok::<_, Infallible>(self.answer(request, &access, &time_limit).await)
+            Ok::<_, Infallible>(self.answer(request, &access, &activity).await)
         });
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(REQUEST).keep_alive(false);
@@ -176,7 +176,7 @@ impl AdminServer {
         // Errors on the connection are ignored: the client sees them.
         tokio::select! {
             _ = connection.as_mut() => {}
-            Some(()) = time_limit.run_until_cancelled(sleep(CONNECTION)) => {}
+            () = silence(&activity) => {}
             () = self.stop.cancelled() => {
                 connection.as_mut().graceful_shutdown();
                 let _ = timeout(LAST, connection).await;
@@ -188,7 +188,7 @@ impl AdminServer {
         &self,
         request: HttpRequest<Incoming>,
         access: &Access,
-        time_limit: &CancellationToken,
+        activity: &Arc<Notify>,
     ) -> HttpResponse {
         let path = request.uri().path().to_owned();
         if let Err(refusal) = access.authorize(&path, request.headers()) {
@@ -203,7 +203,7 @@ impl AdminServer {
             (&Method::GET, "/metrics") => response_of_type(self.metrics.text(), Metrics::CONTENT_TYPE),
             (&Method::GET, "/" | "/cluster") => page_response(self.service.random.bits()),
             (&Method::GET, "/cluster.json") => self.cluster(),
-            (&Method::POST, "/admin") => self.carry_out(request, access, time_limit).await,
+            (&Method::POST, "/admin") => self.carry_out(request, access, activity).await,
             _ => text_response(StatusCode::NOT_FOUND, "not found\n"),
         }
     }
@@ -219,7 +219,7 @@ impl AdminServer {
         &self,
         request: HttpRequest<Incoming>,
         access: &Access,
-        time_limit: &CancellationToken,
+        activity: &Arc<Notify>,
     ) -> HttpResponse {
         let body = Limited::new(request.into_body(), REQUEST_BYTES).collect();
         let Ok(Ok(body)) = timeout(REQUEST, body).await else {
@@ -237,17 +237,20 @@ impl AdminServer {
                 "this command is only available over the admin socket\n",
             );
         }
-        if matches!(request, AdminRequest::Import(_) | AdminRequest::Export(_)) {
-            time_limit.cancel();
-        }
         let (sender, mut receiver) = mpsc::channel(OUTPUT_QUEUE);
         let service = self.service.clone();
         // Ends with the connection: then sending output fails.
         self.tasks.spawn(async move { service.serve(request, sender).await });
+        let activity = Arc::clone(activity);
         // The `Channel` of http-body-util can lose the last lines if its sender is dropped while the body is polled.
-        let lines = stream::poll_fn(move |cx| receiver.poll_recv(cx));
+        let lines = stream::poll_fn(move |cx| receiver.poll_recv(cx)).inspect(move |_| activity.notify_one());
         Response::new(BoxBody::new(StreamBody::new(lines.map(|line| Ok(Frame::data(encoded(&line)))))))
     }
+}
+
+/// Ends after [`SILENCE`] without activity.
+async fn silence(activity: &Notify) {
+    while timeout(SILENCE, activity.notified()).await.is_ok() {}
 }
 
 impl Access {
@@ -367,6 +370,16 @@ mod tests {
             headers.insert(header::AUTHORIZATION, format!("Bearer {token}").parse().unwrap());
         }
         access.authorize(path, &headers).map_or_else(|refusal| refusal.status().as_u16(), |()| 200)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn output_extends_the_time_limit() {
+        let (activity, began) = (Notify::new(), tokio::time::Instant::now());
+        tokio::join!(silence(&activity), async {
+            sleep(Duration::from_secs(599)).await;
+            activity.notify_one();
+        });
+        assert_eq!(began.elapsed().as_secs(), 1199);
     }
 
     #[test]
