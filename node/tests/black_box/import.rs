@@ -393,17 +393,24 @@ async fn without_passwords_an_account_is_claimed_through_the_provider() {
     server.import(OWN);
     provider.register(&server).await;
     provider.add_account("staff-7").await;
-    let (link, rest) = (json!({ "token": server.claim_request("ann")["token"] }), server.rest());
-    let preview =
-        async || rest.call(HttpMethod::POST, "/v1/account-claim", Some(link.clone())).await.unwrap();
-    let mut request = provider.authorize("staff-7", None, &server).await;
-    request["link_token"] = preview().await.body["link_token"].take();
+    let (create_link, rest) = (|| json!({ "token": server.claim_request("ann")["token"] }), server.rest());
+    let preview = async |link: &Value| {
+        rest.call(HttpMethod::POST, "/v1/account-claim", Some(link.clone())).await.unwrap()
+    };
+    let authorize = async |link: &Value| {
+        let mut request = provider.authorize("staff-7", None, &server).await;
+        request["link_token"] = preview(link).await.body["link_token"].take();
+        request
+    };
+    let (of_replaced_link, link) = (authorize(&create_link()).await, create_link());
+    rest.fetch::<Value>(HttpMethod::POST, "/v1/sessions/sso", Some(of_replaced_link)).await.unwrap_err();
+    let request = authorize(&link).await;
     let ann = server
         .rest()
         .signed_in(rest.fetch(HttpMethod::POST, "/v1/sessions/sso", Some(request)).await.unwrap());
     assert!(may_read(&ann, server.room_named("plans")).await);
     server.admin(&["revoke", "ann"], "");
-    assert_eq!(preview().await.status, 404);
+    assert_eq!(preview(&link).await.status, 404);
 }
 
 #[test]

@@ -137,6 +137,11 @@ impl Operations {
             && self.store.count_sign_ins(account.user).await? == 0)
     }
 
+    pub(crate) async fn claim_link_hash(&self, user: UserId) -> Result<Option<[u8; 32]>, Error> {
+        let claim = self.records::<UnclaimedAccount>().get(key_of(user)).await?;
+        Ok(claim.and_then(|claim| claim.link).map(|(hash, _)| hash))
+    }
+
     pub(crate) async fn revoke_claim_link(&self, user: UserId) -> Result<(), Error> {
         let revoke = |stored: Option<UnclaimedAccount>| {
             Some(UnclaimedAccount { link: None, ..stored.filter(|one| one.link.is_some())? })

@@ -29,6 +29,8 @@ struct LinkToken {
     user: UserId,
     /// A new password makes the token invalid.
     account_state: [u8; 32],
+    /// So does replacing the link with which an imported account is claimed.
+    claim_link: Option<[u8; 32]>,
 }
 
 impl Step for LinkToken {
@@ -97,8 +99,9 @@ impl Operations {
     }
 
     pub(crate) async fn create_link_token(&self, account: &UserRecord) -> Result<String, Error> {
+        let (user, claim_link) = (account.user, self.claim_link_hash(account.user).await?);
         Ok(self
-            .begin_step(LinkToken { user: account.user, account_state: account_state(account) })
+            .begin_step(LinkToken { user, account_state: account_state(account), claim_link })
             .await?
             .text())
     }
@@ -109,6 +112,7 @@ impl Operations {
         let account = self.own_record(token.user).await?;
         let is_valid = !account.is_closed()
             && account_state(&account) == token.account_state
+            && self.claim_link_hash(token.user).await? == token.claim_link
             && !self.is_linked(token.user).await?;
         is_valid.then_some(token.user).ok_or_else(LinkToken::unknown)
     }
