@@ -19,11 +19,12 @@ use store::{
     documents::{Record, Records},
     feed::FeedWebhook,
     members::InviteRecord,
-    notifications::SIGN_IN_KEY,
+    notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY, SIGN_IN_KEY},
     paging::Pager,
 };
 
 use crate::{
+    auth::secret::RandomSecret,
     context::Operations,
     error::Error,
     server::settings::{Administration, Settings},
@@ -109,11 +110,26 @@ impl Comparison<'_> {
         is_later.then_some(()).ok_or_else(|| Error::new(ErrorCode::Conflict, reason))
     }
 
-    async fn repeat_on_server(&mut self) -> Result<(), Error> {
-        // The first second factor may be newer than the backup.
-        if let Some(key) = self.replaced.server_key(SIGN_IN_KEY).await? {
-            self.restored.store.replace_server_key(SIGN_IN_KEY, None, &key).await?;
+    /// A key may have been created since the backup, or deleted because it had leaked.
+    async fn replace_server_keys(&self) -> Result<(), Error> {
+        let store = &*self.restored.store;
+        for name in [PUSH_KEY, FILES_KEY, BACKENDS_KEY, SIGN_IN_KEY] {
+            let restored = store.server_key(name).await?;
+            let later = match self.replaced.server_key(name).await? {
+                Some(later) => later,
+                // These are created again only when they are needed.
+                None if restored.is_some() && [BACKENDS_KEY, SIGN_IN_KEY].contains(&name) => {
+                    RandomSecret::<32>::random(&*self.restored.random).bytes().to_vec()
+                }
+                None => continue,
+            };
+            store.replace_server_key(name, restored.as_deref(), &later).await?;
         }
+        Ok(())
+    }
+
+    async fn repeat_on_server(&mut self) -> Result<(), Error> {
+        self.replace_server_keys().await?;
         self.revoke_invites(SERVER_INVITES, false).await?;
         self.update("backends", 0, |_, later: Backend| later).await?;
         self.update("webhooks", 0, |hook, later: FeedWebhook| FeedWebhook {

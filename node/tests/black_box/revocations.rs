@@ -64,3 +64,26 @@ async fn nobody_regains_access_and_an_exception_includes_bots() {
     assert_eq!(ask(&fay, &format!("GET /v1/rooms/{public}/entries"), Value::Null).await.status, 403);
     assert_eq!(ask_with(&server, &key, "PUT /v1/backend/users/late", &json!({})).await.1["disabled"], true);
 }
+
+#[tokio::test]
+async fn a_leaked_root_of_api_keys_does_not_come_back() {
+    for has_successor in [false, true] {
+        let mut server = Server::start(&[]);
+        let leaked = create_key(&server);
+        server.admin(&["backup", "backup.db"], "");
+        server.kill();
+        let database = rusqlite::Connection::open(server.data().join("rookery.db")).unwrap();
+        assert_eq!(database.execute("DELETE FROM server_key WHERE name = 'backends'", []), Ok(1));
+        drop(database);
+        server.run();
+        let successor = has_successor.then(|| create_key(&server));
+        server.kill();
+        fs::rename(server.data(), server.folder().join("replaced")).unwrap();
+
+        server.admin(&["restore", "backup.db", "--replaced", "replaced"], "");
+        server.run();
+        for (key, status) in [(leaked, 401)].into_iter().chain(successor.map(|key| (key, 200))) {
+            assert_eq!(ask_with(&server, &key, "GET /v1/backend/settings", &json!({})).await.0, status);
+        }
+    }
+}
