@@ -362,9 +362,6 @@ impl AuthConfig {
         if !has_seal && !self.seal_secret_file_previous.as_os_str().is_empty() {
             bail!("auth.seal_secret_file_previous needs auth.seal_secret_file");
         }
-        if has_seal && !self.signing_key_files.is_empty() {
-            bail!("set auth.seal_secret_file or auth.signing_key_files, not both");
-        }
         if self.signing_key_files.iter().any(|file| file.as_os_str().is_empty()) {
             bail!("auth.signing_key_files contains \"\": expected paths of files");
         }

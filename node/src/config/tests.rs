@@ -234,10 +234,7 @@ fn signing_keys_are_sealed_in_the_store_or_come_from_files() {
         &["auth.seal_secret_file_previous", "needs auth.seal_secret_file"],
     );
     assert_eq!(load("signing_key_files = [\"1\", \"2\"]").unwrap().auth.signing_key_files.len(), 2);
-    names_all(
-        &refusal("signing_key_files = [\"1\"]\nseal_secret_file = \"new\""),
-        &["auth.signing_key_files", "auth.seal_secret_file", "not both"],
-    );
+    load("signing_key_files = [\"1\"]\nseal_secret_file = \"new\"").unwrap();
     names_all(&refusal("signing_key_files = [\"\"]"), &["auth.signing_key_files", "paths"]);
 }
 
