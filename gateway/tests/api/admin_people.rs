@@ -140,6 +140,20 @@ async fn a_renamed_user_signs_in_with_the_new_name_and_an_erased_one_stays_erase
 }
 
 #[tokio::test]
+async fn replacing_secrets_switches_off_webhooks_in_a_skipped_room() {
+    let server = server().await;
+    let (boss, (ann, room), bob) =
+        (server.administrator("boss").await, server.ann_and_room().await, server.sign_up("bob").await);
+    server.moderate(&ann, room, bob.id, "ban").await.expect(204);
+    let outgoing = format!("/v1/rooms/{room}/outgoing-hooks");
+    server.post(&outgoing).by(&ann).json(json!({ "url": "http://127.0.0.1:9/" })).send().await.expect(201);
+    let request = json!({ "to": bob.id, "replace_secrets": true });
+    server.administer(&boss, &format!("POST users/{}/hand-over", ann.id), request).await.expect(200);
+    let hooks = Records::<OutgoingHook>::new(&*server.store).list(room.as_u128()).await.unwrap();
+    assert_eq!((hooks[0].created_by, hooks[0].switched_off), (ann.id, true));
+}
+
+#[tokio::test]
 async fn rooms_bots_and_webhooks_go_on_after_a_hand_over() {
     let server = server().await;
     let (boss, (ann, room), bob) =

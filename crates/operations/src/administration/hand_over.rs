@@ -31,7 +31,7 @@ pub struct HandOver {
     pub bots: u64,
     /// The number of webhooks and commands.
     pub webhooks: u64,
-    /// Rooms that the recipient can't be added to, because they are encrypted or have banned them. Nothing has changed there.
+    /// Rooms that the recipient can't be added to, because they are encrypted or have banned them. They keep their owner.
     pub skipped: Vec<RoomRecord>,
 }
 
@@ -121,6 +121,9 @@ impl Operations {
                 Err(Error::Refused(refusal))
                     if matches!(refusal.code, ErrorCode::Encrypted | ErrorCode::Conflict) =>
                 {
+                    if switch_off {
+                        self.set_creator(created, from, true).await?;
+                    }
                     done.skipped.push(record);
                     return Ok(());
                 }
