@@ -1,5 +1,6 @@
 """`Bot` against a real server."""
 
+import json
 import subprocess
 import sys
 from itertools import count
@@ -8,7 +9,7 @@ from unittest.mock import ANY
 import pytest
 
 from rookery import Bot, Refusal, staleness
-from servers import PATIENCE, ROOT, running, until
+from servers import PATIENCE, ROOT, running, serving, until
 
 _numbers = count(1)
 
@@ -159,3 +160,22 @@ def test_a_question_that_is_deleted_behind_a_streamed_answer_is_skipped(ada, mon
     with running(Bot(ada.url, token).listen, lambda message: heard.append(message.seq) or words(message), interval=0.2):
         ada.wait_until_handled(room, token, last)
     assert heard == [first, last]
+
+
+def test_a_bot_returns_to_the_stored_position_after_a_restore_and_reports_an_encrypted_room(caplog):
+    asked = []
+
+    def handle(exchange):
+        is_restored = len(asked) > 1
+        if exchange.path == "/v1/feed":
+            asked.append(json.loads(exchange.body)["after"])
+            sealed = [{"seq": seq, "kind": "message", "from": "ada", "body": {"sealed": "x"}} for seq in (4, 5)]
+            feed = {"items": [{"room": "r", "entries": sealed}], "after": {"r": 0}, "more": False}
+            exchange.respond(200, feed | {"incarnation": 2 if is_restored else 1})
+        else:
+            exchange.respond(200, {"id": "bot", "after": 3 if is_restored else 9})
+
+    with serving(handle) as url, running(Bot(url, "token").listen, print, interval=0.01):
+        until(lambda: len(asked) >= 5)
+    assert asked[:5] == [{}, {"r": 9}, {"r": 9}, {}, {"r": 5}]
+    assert caplog.text.count("are encrypted") == 1

@@ -118,6 +118,7 @@ class _Room:
     handled: int
     saved: int
     retry_at: float = 0
+    is_encrypted: bool = False
     pauses: Iterator[float] = field(default_factory=backoff)
     writer: Writer | None = None
     """Of the entry after `handled`."""
@@ -169,6 +170,7 @@ class _Listener:
         self._transport, self._additions, self._runner, self._workers = transport, additions, runner, workers
         self._handler, self._include_bots = with_signal(handler), include_bots
         self._me = ""
+        self._incarnation: int | None = None
         self._staleness = Staleness()
         self._rooms: dict[str, _Room] = {}
         self._is_bot: dict[str, bool] = {}
@@ -195,6 +197,11 @@ class _Listener:
         self._me = self._me or self._transport.request("GET", "/me")["id"]
         after = {room.id: room.handled for room in self._rooms.values()}
         feed = self._transport.request("POST", "/feed", {"after": after}, retry=False)
+        previous, self._incarnation = self._incarnation, feed.get("incarnation")
+        if previous and self._incarnation and previous != self._incarnation:
+            log.warning("the server was restored from a backup: continuing at the positions that it has")
+            self._rooms.clear()
+            return True
         read_at = time.monotonic()
         self._rooms = {id: room for id in feed["after"] if (room := self._rooms.get(id) or self._load(id))}
         for item in feed["items"]:
@@ -229,6 +236,9 @@ class _Listener:
         for entry in page["entries"]:
             if entry["seq"] <= room.handled or self._workers.stop.is_set():
                 continue
+            if "sealed" in (entry.get("body") or {}) and not room.is_encrypted:
+                log.warning("room %s: its messages are encrypted, and are skipped", room.id)
+                room.is_encrypted = True
             room.writer = room.writer or Writer(self._additions, self._runner, self._workers.stop)
             has_ended = not self._is_for_handler(entry)
             while not has_ended:

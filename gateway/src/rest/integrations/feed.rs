@@ -6,7 +6,7 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
-use store::{bots::Scope, paging::first_joined_rooms};
+use store::{bots::Scope, log::DURABLE_INCARNATION, paging::first_joined_rooms};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -51,6 +51,8 @@ struct Feed {
     after: BTreeMap<RoomId, Seq>,
     /// Whether there are more entries already.
     more: bool,
+    /// Changes when a backup is restored. Your positions are then invalid: start again without `after`.
+    incarnation: u64,
 }
 
 /// New entries of one room.
@@ -97,6 +99,7 @@ async fn feed(
         items: Vec::new(),
         after: rooms.iter().map(|room| (*room, given(room))).collect(),
         more: false,
+        incarnation: DURABLE_INCARNATION.0 + rest.store.incarnation_offset(),
     };
     let mut bytes = 0;
     for room in behind {
