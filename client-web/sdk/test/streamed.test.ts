@@ -1,6 +1,7 @@
 /** Reading messages that are still being written. */
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import type { Rookery, ServerFrame, StreamedWhole } from "@rookery/sdk";
+import { streamMessage } from "@rookery/sdk/bot";
 import { streamedMarkOf, streamedMessages, streamsOf } from "@rookery/sdk/streamed";
 import { id, settle, type FakeRoom } from "./fake.js";
 import { problem, Shop } from "./shop.js";
@@ -146,6 +147,17 @@ test("an encrypted room shows none", async () => {
   expect(growing()).toEqual([]);
   await whole("After", { id: id("other") });
   expect(growing()).toEqual([]);
+});
+
+test("a bot streams nothing to an encrypted room, whatever the server would answer", async () => {
+  async function* secret() {
+    yield "Secret";
+  }
+  room.encrypted = true;
+  await alice.loadRooms();
+  const request = vi.spyOn(alice.auth, "request");
+  await expect(streamMessage(alice, room.id, secret())).rejects.toMatchObject({ code: "encrypted" });
+  expect(request).not.toHaveBeenCalled();
 });
 
 test("the user who asked and administrators can stop it, and a refusal is reported", async () => {

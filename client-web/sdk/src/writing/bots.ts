@@ -41,7 +41,12 @@ export function botDestination(
   rookery: Rookery, room: Id, id: string, fields: { reply_to?: Seq; question?: Seq; body: Body }, sendWhole: Destination["sendWhole"],
 ): Destination {
   const bodyOf = (part: string) => wellFormed(part === id ? fields.body : { ...fields.body, mentions: undefined });
-  return { id, sendWhole, start: (part, lease) => rookery.auth.request("PUT", `/v1/rooms/${room}/streams/${part}`, { ...fields, body: bodyOf(part), lease }) };
+  const start: Destination["start"] = async (part, lease) => {
+    // The server is not trusted to refuse plain text.
+    if (await rookery.isEncrypted(room)) throw new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
+    return rookery.auth.request("PUT", `/v1/rooms/${room}/streams/${part}`, { ...fields, body: bodyOf(part), lease });
+  };
+  return { id, sendWhole, start };
 }
 
 /**
