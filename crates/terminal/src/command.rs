@@ -41,7 +41,7 @@ const LOCAL: &str = "http://127.0.0.1:8080";
 pub enum TerminalCommand {
     /// Chat in the terminal.
     Chat {
-        /// URL of the server. Without it, the account that signed in last.
+        /// URL of the server. Without it, the account that signed in or chatted last.
         url: Option<String>,
         /// How to tell you of messages that concern you.
         #[arg(long, value_enum, default_value_t)]
@@ -135,7 +135,7 @@ pub enum TerminalCommand {
         /// Read the entries before this one.
         #[arg(long, value_name = "SEQ", conflicts_with = "after")]
         before: Option<Seq>,
-        /// Read the entries behind this one.
+        /// Read the entries after this one.
         #[arg(long, value_name = "SEQ")]
         after: Option<Seq>,
         /// Print a JSON object for each entry, also for edits, reactions and joins.
@@ -193,7 +193,7 @@ pub struct Files {
 /// Which account to use.
 #[derive(Debug, Args)]
 pub struct AccountChoice {
-    /// Account to use: NAME, or NAME@HOST. Default: the one that signed in last.
+    /// Account to use: NAME, or NAME@HOST. Default: the one that signed in or chatted last.
     #[arg(long, env = "ROOKERY_ACCOUNT")]
     account: Option<String>,
     #[command(flatten)]
