@@ -39,6 +39,8 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
     await_status(first, "vanished_servers", json!(["node-2"])).await;
     assert!(first.admin_error(&["finalise-update"], "").contains("update these servers first: node-1"));
     assert!(first.admin_error(&["confirm-stopped", "node-1"], "").contains("is running"));
+    first.write_archive(&[]);
+    assert!(first.admin_error(&["import", "own.jsonl"], "").contains("finalis"));
     let problems = get(&boss, "/v1/admin/health").await["problems"].to_string();
     for code in ["outdated_server", "old_server_vanished", "update_pending"] {
         assert!(problems.contains(code), "{problems}");
