@@ -264,6 +264,8 @@ pub(crate) struct SendRequest {
     pub(crate) span: Span,
     /// For a bot in a direct room: whether the store has said that its owner is not blocked.
     pub(crate) is_block_checked: bool,
+    /// Whether its author was erased while it waited in the room.
+    pub(crate) is_author_erased: bool,
     /// For a deletion by an administrator of the server, who need not be a member: when its target was reported.
     pub(crate) reported_at: Option<Millis>,
     /// Whether the room's backend sends it, as the system or as one of its users.
@@ -290,6 +292,7 @@ impl SendRequest {
             permit,
             span: Span::NONE,
             is_block_checked: false,
+            is_author_erased: false,
             reported_at: None,
             is_from_backend: false,
             hook: HookState::Passed,

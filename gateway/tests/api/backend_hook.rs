@@ -147,6 +147,20 @@ async fn a_slow_check_delays_only_the_later_messages_of_its_sender() {
 }
 
 #[tokio::test]
+async fn a_message_that_waits_for_the_hook_does_not_outlive_the_erasure_of_its_author() {
+    let (server, (hook, gate)) = (server().await, slow_hook().await);
+    let (shop, room, buyer) = market(&server, &hook).await;
+    let erasure = async {
+        hook.wait_for(1).await;
+        shop.done("DELETE users/buyer", Value::Null).await;
+        gate.close();
+    };
+    let (answer, ()) = tokio::join!(server.send_entry(&buyer, room, message(room, 1, "slow")), erasure);
+    answer.expect(403);
+    assert!(!shop.get("rooms/item/entries").await.to_string().contains("slow"));
+}
+
+#[tokio::test]
 async fn a_rejection_covers_all_waiting_attempts_and_is_definite_only_for_a_single_one() {
     let (server, (hook, gate)) = (server().await, slow_hook().await);
     let ((_, room, buyer), gateway) = (market(&server, &hook).await, gateway_of(&server).await);

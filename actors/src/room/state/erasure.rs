@@ -51,6 +51,10 @@ impl RoomState {
         reply: Responder<erasure::Erased>,
         out: &mut Vec<RoomOutput>,
     ) {
+        // They may wait for a message hook until after the erasure.
+        for send in self.parked.values_mut().flat_map(|parked| &mut parked.sends) {
+            send.is_author_erased |= send.entry.user == user;
+        }
         self.erasures.waiting.push_back((user, reply));
         self.continue_erasure(out);
     }

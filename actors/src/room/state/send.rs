@@ -130,6 +130,9 @@ impl RoomState {
             refusal.definite = false;
             return self.refuse(send, refusal, out);
         }
+        if send.is_author_erased {
+            return self.refuse(send, Refusal::new(ErrorCode::Forbidden, "the account was erased"), out);
+        }
         if !send.is_block_checked
             && let Some(question) = self.block_question(&send.entry)
         {
