@@ -297,6 +297,25 @@ async fn an_author_who_loses_access_writes_no_further_word() {
 }
 
 #[tokio::test]
+async fn a_message_stops_when_only_administrators_may_post() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let mut writer = Writer::of_bot(&server, &ann, "helper", room).await;
+    writer.start(json!({})).await;
+    writer.add(0, "So far").await;
+    server
+        .patch(&format!("/v1/rooms/{room}/permissions"))
+        .by(&ann)
+        .json(json!({ "post": "admins" }))
+        .send()
+        .await
+        .expect(200);
+    assert_ne!(writer.add(6, " and more").await["state"], "open");
+    server.idle().await;
+    assert_eq!(stored(&server, &ann, room).await, json!([["So far", "stopped"]]));
+}
+
+#[tokio::test]
 async fn a_text_can_fill_the_capacity_and_a_message_without_text_leaves_nothing() {
     let server = server().await;
     let (mut writer, ada, room) = Writer::of_shop(&server).await;

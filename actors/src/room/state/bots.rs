@@ -137,10 +137,10 @@ impl RoomState {
     }
 
     /// The user for whom an entry counts in slow mode and in an announcement room; `None` if the entry is exempt. A bot's entries count for
-    /// its owner, and the answer to a command for the user who has run it. A streamed message has counted when it was started.
+    /// its owner, and the answer to a command for the user who has run it.
     pub(super) fn limited_author(&self, entry: &NewEntry) -> Option<UserId> {
         let is_limited = |user: &UserId| self.limited_member(*user).role < Role::Admin;
-        let author = Some(entry.user).filter(is_limited).filter(|_| !self.is_unfinished(entry.writer))?;
+        let author = Some(entry.user).filter(is_limited)?;
         if self.is_room_bot(author) {
             let user = command_user(&entry.body).filter(|_| entry.kind.is_message())?;
             return user.as_str()?.parse().ok().filter(is_limited);

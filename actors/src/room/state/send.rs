@@ -202,7 +202,10 @@ impl RoomState {
         encryption::check_body(entry, record)?;
         self.check_trusted(send)?;
         self.check_command_claim(entry, now)?;
-        self.check_posting(record, entry)?;
+        // A streamed message was checked with each addition.
+        if !self.is_unfinished(entry.writer) {
+            self.check_posting(record, entry)?;
+        }
         self.check_mentions(record, entry, &member)?;
         if has_too_many_files(&entry.kind, &entry.body) {
             return Err(Refusal::new(ErrorCode::Invalid, format!("a message has at most {MAX_FILES} files")));
@@ -230,7 +233,7 @@ impl RoomState {
     }
 
     /// In an announcement room, members still react, and reply in threads.
-    fn check_posting(&self, record: &RoomRecord, entry: &NewEntry) -> Result<(), Refusal> {
+    pub(super) fn check_posting(&self, record: &RoomRecord, entry: &NewEntry) -> Result<(), Refusal> {
         if record.permissions.post == Permitted::Admins
             && ThreadReply::is_room_message(&entry.kind, entry.target, Some(&entry.body))
             && self.limited_author(entry).is_some()
@@ -307,9 +310,14 @@ impl RoomState {
                 .any(|entry| entry.kind == Kind::Deletion && entry.target == Some(target))
     }
 
+    /// A streamed message has counted when it was started.
+    fn slowed_author(&self, entry: &NewEntry) -> Option<UserId> {
+        self.limited_author(entry).filter(|_| !self.is_unfinished(entry.writer))
+    }
+
     pub(super) fn count_for_slow_mode(&mut self, entry: &NewEntry) {
         if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
-            && let Some(user) = self.limited_author(entry)
+            && let Some(user) = self.slowed_author(entry)
         {
             self.last_sent.insert(user, self.uptime);
         }
@@ -320,7 +328,7 @@ impl RoomState {
         if pause == 0 {
             return Ok(());
         }
-        let Some(last) = self.limited_author(entry).and_then(|user| self.last_sent.get(&user)) else {
+        let Some(last) = self.slowed_author(entry).and_then(|user| self.last_sent.get(&user)) else {
             return Ok(());
         };
         let passed = self.uptime.saturating_sub(*last).as_millis() as Millis;

@@ -3,7 +3,8 @@
 use std::collections::hash_map::Entry;
 
 use protocol::{
-    ErrorCode, Millis, Seq, StreamedId, UserId, WriterId, entry::Durability, streamed::EndReason,
+    ErrorCode, Millis, Seq, StreamedId, UserId, WriterId, entry::Durability, moderation::Permitted,
+    streamed::EndReason,
 };
 use store::{
     backends::is_system_user,
@@ -135,7 +136,7 @@ impl RoomState {
         }
         let (id, now) = (streamed_id(access.writer), self.uptime);
         let may_stream =
-            self.unfinished.get(&id).is_some_and(|found| self.may_stream(found.message.from, wall).is_ok());
+            self.unfinished.get(&id).is_some_and(|found| self.may_continue(&found.message, wall));
         let Some(unfinished) = self.stored_unfinished(id) else { return Ok(StreamedReply::Unknown) };
         if unfinished.message.account != access.account {
             return Err(Refusal::new(ErrorCode::Forbidden, "this message belongs to another account"));
@@ -241,6 +242,16 @@ impl RoomState {
 
     fn stored_unfinished(&mut self, id: StreamedId) -> Option<&mut Unfinished> {
         self.unfinished.get_mut(&id).map(Box::as_mut).filter(|unfinished| unfinished.is_stored)
+    }
+
+    fn may_continue(&self, message: &UnfinishedMessage, now: Millis) -> bool {
+        let announcements =
+            self.record.as_ref().filter(|record| record.permissions.post == Permitted::Admins);
+        let may_post = |record| {
+            final_entry(message, EndReason::Stopped)
+                .is_none_or(|entry| self.check_posting(record, &entry).is_ok())
+        };
+        self.may_stream(message.from, now).is_ok() && announcements.is_none_or(may_post)
     }
 
     fn may_stream(&self, author: UserId, now: Millis) -> Result<(), Refusal> {
