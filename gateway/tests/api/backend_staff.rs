@@ -57,6 +57,12 @@ async fn staff_answer_bring_in_a_colleague_and_close_until_they_are_dismissed() 
     assert_eq!(column(&events, "/from_staff"), ["ann", "ann", "bob", "ann"]);
     assert_eq!(column(&events, "/staff"), ["ann", "bob", "ann", "bob"]);
     assert_eq!([column(&events, "/from"), column(&events, "/user")], [["42"], ["42"]]);
+
+    let remove =
+        async |user| server.administer(&boss, &format!("DELETE backends/shop/staff/{user}"), json!({})).await;
+    remove(customer.id).await.refused("conflict");
+    remove(boss.id).await.expect(204);
+    server.get(&format!("/v1/rooms/{room}/entries")).by(&boss).send().await.refused("not_a_member");
 }
 
 #[tokio::test]

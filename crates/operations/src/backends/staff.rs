@@ -17,6 +17,7 @@ use store::{
 use crate::{
     Error, Operations, Principal, SignedIn,
     access::{RoomAccess, require_joined},
+    accounts::guests::refuse_backend_user,
     audit::Action,
     jobs::Job,
 };
@@ -38,12 +39,11 @@ impl Operations {
         self.try_audit(by.action(Action::StaffAdded, user).with_detail(name)).await
     }
 
-    /// Ends that, and removes the account from all rooms of the backend.
+    /// Ends that, and removes the account from all rooms of the backend, also if an import or an administrator has added it.
     pub async fn remove_staff(&self, by: Principal, name: &str, user: UserId) -> Result<(), Error> {
         let backend = self.administered_backend(by, name).await?;
-        if !Staff::of(&*self.store, user).await?.known_to.contains(&backend) {
-            return Ok(());
-        }
+        self.person(user).await?;
+        refuse_backend_user(user)?;
         let remove = |stored: Option<Staff>| {
             let mut staff = stored?;
             staff.backends.remove(&backend).then_some(staff)

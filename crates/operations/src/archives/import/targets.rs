@@ -123,6 +123,11 @@ impl Import<'_> {
                     .notes
                     .left_out("the membership of a backend's user in a room of others", &member.user.0);
             } else if belongs {
+                if backend.is_some() && BackendId::of_user(user).is_none() && !is_banned {
+                    let text =
+                        "a member of a backend's room is its staff only after `rookery admin add-staff`";
+                    self.archive.notes.note(text, &member.user.0);
+                }
                 let role = if is_conversation { MemberRole::Owner } else { member.role };
                 let is_active = state == AccountState::Active && !kind.is_restricted() && !is_banned;
                 seats.insert(
