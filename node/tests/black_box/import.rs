@@ -453,6 +453,21 @@ async fn an_exported_room_keeps_its_early_messages_from_late_members() {
     assert_eq!(texts(&next.claim("bob").await, room).await, json!(["old 2"]));
 }
 
+#[test]
+fn an_account_that_the_source_has_erased_since_can_not_be_claimed() {
+    let (server, next) = (Server::start(&[]), Server::start(&[]));
+    server.write_archive(&[message(1, "bob", json!({}))]);
+    server.import(OWN);
+    let transfer = |name| {
+        server.admin(&["export", name], "");
+        next.import(&[server.folder().join(name).to_str().unwrap()]);
+    };
+    transfer("before.zip");
+    server.admin(&["erase-user", "bob", "--yes"], "");
+    transfer("after.zip");
+    assert!(next.admin_error(&["claim-links", "bob"], "").contains("deactivated"));
+}
+
 #[tokio::test]
 async fn the_manuals_archive_fills_a_backend_by_its_own_ids_without_events() {
     let (server, next) = (Server::start(&[]), Server::start(&[]));

@@ -230,7 +230,7 @@ impl Export<'_> {
         let (operations, id) = (self.operations, account.user);
         let mut user = User { id: Id::new(id), kind: UserKind::Placeholder, ..User::default() };
         if matches!(account.state, AccountState::Erasing | AccountState::Erased) {
-            return Ok(user);
+            return Ok(User { disabled: true, ..user });
         }
         user.kind = match account.kind {
             AccountKind::Member | AccountKind::BackendUser => UserKind::Member,
