@@ -191,10 +191,10 @@ async fn a_newer_export_adds_only_what_is_new_and_tells_nobody() {
     })
     .await;
 
-    server.write_archive(&[
-        json!({ "type": "room", "id": "plans", "members": [{ "user": "ann" }] }),
-        message(10, "ann", plain()),
-    ]);
+    let without_bob = json!({ "type": "room", "id": "plans", "members": [{ "user": "ann" }] });
+    server.write_archive(std::slice::from_ref(&without_bob));
+    assert_notes(&server.import(OWN), &["is not removed"]);
+    server.write_archive(&[without_bob, message(10, "ann", plain())]);
     assert_notes(&server.import(OWN), &["bob from plans"]);
     server.write_archive(&records);
     server.import(OWN);

@@ -187,7 +187,7 @@ impl RoomImport<'_> {
                 page.iter().take_while(|one| joins.first().is_none_or(|at| one.message.at.0 < *at)).count();
             page.truncate(before_join);
             let Some(last) = page.last() else {
-                let Some(at) = joins.pop_first() else { return Ok(()) };
+                let Some(at) = joins.pop_first() else { break };
                 self.commit(async |room| room.plan_members(at).await).await?;
                 continue;
             };
@@ -196,13 +196,17 @@ impl RoomImport<'_> {
             // Only an archive with new messages can be taken for a newer one.
             if !has_news && self.has_new_message(&page)? {
                 has_news = true;
-                self.commit(async |room| room.plan_departures().await).await?;
+                self.commit(async |room| room.plan_departures(true).await).await?;
             }
             self.commit(async |room| room.plan_messages(&page).await).await?;
             self.stored_files.clear();
             self.repeat_erasures().await?;
             self.import.progress.send_modify(|progress| progress.done += page.len() as u64);
         }
+        if !has_news {
+            self.commit(async |room| room.plan_departures(false).await).await?;
+        }
+        Ok(())
     }
 
     fn authors_of(&self, page: &[StagedMessage]) -> BTreeSet<UserId> {

@@ -64,7 +64,8 @@ impl RoomImport<'_> {
     }
 
     /// Removes those whom an import has added, and whom the archive no longer lists, if that keeps its new messages from them.
-    pub(super) async fn plan_departures(&self) -> Result<Plan, Error> {
+    /// Only reports them if the archive may be an older one.
+    pub(super) async fn plan_departures(&self, is_newer: bool) -> Result<Plan, Error> {
         let (mut plan, seats) = (Plan::default(), &self.target.members);
         let lists_members = seats.len() > usize::from(self.target.details.is_some());
         let Some(roster) = self.import.roster(self.id).await?.filter(|_| lists_members) else {
@@ -85,11 +86,13 @@ impl RoomImport<'_> {
                 && !account.kind.is_restricted()
                 && change == Membership::Left;
             if !reads_anyway && !account.is_erased() {
-                plan.push(self.membership(member, change, None), None);
-                plan.notes.note(
-                    "a member is removed, as in the source",
-                    format_args!("{} from {}", account.name, self.target.label),
-                );
+                let text = if is_newer {
+                    plan.push(self.membership(member, change, None), None);
+                    "a member is removed, as in the source"
+                } else {
+                    "a member whom the export lacks or bans is not removed, because it has no new messages and may be an older one"
+                };
+                plan.notes.note(text, format_args!("{} from {}", account.name, self.target.label));
             }
         }
         Ok(plan)
