@@ -3,10 +3,12 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use store::kinds::Kind;
 
 use crate::support::{
     PASSWORD, Server, TestRandom,
     administrators::{ask, done},
+    imports::message,
     programs::{ask_until_done, ask_with, create_bot, create_key, say},
 };
 
@@ -86,4 +88,31 @@ async fn a_leaked_root_of_api_keys_does_not_come_back() {
             assert_eq!(ask_with(&server, &key, "GET /v1/backend/settings", &json!({})).await.0, status);
         }
     }
+}
+
+#[tokio::test]
+async fn neither_an_erased_user_of_a_lost_import_nor_an_ended_streamed_message_comes_back() {
+    let mut server = Server::start(&[]);
+    let (key, lease) = (create_key(&server), "1".repeat(32));
+    let ask = async |request: &str, body: Value| ask_until_done(&server, &key, request, &body).await;
+    ask("PUT /v1/backend/rooms/help", json!({})).await;
+    let started = ask("PUT /v1/backend/rooms/help/streams/1", json!({ "lease": lease })).await;
+    server.admin(&["backup", "backup.db"], "");
+
+    let end = json!({ "stream": started["stream"], "lease": lease, "offset": 0, "text": "Oops", "end": "finished" });
+    ask("POST /v1/backend/streams", json!({ "additions": [end] })).await;
+    server.write_archive(&[message(1, "ann", json!({})), message(2, "bob", json!({}))]);
+    assert_eq!(server.import(&["own.jsonl"])["messages"], 2);
+    server.admin(&["erase-user", "bob", "--yes"], "");
+    server.kill();
+    fs::rename(server.data(), server.folder().join("replaced")).unwrap();
+    server.admin(&["restore", "backup.db", "--replaced", "replaced"], "");
+
+    let unfinished = [server.folder().join("backup.db"), server.data().join("rookery.db")].map(|file| {
+        let (database, kind) = (rusqlite::Connection::open(file).unwrap(), Kind::UnfinishedMessage.name());
+        database.query_row("SELECT count(*) FROM document WHERE kind = ?1", [kind], |row| row.get(0))
+    });
+    assert_eq!(unfinished, [Ok(1), Ok(0)]);
+    server.run();
+    assert_eq!(server.import(&["own.jsonl"])["messages"], 1);
 }

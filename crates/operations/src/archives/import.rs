@@ -8,7 +8,7 @@
 //! * `room`: appends to one room; `parts`: fits a message into entries; `files`: stores attachments.
 
 mod files;
-mod ids;
+pub(crate) mod ids;
 mod parts;
 mod people;
 mod room;

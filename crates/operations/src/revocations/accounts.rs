@@ -18,14 +18,15 @@ use store::{
 
 use super::{Comparison, PAGE};
 use crate::{
-    audit::Action, error::Error, principal::Principal::Operator, scheduled::Scheduled,
-    sign_in::sso::identities::IdentityOwner,
+    archives::import::ids::ImportedId, audit::Action, error::Error, principal::Principal::Operator,
+    scheduled::Scheduled, sign_in::sso::identities::IdentityOwner,
 };
 
 impl Comparison<'_> {
     pub(super) async fn repeat_for_accounts(&mut self) -> Result<(), Error> {
         self.repeat_erasures_of_enabled_accounts().await?;
         self.keep_out_newer_backend_users().await?;
+        self.keep_out_newer_imported_users().await?;
         let (mut pager, mut closed) = (Pager::default(), Vec::new());
         while pager.has_more() {
             for account in pager.advance(self.restored.store.all_users(pager.cursor(), PAGE).await?) {
@@ -47,7 +48,7 @@ impl Comparison<'_> {
         for later in closed {
             self.close(&later).await?;
         }
-        self.void_used_links().await
+        self.delete_what_has_ended().await
     }
 
     /// Once an erased account is enabled again, only the activity log shows its erasure.
@@ -81,6 +82,23 @@ impl Comparison<'_> {
                     }
                     store.create_user(&later).await?;
                     self.count(if later.is_erased() { "erased_users" } else { "disabled_users" });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// An import that the restore has lost will be repeated, and must not bring back those who were erased.
+    async fn keep_out_newer_imported_users(&mut self) -> Result<(), Error> {
+        let store = &*self.restored.store;
+        for slot in 0..SLOTS {
+            for id in Records::<ImportedId>::new(self.replaced).list_all(slot).await? {
+                let later = self.replaced.user(UserId::from_u128(id.local.as_u128())).await?;
+                let Some(later) = later.filter(UserRecord::is_erased) else { continue };
+                self.restored.records().create(&id).await?;
+                if store.user(later.user).await?.is_none() {
+                    store.create_user(&later).await?;
+                    self.count("erased_users");
                 }
             }
         }
@@ -226,8 +244,8 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// Links in mails and the steps of a sign-in are for one use.
-    async fn void_used_links(&self) -> Result<(), Error> {
+    /// Links in mails and the steps of a sign-in are for one use. A streamed message that has ended may have been deleted since.
+    async fn delete_what_has_ended(&self) -> Result<(), Error> {
         let (store, mut pager) = (&*self.restored.store, Pager::default());
         for (hash, _) in store.all_mail_links().await? {
             if self.replaced.mail_link(hash, 0).await?.is_none() {
@@ -236,7 +254,7 @@ impl Comparison<'_> {
         }
         while pager.has_more() {
             for document in pager.advance(store.all_documents(pager.cursor(), 0).await?) {
-                if document.key.kind == Kind::PendingSignIn.name()
+                if [Kind::PendingSignIn, Kind::UnfinishedMessage].map(Kind::name).contains(&document.key.kind)
                     && self.replaced.document(document.key).await?.is_none()
                 {
                     store.delete_document(document.key).await?;

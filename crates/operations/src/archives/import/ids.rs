@@ -12,9 +12,9 @@ use crate::error::Error;
 
 /// The user or room for an id of a source. It is stored before them, and outlives them, so that they are created once.
 #[derive(Clone, Serialize, Deserialize)]
-struct ImportedId {
+pub(crate) struct ImportedId {
     hash: RecordId,
-    local: RecordId,
+    pub(crate) local: RecordId,
 }
 
 const fn key_of(hash: u128) -> (u128, u128) {
