@@ -7,6 +7,8 @@ import { Server, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
+const claimLink = (server: Server, name: string) => `${server.page}/${new URL(String(server.admin(["claim-links", name])[0]!["url"])).hash}`;
+
 test("a colleague claims their account, sees original times, and downloads their data", async () => {
   const folder = mkdtempSync(join(tmpdir(), "rookery-export-"));
   cpSync(new URL("../../../crates/archive/fixtures/slack-export", import.meta.url), folder, { recursive: true });
@@ -19,7 +21,7 @@ test("a colleague claims their account, sees original times, and downloads their
   });
   const { page } = moss;
   server.admin(["import", folder]);
-  const link = `${server.page}/${new URL(String(server.admin(["claim-links", "moss"])[0]!["url"])).hash}`;
+  const link = claimLink(server, "moss");
 
   await page.goto(link);
   await page.getByLabel("New password").fill(PASSWORD);
@@ -43,4 +45,34 @@ test("a colleague claims their account, sees original times, and downloads their
 
   await page.goto(link);
   await page.getByText("This link has expired or was already used").waitFor();
+});
+
+test("a room opens after its imported history, at the first message that is unread", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "rookery-export-"));
+  const server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
+  const [ada, bob] = await Promise.all([Person.arrive("ada", server.page), Person.arrive("bob", server.page)]);
+  onTestFinished(async () => {
+    await Promise.all([ada.leave(), bob.leave()]);
+    await server.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const records = [
+    { type: "archive", version: 1, source: "forum" },
+    ...["ada", "bob", "cleo"].map((id) => ({ type: "user", id, name: id })),
+    { type: "room", id: 1, name: "plans", members: [{ user: "ada" }, { user: "bob" }] },
+    ...Array.from({ length: 400 }, (_, id) => ({ type: "message", id, room: 1, from: "cleo", at: 1_700_000_000_000 + id, text: `Old ${id}` })),
+  ];
+  writeFileSync(join(folder, "rookery.jsonl"), records.map((record) => JSON.stringify(record)).join("\n"));
+  server.admin(["import", folder]);
+
+  for (const [name, person, lines] of [["ada", ada, 0], ["bob", bob, 1]] as const) {
+    const { page } = person;
+    await page.goto(claimLink(server, name));
+    await page.getByLabel("New password").fill(PASSWORD);
+    await page.getByRole("button", { name: "Take over account" }).click();
+    await page.getByRole("link", { name: /plans/ }).first().click();
+    await person.hears("Old 399");
+    expect([await page.getByText("New messages").count(), await page.getByText("First unread").count()]).toEqual([lines, 0]);
+    await person.say(`Hello from ${name}`);
+  }
 });

@@ -255,7 +255,19 @@
   /** Counts the movements that were asked for. One that has waited goes on only if it is still the last, and the list is not gone. */
   let turns = 0;
 
-  const toUnread = () => goTo(unread!.after + 1, { key: "new", offset: box.clientHeight * ABOVE });
+  async function toUnread(): Promise<void> {
+    const [turn, { after }] = [++turns, unread!];
+    await source.open(after + 1);
+    const read = (turn === turns && (await source.skipImported?.(after))) || after;
+    if (turn !== turns) return;
+    if (read > after) {
+      source.markRead((marked = read));
+      unread = { after: read, upto: Math.max(unread!.upto, source.head) };
+      return read < source.head ? toUnread() : goTo("end", "end");
+    }
+    placed = true;
+    draw({ key: "new", offset: box.clientHeight * ABOVE }, after + 1);
+  }
 
   /** Entries up to `head` exist. Returns whether that makes some unread that were not known to be. */
   function miss(head: Seq): boolean {

@@ -354,7 +354,7 @@ export class Lines {
     const at = writtenAt(entry);
     this.#date(entry.seq, at);
     const { unread, me } = this.#options;
-    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && !isImported(entry) && entry.seq !== this.#options.thread) {
+    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && !content.masked && !isImported(entry) && entry.seq !== this.#options.thread) {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }

@@ -1,10 +1,14 @@
 /** Where a message list gets its entries and its read mark: from a room, or from a thread (`lib/threads/threadsource.svelte.ts`). */
-import type { ListedRoom, Seq, Timeline } from "@rookery/sdk";
+import { isImported, isMessage, type ListedRoom, type Seq, type Timeline } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { firstSince } from "./dates.js";
+import { beforeUnread } from "./imported.js";
 import type { RoomLog } from "./log.svelte.js";
 import type { Shown } from "./past.js";
 import { roomHref } from "../navigation/route.svelte.js";
+
+/** The most entries of one request. */
+const PAGE = 200;
 
 /** The entries after `after`, up to `upto`. */
 export interface Unread {
@@ -40,6 +44,8 @@ export interface Source {
   newer(): Promise<void>;
   /** The first entry that was written at or after a time; null if all are older. */
   firstSince(time: number): Promise<Seq | null>;
+  /** If imported history is shown right after the read mark `after`: the position before the first message that is really unread. */
+  skipImported?(after: Seq): Promise<Seq> | undefined;
   markRead(seq: Seq): void;
   /** Shows everything after an entry as unread until the list is opened again. */
   markUnread(after: Seq): void;
@@ -101,6 +107,12 @@ export class RoomSource implements Source {
   async begin(): Promise<Seq> {
     await this.open("end");
     return this.#log.shown(chat.rookery.timeline(this.key)).end;
+  }
+
+  skipImported(after: Seq): Promise<Seq> | undefined {
+    const next = this.shown.entries.find((entry) => entry.seq > after && isMessage(entry) && !entry.masked);
+    if (after < this.readSeq || !next || !isImported(next)) return undefined;
+    return beforeUnread(this.room(), (before) => chat.rookery.rest.entries(this.key, { before }, PAGE)).catch(() => after);
   }
 
   firstSince(time: number): Promise<Seq | null> {
