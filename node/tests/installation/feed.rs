@@ -21,6 +21,7 @@ impl Received {
     fn add(&mut self, batch: &Value) {
         let events = batch["events"].as_array().unwrap().iter();
         let messages = events.filter(|event| event["type"] == "message" && event["room"] == "desk");
+        let messages = messages.filter(|event| event["body"]["streamed"].is_null());
         self.texts.extend(messages.map(|event| text(&event["body"]["text"])));
         self.gaps += usize::from(batch["gap"] == true);
     }

@@ -13,7 +13,7 @@
 //! * [`features`], [`encrypted`]: what is stored to stay; [`subjects`]: what is stored to be removed;
 //! * [`operator`]: backups, restores and moves; [`storage`], [`cql`]: direct access to databases and files;
 //! * [`archives`]: export and import;
-//! * the checks: [`views`], [`probes`], [`work`], [`feed`], [`leftovers`] and [`coverage`]; [`violations`]: their results.
+//! * the checks: [`views`], [`probes`], [`work`], [`feed`], [`streamed`], [`leftovers`] and [`coverage`]; [`violations`]: their results.
 //!
 //! [`lost_access`] is a test of its own, which shares the installation's parts.
 
@@ -35,6 +35,7 @@ mod probes;
 mod receivers;
 mod steps;
 mod storage;
+mod streamed;
 mod subjects;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the other test programs use the rest")]

@@ -17,6 +17,8 @@ pub(crate) struct Model {
     pub(crate) lobby: Vec<String>,
     /// The newest message in the backend's feed. The stored cursor is before it.
     pub(crate) newest_event: Option<String>,
+    /// The id of the streamed message that the backend is writing.
+    pub(crate) unfinished_answer: Option<String>,
 }
 
 /// Data that can be deleted, or access that can be taken away.

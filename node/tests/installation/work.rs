@@ -22,6 +22,7 @@ impl Installation {
         self.write_in_lobby().await;
         self.check_lobby().await;
         self.resume_socket(was_restored).await;
+        self.finish_and_begin_answers().await;
         self.check_feed(was_restored).await;
         encrypted::check_conversation(self).await;
     }
