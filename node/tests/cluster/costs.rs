@@ -31,7 +31,8 @@ const TIMERS: &[&str] =
     &[" schema_lock ", " server_key ", " signing_key", " document ", " file_check ", " digest"];
 /// The only write to documents that a message causes.
 const INBOX_WRITE: &str = " document USING TTL ? AND TIMESTAMP ";
-const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600")];
+/// Rooms stay loaded, and clients stay on their server.
+const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600"), ("CLUSTER__REBALANCE", "false")];
 
 /// Counts the requests of actions.
 struct Meter {
