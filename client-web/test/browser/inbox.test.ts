@@ -1,8 +1,8 @@
 /** What concerns a user reaches them: the title, the icon, screen readers, the inbox, and mentions by reply, alias and edit. */
-import { inThread, withMentions, type Id, type Rookery } from "@rookery/sdk";
+import { inThread, Rookery, withMentions, type Id } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
-import { connectUser } from "../users.js";
+import { connectUser, PASSWORD } from "../users.js";
 import { isFirefox, Person } from "./person.js";
 
 let server: Server;
@@ -81,6 +81,10 @@ test("the inbox is worked through by keyboard, and all devices agree on what is 
   await counts(0);
   await until(async () => !(await hasDot()), "the plain icon");
 
+  const otherDevice = new Rookery({ server: server.url, client: "sdk" });
+  await otherDevice.signIn("ada", PASSWORD);
+  await until(async () => !(await otherDevice.rest.room(yard)).unread, "the read mark");
+  otherDevice.close();
   await page.reload();
   await ada.ready();
   await inbox().getByRole("button", { name: /reacted with/ }).waitFor();
