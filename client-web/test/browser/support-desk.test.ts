@@ -74,8 +74,19 @@ test("an agent gets a question with the customer's data, brings in a colleague, 
   await page.goto(conversation);
   await mara.hears(QUESTION);
   expect(await details.count(), "the panel does not cover a phone's messages").toBe(0);
-  await page.getByRole("main").locator("header [aria-haspopup=menu]").click();
+  // The panel opens while the browser is still leaving the history entry of a closed menu.
+  const menu = page.getByRole("main").locator("header [aria-haspopup=menu]");
+  await page.evaluate(() => void (history.back = () => void Reflect.deleteProperty(history, "back")));
+  await menu.click();
+  await page.keyboard.press("Escape");
+  await until(() => page.evaluate(() => !Object.hasOwn(history, "back")), "the step back");
+  await menu.click();
   await page.getByRole("menuitem", { name: "Customer details" }).click();
+  await details.waitFor();
+  await page.evaluate(() => new Promise<void>((resolve) => {
+    addEventListener("popstate", () => resolve(), { once: true });
+    history.back();
+  }));
   await press("Reopen conversation");
   await shop.getByRole("textbox").waitFor();
 });

@@ -18,6 +18,7 @@ if (!isEmbedded) addEventListener("popstate", () => {
 /** Adds an entry for something that has opened. Returns what has to be called when it has closed. `always`: in wide windows, too. */
 export function layer(onback: () => void, always = false): () => void {
   if (isEmbedded || (!always && !isNarrow())) return () => {};
+  if (router.isGoingBack) return layerAfterBack(onback, always);
   const id = ++last;
   const before = topmost();
   const state = { ...(history.state as object | null), layer: id };
@@ -36,6 +37,14 @@ export function layer(onback: () => void, always = false): () => void {
     // Later, because something else may open now. Another page has taken the place of the entry, if one was chosen inside.
     setTimeout(() => { if (topmost() === id) router.back(); });
   };
+}
+
+/** The browser is still leaving the entry of another layer, and that step would close this one. */
+function layerAfterBack(onback: () => void, always: boolean): () => void {
+  const add = () => (closed = layer(onback, always));
+  let closed = () => removeEventListener("popstate", add);
+  addEventListener("popstate", add, { once: true });
+  return () => closed();
 }
 
 /** The open dialogs, the topmost last. */

@@ -146,6 +146,10 @@ class Router {
     this.#read();
   }
 
+  get isGoingBack(): boolean {
+    return this.#isGoingBack;
+  }
+
   /** Leaves the entry of the history of something that was open on top. */
   back(): void {
     this.#isGoingBack = true;
@@ -173,6 +177,7 @@ class Router {
 
 /** The element's router, which has no history. It shows one room, and its route only says which message to scroll to. */
 class MemoryRouter implements Pick<Router, keyof Router> {
+  readonly isGoingBack = false;
   current = $state.raw<Route>({ page: "rooms" });
   go = (hash: string): void => void (this.current = parseRoute(hash));
   replace = this.go;
