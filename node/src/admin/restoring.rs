@@ -87,7 +87,6 @@ impl Outcome {
         }
         line["bots_needing_tokens"] = json!(self.bots);
         let Some(Revocations { repeated, not_repeated }) = self.revocations else {
-            warn(&format!("revoked access is back. {COMES_BACK}"));
             line["comes_back"] = COMES_BACK.into();
             line["next"] =
                 "repeat the erasures that were made after the backup, before the server starts".into();
