@@ -44,6 +44,7 @@ impl Operations {
         let backend = self.administered_backend(by, name).await?;
         self.person(user).await?;
         refuse_backend_user(user)?;
+        require_finalised(&*self.store, "removing staff").await?;
         let remove = |stored: Option<Staff>| {
             let mut staff = stored?;
             staff.backends.remove(&backend).then_some(staff)
