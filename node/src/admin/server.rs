@@ -47,7 +47,7 @@ use crate::{
 const CONNECTIONS: usize = 16;
 /// Maximum size of a request.
 const REQUEST_BYTES: usize = 64 * 1024;
-/// Time limit of a connection that takes no output. Imports and exports can take hours, and report their progress meanwhile.
+/// Time limit of a connection. Imports and exports can take hours, so each line of their output starts it again.
 const SILENCE: Duration = Duration::from_secs(600);
 /// Time limit for the headers of a request, and for its body.
 const REQUEST: Duration = Duration::from_secs(5);
@@ -237,13 +237,18 @@ impl AdminServer {
                 "this command is only available over the admin socket\n",
             );
         }
+        let is_archive = matches!(request, AdminRequest::Import(_) | AdminRequest::Export(_));
         let (sender, mut receiver) = mpsc::channel(OUTPUT_QUEUE);
         let service = self.service.clone();
         // Ends with the connection: then sending output fails.
         self.tasks.spawn(async move { service.serve(request, sender).await });
-        let activity = Arc::clone(activity);
+        let activity = is_archive.then(|| Arc::clone(activity));
         // The `Channel` of http-body-util can lose the last lines if its sender is dropped while the body is polled.
-        let lines = stream::poll_fn(move |cx| receiver.poll_recv(cx)).inspect(move |_| activity.notify_one());
+        let lines = stream::poll_fn(move |cx| receiver.poll_recv(cx)).inspect(move |_| {
+            if let Some(activity) = &activity {
+                activity.notify_one();
+            }
+        });
         Response::new(BoxBody::new(StreamBody::new(lines.map(|line| Ok(Frame::data(encoded(&line)))))))
     }
 }
