@@ -34,6 +34,7 @@ async fn nobody_regains_access_and_an_exception_includes_bots() {
     let [backup, replaced] =
         ["backup.db", "replaced"].map(|name| server.folder().join(name).display().to_string());
     server.admin(&["backup", &backup], "");
+    let feed = done(&ann, "POST /v1/feed", json!({})).await;
 
     done(&fay, &format!("POST {private}/join"), link.clone()).await;
     done(&ann, &format!("POST {private}/members/{}/kick", fay.session().user.id), json!({})).await;
@@ -61,6 +62,7 @@ async fn nobody_regains_access_and_an_exception_includes_bots() {
     let sign_in = async |name| server.rest().sign_in(name, PASSWORD).await;
     let (ann, fay) = (sign_in("ann").await.unwrap(), sign_in("fay").await.unwrap());
     assert_eq!((sign_in("gil").await.is_ok(), sign_in("eve").await.is_ok()), (true, false));
+    assert_ne!(done(&ann, "POST /v1/feed", json!({})).await["incarnation"], feed["incarnation"]);
     assert!(ann.log(public).await.unwrap().iter().any(|entry| entry.seq == seq && entry.body.is_none()));
     assert_eq!(ask(&fay, &format!("POST {private}/join"), link).await.status, 410);
     assert_eq!(ask(&fay, &format!("GET /v1/rooms/{public}/entries"), Value::Null).await.status, 403);
