@@ -67,6 +67,8 @@ class Line {
   #unclosed = new Set<number>();
   /** Where the last link or name ended. */
   #ended = -1;
+  /** Where the last search for the end of a word stopped. A word with many signs is searched only once. */
+  #wordEnd = 0;
   readonly #hasLabel: boolean;
 
   /** `isLabel`: the text of a link, which holds no links and no names. */
@@ -108,8 +110,9 @@ class Line {
 
   /** The characters from `at` to the next space, as far as a decision looks. */
   #word(at: number): string[] {
-    let end = at;
+    let end = Math.max(at, this.#wordEnd);
     while (end < at + AHEAD && !isSpace(this.chars[end])) end += 1;
+    this.#wordEnd = end;
     return this.chars.slice(at, end);
   }
 
