@@ -34,6 +34,18 @@ impl Installation {
         self.watch("ann", &format!("/v1/rooms/{room}"), &["/timeline?replies=true", "/pins"]);
     }
 
+    pub(crate) fn import_records(&self, records: &[Value], options: &[&str]) -> Value {
+        let header = json!({ "type": "archive", "version": 1, "source": "other" });
+        let lines = [&header].into_iter().chain(records).map(|line| line.to_string() + "\n");
+        self.server.write_file("other.jsonl", &String::from_iter(lines));
+        self.server.import(&[&["other.jsonl"], options].concat())
+    }
+
+    /// Returns whether the import has created the user.
+    pub(crate) fn import_user(&self, name: &str) -> bool {
+        self.import_records(&[json!({ "type": "user", "id": name, "name": name })], &[])["users"] == 1
+    }
+
     pub(crate) fn export_and_import(&mut self) {
         if self.admin(IMPORT).is_some_and(|report| report["existing_messages"] != 3 || report["files"] != 0) {
             self.violations.add("an import is repeated".to_owned());

@@ -13,7 +13,7 @@ use crate::{
     encrypted,
     installation::{ANONYMOUS, Call, Installation, text},
     probes::Probe,
-    receivers::FEED,
+    receivers::{FEED, MESSAGE_HOOK},
     support::{PASSWORD, programs::create_key, sign_in::add_totp, socket, uploads},
 };
 
@@ -68,10 +68,11 @@ async fn backend(site: &mut Installation) {
     site.rooms.desk = text(&site.send(SHOP, "PUT /v1/backend/rooms/desk", room).await["room_id"]);
     site.send(SHOP, "PUT /v1/backend/webhook", json!({ "url": site.receivers.url(FEED) })).await;
     site.send(SHOP, "PUT /v1/backend/rooms/order/messages/1", json!({ "text": "Shipped" })).await;
-    let hook = json!({ "url": site.receivers.url("/check"), "timeout_ms": 3_000, "on_failure": "accept" });
+    let hook =
+        json!({ "url": site.receivers.url(MESSAGE_HOOK), "timeout_ms": 3_000, "on_failure": "accept" });
     site.send(SHOP, "PUT /v1/backend/message-hook", hook).await;
     site.send(SHOP, "PUT /v1/backend/settings", json!({ "read_receipts": true })).await;
-    site.model.invariants.push(Probe::shows(SHOP, "/v1/backend/message-hook", "/check"));
+    site.model.invariants.push(Probe::shows(SHOP, "/v1/backend/message-hook", MESSAGE_HOOK));
     streamed_message(site).await;
     site.admit(CUSTOMER, Login::Backend).await;
     let (_, download) = site.share_file(CUSTOMER, CUSTOMER, &site.rooms.order, "receipt").await;

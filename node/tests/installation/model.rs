@@ -49,6 +49,11 @@ pub(crate) enum State {
 #[derive(Clone)]
 pub(crate) enum Action {
     Request(Call),
+    /// The request is made while the message waits for the message hook.
+    DuringHook {
+        message: Call,
+        request: Call,
+    },
     /// The arguments of `rookery admin`.
     Command(String),
     /// The account with this name adds an authenticator app.

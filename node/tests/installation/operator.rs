@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::{
     accounts::{BOT, Login},
     cql::Snapshot,
-    installation::{Call, Installation},
+    installation::{Call, Installation, text},
     model::{Model, State},
     storage::{Dump, Engine, Row, Storage, copy_files, files_below},
     subjects::BOT_TOKEN,
@@ -105,7 +105,9 @@ impl Installation {
 
     /// Restores the backup into a new storage. Returns the scope of the repeated removals.
     pub(crate) async fn restore(&mut self, repeats_removals: bool) -> Vec<String> {
-        let backup = self.backup.take().unwrap();
+        let (backup, erased) = (self.backup.take().unwrap(), self.marker("imported"));
+        assert!(self.import_user(&erased));
+        let erased_id = text(&self.admin(&format!("erase-user {erased} --yes")).unwrap()["user"]);
         self.stop().await;
         let empty = Storage::create(&self.server, &self.keyspaces, self.storage.engine()).await;
         let replaced = std::mem::replace(&mut self.storage, empty);
@@ -124,9 +126,16 @@ impl Installation {
         if !has_repeated {
             self.check_warning(&self.admin(&command).unwrap());
         }
-        let scope = if has_repeated { self.model.repeat_removals(&replaced_model) } else { Vec::new() };
+        let mut scope = Vec::new();
+        if has_repeated {
+            scope = [self.model.repeat_removals(&replaced_model), vec![erased_id]].concat();
+            self.check_no_answer_is_unfinished().await;
+        }
         replaced.discard().await;
         self.run();
+        if has_repeated && self.import_user(&erased) {
+            self.violations.add("repeating a lost import brings back an erased user".to_owned());
+        }
         self.sign_in_again().await;
         if !has_repeated {
             self.create_bot_token("ann", &self.id(BOT), BOT).await;

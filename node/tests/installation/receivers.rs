@@ -13,6 +13,7 @@ use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     net::{TcpListener, TcpStream},
+    sync::RwLock,
 };
 
 use self::https::HttpsServer;
@@ -20,12 +21,16 @@ use crate::support::until;
 
 /// The path of the backend's webhook.
 pub(crate) const FEED: &str = "/feed";
+/// The path of the backend's message hook.
+pub(crate) const MESSAGE_HOOK: &str = "/check";
 
 /// Both servers stop with the test's runtime.
 pub(crate) struct Receivers {
     https: HttpsServer,
     /// The path and body of each request. A body that is not JSON is null.
     requests: Arc<Mutex<Vec<(String, Value)>>>,
+    /// Responses wait while this is locked for writing.
+    gate: Arc<RwLock<()>>,
     mail_port: String,
     mails: Arc<Mutex<Vec<String>>>,
 }
@@ -33,11 +38,16 @@ pub(crate) struct Receivers {
 impl Receivers {
     pub(crate) async fn start() -> Self {
         let (requests, mails) = (Arc::new(Mutex::new(Vec::new())), Arc::new(Mutex::new(Vec::new())));
-        let (log, mailbox) = (Arc::clone(&requests), Arc::clone(&mails));
+        let gate = Arc::new(RwLock::new(()));
+        let (log, mailbox, shared_gate) = (Arc::clone(&requests), Arc::clone(&mails), Arc::clone(&gate));
         let https = HttpsServer::start(move |request| {
             let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();
             log.lock().unwrap().push((request.uri().path().to_owned(), body));
-            async { Response::default() }
+            let gate = Arc::clone(&shared_gate);
+            async move {
+                drop(gate.read().await);
+                Response::default()
+            }
         })
         .await;
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -47,7 +57,7 @@ impl Receivers {
                 tokio::spawn(receive_mails(stream, Arc::clone(&mailbox)));
             }
         });
-        Self { https, requests, mail_port, mails }
+        Self { https, requests, gate, mail_port, mails }
     }
 
     pub(crate) fn variables(&self) -> Vec<(&str, &str)> {
@@ -70,6 +80,17 @@ impl Receivers {
     /// Removes and returns the bodies that were posted to a path.
     pub(crate) fn take(&self, path: &str) -> Vec<Value> {
         self.requests.lock().unwrap().extract_if(.., |(to, _)| to == path).map(|(_, body)| body).collect()
+    }
+
+    /// Runs `action` while the message hook delays its verdict on `message`.
+    pub(crate) async fn during_hook(&self, message: impl Future, action: impl Future) {
+        let closed = self.gate.write().await;
+        self.take(MESSAGE_HOOK);
+        tokio::join!(message, async {
+            until("a request to the message hook", || !self.take(MESSAGE_HOOK).is_empty()).await;
+            action.await;
+            drop(closed);
+        });
     }
 
     /// Waits for a mail with a link to a page of the web client, and returns the link's secret.

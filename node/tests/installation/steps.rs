@@ -179,6 +179,9 @@ impl Installation {
         for action in &subject.removal {
             match action {
                 Action::Request(call) => _ = self.check_call(call).await,
+                Action::DuringHook { message, request } => {
+                    self.receivers.during_hook(self.call(message), self.check_call(request)).await;
+                }
                 Action::Command(arguments) => _ = self.admin(arguments),
                 Action::AddSecondFactor(name) => _ = add_totp(&self.sessions[name]).await,
             }

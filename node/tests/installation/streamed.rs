@@ -1,6 +1,7 @@
 //! A streamed answer is unfinished during every step. Afterwards its writer goes on, and the room has the answer exactly once.
 
 use serde_json::{Value, json};
+use store::kinds::Kind;
 
 use crate::{accounts::SHOP, installation::Installation};
 
@@ -16,6 +17,14 @@ impl Installation {
             self.check_answer(&id).await;
         }
         self.write_answer(&next, json!({ "text": BEGINNING })).await;
+    }
+
+    /// The backup's answer has ended since, and may have been deleted. From a checkpoint, the server would post it again.
+    pub(crate) async fn check_no_answer_is_unfinished(&self) {
+        let dump = self.storage.dump().await;
+        if dump["document"].iter().any(|row| row.get("kind") == Kind::UnfinishedMessage.name()) {
+            self.violations.add("a restore brings back the checkpoint of an ended answer".to_owned());
+        }
     }
 
     async fn write_answer(&self, id: &str, mut addition: Value) {

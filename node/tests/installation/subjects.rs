@@ -27,6 +27,7 @@ pub(crate) async fn create_all(site: &mut Installation) -> Vec<Subject> {
         backend_room(site).await,
         archived_room(site).await,
         suspended_user(site).await,
+        imported_agent(site).await,
     ];
     all.extend(logins(site).await);
     all.extend(roles(site).await);
@@ -115,9 +116,11 @@ async fn erased_customer(site: &mut Installation) -> Subject {
     let (_, download) = site.share_file(name, CUSTOMER, &site.rooms.order, file).await;
     let mut traces = Trace::markers(&markers);
     traces.push(Trace::User(site.id(name)));
+    let message = Call::new(name, &format!("POST /v1/rooms/{}/entries", site.rooms.order))
+        .with(json!({ "kind": "message", "body": { "text": data } }));
     Subject {
         name: "erased customer",
-        removal: vec![request(SHOP, &format!("DELETE {path}"))],
+        removal: vec![Action::DuringHook { message, request: Call::new(SHOP, &format!("DELETE {path}")) }],
         scope: vec![site.id(name)],
         probes: vec![download, Probe::shows(SHOP, &path, data), Probe::SignsIn(name.clone())],
         traces,
@@ -195,6 +198,22 @@ async fn archived_room(site: &mut Installation) -> Subject {
         Call::new("olga", &format!("PUT /v1/admin/rooms/{room}/archived")).with(json!({ "archived": true }));
     let reopen = Call::new(SHOP, &put).with(json!({ "archived": false }));
     access("writable room", &room, Action::Request(archive), Probe::Succeeds(reopen))
+}
+
+/// An import makes an account a member of a backend's room, but not its staff.
+async fn imported_agent(site: &mut Installation) -> Subject {
+    let ((name, id), ticket) = (new_user(site, "agent").await, site.marker("ticket"));
+    let records = [
+        json!({ "type": "user", "id": name, "name": name }),
+        json!({ "type": "room", "id": ticket, "backend": "shop", "members": [{ "user": name }] }),
+    ];
+    let report = site.import_records(&records, &["--map", &format!("{name}={name}")]);
+    if !text(&report["notes"]).contains("add-staff") {
+        site.violations.add(format!("an import does not say that an agent is not staff: {report}"));
+    }
+    let room = text(&site.ask(SHOP, &format!("GET /v1/backend/rooms/{ticket}")).await["room_id"]);
+    let read = Probe::Succeeds(Call::new(&name, &format!("GET /v1/rooms/{room}/entries")));
+    access("imported agent", &id, Action::Command(format!("remove-staff shop {name}")), read)
 }
 
 fn exemption(integration: &str, exempt: bool) -> Call {
