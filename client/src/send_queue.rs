@@ -227,7 +227,7 @@ impl SendQueue {
     }
 
     /// The message that is sent next. `None` while messages behind a refused one still wait for their answers: sending now
-    /// would break the order of the numbers.
+    /// would break the order of the numbers. A message whose refusal was not definite is repeated alone.
     pub fn peek(&self) -> Option<&Pending> {
         let index = self.next_index()?;
         Some(&self.queue[index])
@@ -236,8 +236,13 @@ impl SendQueue {
     fn next_index(&self) -> Option<usize> {
         let continues = self.queue.front()?.n <= self.stored_upto + 1;
         let first_idle = self.queue.iter().position(|pending| !pending.in_flight)?;
-        (continues && first_idle == self.in_flight && !self.holds(&self.queue[first_idle]))
-            .then_some(first_idle)
+        // The outcome of all that is in flight becomes unknown when the client gives up on a refused message.
+        let is_behind_refusal = self.queue.range(..first_idle).any(|pending| pending.refusals > 0);
+        (continues
+            && first_idle == self.in_flight
+            && !is_behind_refusal
+            && !self.holds(&self.queue[first_idle]))
+        .then_some(first_idle)
     }
 
     /// Takes the next message to send it now. It stays in the queue until it has an answer.
@@ -471,6 +476,24 @@ mod tests {
         }
         take_all(&mut queue);
         assert!(queue.refused(&refusal(1, ErrorCode::Muted, None)).retire);
+    }
+
+    #[test]
+    fn new_messages_wait_behind_a_refused_repeat_and_move_to_the_next_writer() {
+        let mut queue = queue_of(3);
+        queue.take();
+        queue.lost();
+        take_all(&mut queue);
+        queue.refused(&refusal(1, ErrorCode::Invalid, None));
+        for n in [2, 3] {
+            queue.refused(&refusal(n, ErrorCode::OutOfOrder, Some(1)));
+        }
+        for _ in 1..INDEFINITE_REFUSALS {
+            assert_eq!(take_all(&mut queue), [(0, 1)]);
+            queue.refused(&refusal(1, ErrorCode::Invalid, None));
+        }
+        assert_eq!(queue.retire(WriterId::from_u128(9)), [Settled::Unknown { message: 0 }]);
+        assert_eq!(take_all(&mut queue), [(1, 1), (2, 2)]);
     }
 
     #[test]
