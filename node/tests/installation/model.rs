@@ -2,7 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::{accounts::Login, installation::Call, leftovers::Trace, probes::Probe, views::Views};
+use crate::{
+    accounts::Login,
+    installation::Call,
+    leftovers::Trace,
+    probes::Probe,
+    subjects::{API_KEY, BOT_TOKEN},
+    views::Views,
+};
 
 #[derive(Clone, Default)]
 pub(crate) struct Model {
@@ -71,6 +78,13 @@ impl Model {
             if subject.state != later.state {
                 subject.state = later.state;
                 scope.extend_from_slice(&subject.scope);
+            }
+        }
+        // Programs keep the credentials that they have got since the backup.
+        for newer in &replaced.subjects[self.subjects.len()..] {
+            if [API_KEY, BOT_TOKEN].contains(&newer.name) {
+                scope.extend_from_slice(&newer.scope);
+                self.subjects.push(newer.clone());
             }
         }
         scope

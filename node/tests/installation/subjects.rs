@@ -16,6 +16,7 @@ use crate::{
 };
 
 pub(crate) const BOT_TOKEN: &str = "bot token";
+pub(crate) const API_KEY: &str = "API key";
 
 pub(crate) async fn create_all(site: &mut Installation) -> Vec<Subject> {
     let mut all = vec![
@@ -349,7 +350,7 @@ async fn tokens(site: &mut Installation) -> Vec<Subject> {
     let id = text(&key["id"]);
     site.sessions.insert(id.clone(), site.server.rest().with_token(&text(&key["key"])));
     let revoke = request("olga", &format!("DELETE /v1/admin/backends/shop/keys/{id}"));
-    let key = access("API key", &id, revoke, Probe::Succeeds(Call::new(&id, "GET /v1/backend/rooms/order")));
+    let key = access(API_KEY, &id, revoke, Probe::Succeeds(Call::new(&id, "GET /v1/backend/rooms/order")));
     vec![session, token, key]
 }
 
