@@ -487,6 +487,12 @@ async fn the_manuals_archive_fills_a_backend_by_its_own_ids_without_events() {
         entries.contains("Where is my parcel?") && entries.contains("Your order has shipped."),
         "{entries}"
     );
+    let deleted = message(4, "42", json!({ "room": "order-17", "deleted": true }));
+    next.write_file(
+        "own.jsonl",
+        &format!("{}{deleted}\n", fs::read_to_string(server.folder().join("own.jsonl")).unwrap()),
+    );
+    assert_ne!(next.import(OWN)["messages"], 0);
     ask("PUT /v1/backend/rooms/order-17/messages/3", json!({ "text": "Thanks", "from": 42 })).await;
     let events = within("an event", async {
         loop {
