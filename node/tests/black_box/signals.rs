@@ -28,7 +28,9 @@ async fn sighup_reads_certificates_and_keys_again_and_other_signals_are_logged()
         ("LISTEN__CERTIFICATE", "chain.pem"),
         ("LISTEN__KEY", "key.pem"),
         ("AUTH__SIGNING_KEY_FILES", "signing.pem"),
+        ("AUTH__SEAL_SECRET_FILE", "seal"),
     ]);
+    server.write_file("seal", &"0123456789abcdef".repeat(4));
     let folder = server.folder();
     let renew_signing_key = || {
         let key = KeyPair::generate_for(&PKCS_ED25519).unwrap().serialize_pem();
