@@ -5,7 +5,12 @@ use serde_json::{Value, json};
 use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     nodes::Nodes,
-    support::{POLL, Release, Server, TestRandom, browser::get, programs::say, until, within},
+    support::{
+        POLL, Release, Server, TestRandom,
+        browser::get,
+        programs::{create_key, say},
+        until, within,
+    },
 };
 
 const DELAY: &str = "ROOKERY__CLUSTER__FINALISE_AFTER_S";
@@ -41,6 +46,8 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
     assert!(first.admin_error(&["confirm-stopped", "node-1"], "").contains("is running"));
     first.write_archive(&[]);
     assert!(first.admin_error(&["import", "own.jsonl"], "").contains("finalis"));
+    create_key(first);
+    assert!(first.admin_error(&["remove-staff", "shop", "boss"], "").contains("finalis"));
     let problems = get(&boss, "/v1/admin/health").await["problems"].to_string();
     for code in ["outdated_server", "old_server_vanished", "update_pending"] {
         assert!(problems.contains(code), "{problems}");
