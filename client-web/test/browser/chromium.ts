@@ -60,8 +60,8 @@ export class Chromium implements Driver {
     await page.goBack();
   }
 
-  doubleClick(target: Locator, delay: number): Promise<void> {
-    return target.dblclick({ delay });
+  doubleClick(target: Locator, delay: number, options: { position?: Point }): Promise<void> {
+    return target.dblclick({ ...options, delay });
   }
 
   async download(page: Page, start: () => Promise<unknown>): Promise<SavedFile> {

@@ -36,7 +36,7 @@ export interface Driver {
   colorScheme(scheme: "dark" | "light"): Promise<void>;
   back(page: Page): Promise<void>;
   allowClipboard(): Promise<void>;
-  doubleClick(target: Locator, delay: number): Promise<void>;
+  doubleClick(target: Locator, delay: number, options: { position?: Point }): Promise<void>;
   download(page: Page, start: () => Promise<unknown>): Promise<SavedFile>;
   /** Puts fingers down, moves those that are down, or lifts them if there are no points. */
   touch(page: Page, points: Point[]): Promise<void>;

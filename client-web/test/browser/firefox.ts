@@ -139,8 +139,8 @@ export class Firefox implements Driver {
   }
 
   /** Playwright sends each click as a command of its own, and Firefox counts clicks only within one command. */
-  async doubleClick(target: Locator, delay: number): Promise<void> {
-    await target.hover();
+  async doubleClick(target: Locator, delay: number, options: { position?: Point }): Promise<void> {
+    await target.hover(options);
     const bidi = session(target.page());
     const click = [{ type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }];
     await bidi.send("input.performActions", {

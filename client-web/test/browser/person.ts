@@ -191,8 +191,8 @@ export class Person {
   }
 
   /** As slow as a human's, so that the page changes between the two clicks. */
-  async doubleClick(target: Locator): Promise<void> {
-    await this.driver.doubleClick(target, 100);
+  async doubleClick(target: Locator, options: { position?: Point } = {}): Promise<void> {
+    await this.driver.doubleClick(target, 100, options);
   }
 
   /** The file that the browser saves because of `start`. */

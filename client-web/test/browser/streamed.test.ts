@@ -232,7 +232,7 @@ describe.each([["application", openApplication], ["element", openElement]])("the
   test("keeps a selection while the text grows and ends, and the open code of a continued part", async () => {
     const write = await start();
     await write("Pick these words");
-    await growing("Pick").getByText("Pick these").dblclick({ position: { x: 10, y: 10 } });
+    await ada.doubleClick(growing("Pick").getByText("Pick these"), { position: { x: 10, y: 10 } });
     const selected = () => page.evaluate(() => String(getSelection()).trim());
     for (const more of [" too", "\n\nsecond", "\n```\nopen"]) {
       await write(more);
