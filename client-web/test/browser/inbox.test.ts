@@ -142,6 +142,9 @@ test.skipIf(isFirefox)("the test button says what blocks notifications, and a me
       start.call(this, when);
     };
   });
-  await grace.say("Listen");
-  await page.locator("body[data-sounded]").waitFor();
+  // Messages stay silent for two seconds after a sound, which the previous test may have caused.
+  await expect.poll(async () => {
+    await grace.say("Listen");
+    return page.locator("body[data-sounded]").count();
+  }, { interval: 1_000, timeout: 20_000 }).toBe(1);
 });
