@@ -18,7 +18,7 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 .PHONY: program run demo example-marketplace example-support-desk screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test webkit-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
 .PHONY: chart chart-check chart-test production-test
-.PHONY: help test-all test-slow test-installation test-clusters test-random test-integrations
+.PHONY: help test-all test-slow test-extended test-installation test-clusters test-random test-integrations
 .PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium shell-tools firefox webkit prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
@@ -31,7 +31,7 @@ help:
 	@echo 'make example-X    runs a product with an embedded chat in the same way; X is marketplace or support-desk'
 	@echo 'make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database'
 	@echo 'make test         runs the quick tests; all tests of a folder with ONLY=store, or of a subject with NAME=webhook'
-	@echo 'make test-all     runs the quick and the slow tests'
+	@echo 'make test-all     runs the quick, the slow and the extended tests'
 	@echo 'make lint         checks formatting, lints and types'
 	@echo 'make check        also checks the documentation, the dependencies, and compatibility with all releases'
 	@echo 'make chaos        lets servers and their database fail under load, and checks what clients saw'
@@ -100,9 +100,10 @@ RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %
 
 test: PART := quick
 test-slow: PART := slow
+test-extended: PART := extended
 
 # Other crates need neither the web client nor a browser.
-test test-slow test-all: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
+test test-slow test-extended test-all: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
 	$(BUILD_TESTS)
 	$(RUN_TESTS) $(if $(ONLY)$(NAME),,$(PART:%=--part %))
 

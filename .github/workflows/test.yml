@@ -35,4 +35,4 @@ jobs:
           init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup toolchain install
-      - run: .ci/run
+      - run: .ci/run test-extended

@@ -86,10 +86,10 @@ fn run_part(part: Part, options: &Options) -> Result<Outcome> {
     let unlisted = targets.filter(|target| target.test && target.kind[0] == "test" && !is_listed(target));
     let unlisted: Vec<String> = unlisted.map(|target| format!("--test {}", target.name)).collect();
 
-    let mut groups = vec![("--lib --bins".to_owned(), parts::UNIT), (unlisted.join(" "), parts::ALL)];
-    groups.extend(parts::PROGRAMS.iter().map(|(name, quick)| (format!("--test {name}"), *quick)));
-    groups.push(("--doc".to_owned(), parts::NONE));
-    let groups = groups.into_iter().filter_map(|(programs, quick)| Some((programs, quick.of(Some(part))?)));
+    let mut groups = vec![("--lib --bins".to_owned(), parts::UNIT), (unlisted.join(" "), parts::ALL_QUICK)];
+    groups.extend(parts::PROGRAMS.iter().map(|(name, parts)| (format!("--test {name}"), *parts)));
+    groups.push(("--doc".to_owned(), parts::ALL_SLOW));
+    let groups = groups.into_iter().filter_map(|(programs, parts)| Some((programs, parts.of(Some(part))?)));
 
     let mut outcome = Outcome::default();
     for (programs, tests) in groups {

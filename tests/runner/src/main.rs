@@ -1,6 +1,6 @@
 //! What `make test` runs: the tests of Rust and TypeScript, one suite after the other, and then one summary.
 //!
-//! * [`parts`]: which tests are quick;
+//! * [`parts`]: which tests are quick, slow or extended;
 //! * [`cargo`]: chooses and runs Rust's tests; [`libtest`] reads their output;
 //! * [`vitest`]: runs the tests of the web client;
 //! * [`summary`]: the results, and how they are shown.
@@ -29,7 +29,7 @@ const WEB: &str = "client-web";
 /// Runs tests from the root of the repository.
 #[derive(Parser)]
 struct Options {
-    /// Only the quick tests, or only the others.
+    /// Only this part of the tests.
     #[arg(long, conflicts_with_all = ["only", "name", "target"])]
     part: Option<Part>,
     /// Only the tests in this folder: that of a crate, or `client-web`.
@@ -59,8 +59,8 @@ fn main() -> Result<ExitCode> {
     }
     if only.is_none_or(|folder| folder == WEB) {
         for suite in vitest::SUITES.iter().filter(|suite| suite.target == options.target.as_deref()) {
-            if let Some(files) = suite.quick.of(options.part) {
-                run(suite.name, &|| vitest::run(suite, files, &options))?;
+            if let Some(files) = suite.parts.of(options.part) {
+                run(suite.name, &|| vitest::run(suite, &files, &options))?;
             }
         }
     }

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use crate::{
     Options, WEB,
-    parts::{self, Selection},
+    parts::{self, Parts, Selection},
     summary::Outcome,
 };
 
@@ -21,50 +21,52 @@ pub(crate) struct Suite {
     script: &'static str,
     /// The target of `make` that runs it, unless that is `test`.
     pub(crate) target: Option<&'static str>,
-    pub(crate) quick: Selection,
+    pub(crate) parts: Parts,
     /// Whether it uses real processes or a browser.
     is_repeatable: bool,
 }
 
 pub(crate) const SUITES: [Suite; 4] = [
-    Suite { name: "TypeScript, unit", script: "test", target: None, quick: parts::ALL, is_repeatable: false },
+    Suite {
+        name: "TypeScript, unit",
+        script: "test",
+        target: None,
+        parts: parts::ALL_QUICK,
+        is_repeatable: false,
+    },
     Suite {
         name: "TypeScript, integration",
         script: "test:integration",
         target: None,
-        quick: parts::INTEGRATION,
+        parts: parts::INTEGRATION,
         is_repeatable: true,
     },
     Suite {
         name: "browser",
         script: "test:browser",
         target: None,
-        quick: parts::BROWSER,
+        parts: parts::BROWSER,
         is_repeatable: true,
     },
     Suite {
         name: "TypeScript, services",
         script: "test:services",
         target: Some("test-services"),
-        quick: parts::NONE,
+        parts: parts::ALL_SLOW,
         is_repeatable: true,
     },
 ];
 
 impl Suite {
     /// The filters for these files. Vitest's `--exclude` has no effect on projects, so the files that remain are listed.
-    fn filters(&self, files: Selection) -> Result<Vec<String>> {
-        let excluded = match files {
-            Selection::Only(names) => {
-                return Ok(names.iter().map(|name| format!("/{name}.test.ts")).collect());
-            }
-            Selection::Except([]) => return Ok(Vec::new()),
-            Selection::Except(names) => names,
-        };
+    fn filters(&self, files: &Selection) -> Result<Vec<String>> {
+        if files.is_all() {
+            return Ok(Vec::new());
+        }
         // The script `test:browser` runs the folder `test/browser`.
         let folder = Path::new(WEB).join(self.script.replace(':', "/")).canonicalize()?;
         let mut paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
-        paths.retain(|path| !excluded.iter().any(|name| is_named(path, name)));
+        paths.retain(|path| files.includes(|name| is_named(path, name)));
         Ok(paths.iter().map(|path| path.display().to_string()).collect())
     }
 }
@@ -107,7 +109,7 @@ impl TestFile {
 }
 
 /// A failed file is repeated as a whole, because its tests may continue where the previous one has ended.
-pub(crate) fn run(suite: &Suite, files: Selection, options: &Options) -> Result<Outcome> {
+pub(crate) fn run(suite: &Suite, files: &Selection, options: &Options) -> Result<Outcome> {
     let filters = match options.part {
         Some(_) => suite.filters(files)?,
         None => Vec::from_iter(options.name.clone()),
