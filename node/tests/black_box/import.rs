@@ -492,7 +492,9 @@ async fn the_manuals_archive_fills_a_backend_by_its_own_ids_without_events() {
         "own.jsonl",
         &format!("{}{deleted}\n", fs::read_to_string(server.folder().join("own.jsonl")).unwrap()),
     );
-    assert_ne!(next.import(OWN)["messages"], 0);
+    next.import(OWN);
+    let entries = ask("GET /v1/backend/rooms/order-17/entries", json!({})).await.to_string();
+    assert!(entries.contains(r#""type":"deletion""#), "{entries}");
     ask("PUT /v1/backend/rooms/order-17/messages/3", json!({ "text": "Thanks", "from": 42 })).await;
     let events = within("an event", async {
         loop {
