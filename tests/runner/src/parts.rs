@@ -52,8 +52,7 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
     ),
     (
         "black_box",
-        quick(&["crash::nothing_acknowledged_is_lost"])
-            .extended(&["stopped::a_client_that_pauses", "start::a_server_waits_for_a_database"]),
+        quick(&["crash::nothing_acknowledged_is_lost"]).extended(&["start::a_server_waits_for_a_database"]),
     ),
     ("cassandra", ALL_SLOW.extended(&["nodes::"])),
     (
@@ -62,8 +61,6 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
             "connect_advice::",
             "costs::",
             "mass_return::",
-            "partitions::a_cut_in_one_direction",
-            "restarts::a_fourth_node",
             "secrets::",
             "unread::",
             "upgrade::outdated::",
