@@ -10,6 +10,8 @@ use crate::NodeName;
 
 /// The duration of a round. Nodes report their load this often.
 pub const ROUND: Duration = Duration::from_secs(5);
+/// Rounds by which another node's load may be outdated: until its next report, and until gossip has spread that.
+const REPORT_DELAY_ROUNDS: usize = 2;
 /// Rounds to wait after the nodes have changed: a rolling update may go on, and the load balancer has to find a new node.
 const SETTLE_ROUNDS: u32 = 6;
 /// Rounds to wait after giving up: an hour.
@@ -41,6 +43,8 @@ pub enum Rebalancing {
 #[derive(Debug, Default)]
 pub struct Rebalancer {
     others: Vec<NodeName>,
+    /// The connections of this node in the last rounds, newest first.
+    recent: [u64; REPORT_DELAY_ROUNDS + 1],
     waiting_rounds: u32,
     trial: Option<Trial>,
 }
@@ -57,8 +61,12 @@ impl Rebalancer {
     pub fn round(&mut self, own: u64, others: Vec<(NodeName, u64)>) -> Rebalancing {
         let (others, loads): (Vec<_>, Vec<u64>) = others.into_iter().unzip();
         if others != self.others {
-            *self = Self { others, waiting_rounds: SETTLE_ROUNDS, trial: None };
+            *self = Self { others, waiting_rounds: SETTLE_ROUNDS, ..Self::default() };
         }
+        // New connections count only once the others have reported theirs. Otherwise each node would seem the fullest in a surge.
+        self.recent.rotate_right(1);
+        self.recent[0] = own;
+        let own = self.recent.into_iter().fold(own, u64::min);
         if self.waiting_rounds > 0 {
             self.waiting_rounds -= 1;
             return Rebalancing::Wait;
@@ -144,6 +152,19 @@ mod tests {
     #[test]
     fn a_node_gives_up_if_its_clients_come_straight_back() {
         assert_eq!(simulate(&[1_000, 0], STICKY, 59), (vec![1_000, 0], 200));
+    }
+
+    #[test]
+    fn clients_that_arrive_or_leave_evenly_move_nobody_although_reports_are_late() {
+        let loads =
+            [&[0; 10][..], &[1_000; 4], &[2_000, 3_000, 4_000, 5_000, 5_000, 0, 5_000, 5_000, 0, 0]].concat();
+        for late in 0..=2 {
+            let mut rebalancer = Rebalancer::default();
+            for (own, reported) in loads[late..].iter().zip(&loads) {
+                let others = vec![(NodeName::new("n", 1).unwrap(), *reported)];
+                assert_eq!(rebalancer.round(*own, others), Rebalancing::Wait, "{own} beside {reported}");
+            }
+        }
     }
 
     #[test]
