@@ -257,11 +257,11 @@ impl Server {
         value.map_or(0, |value| value.parse().unwrap())
     }
 
-    /// The process's resident memory, in KiB.
+    /// The process's resident heap and stacks, in KiB. Pages of the program's file don't count: the kernel drops and maps them at any time.
     pub(crate) fn resident_kib(&self) -> u64 {
         let id = self.child.as_ref().unwrap().id();
         let status = fs::read_to_string(format!("/proc/{id}/status")).unwrap();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
         line.trim().trim_end_matches(" kB").parse().unwrap()
     }
 
