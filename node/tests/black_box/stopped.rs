@@ -27,8 +27,9 @@ use crate::support::{Server, frame, frame_that, socket, within};
 const TEXT_CHARS: usize = BODY_BYTES - r#"{"text":""}"#.len();
 /// Messages sent together: as many as one session may have unanswered.
 const BATCH: usize = WINDOW_BYTES / BODY_BYTES - 1;
-/// Batches of 24 MB in total, after which the server has made its one-time allocations: caches and buffers of its threads.
-const WARM_UP: usize = 24_000_000 / BODY_BYTES / BATCH;
+/// Batches of 75 MB in total, after which the server has made its one-time allocations: caches and buffers of its threads. It has also
+/// read the log's first bucket (67 MB) to index it, which takes some MB. Later buckets have only messages, and are not read.
+const WARM_UP: usize = 75_000_000 / BODY_BYTES / BATCH;
 /// Batches of 100 MB in total.
 const TOTAL: usize = 100_000_000 / BODY_BYTES / BATCH;
 /// Batches of 10 MB in total, after which time and memory are measured.
