@@ -12,7 +12,8 @@ use crate::NodeName;
 pub const ROUND: Duration = Duration::from_secs(5);
 /// Rounds by which another node's load may be outdated: until its next report, and until gossip has spread that.
 const REPORT_DELAY_ROUNDS: usize = 2;
-/// Rounds to wait after the nodes have changed: a rolling update may go on, and the load balancer has to find a new node.
+/// Rounds for which a difference between the same nodes must last: a rolling update may go on, the load balancer has to find a new
+/// node, and a report may show the moment in which a node's clients were reconnecting.
 const SETTLE_ROUNDS: u32 = 6;
 /// Rounds to wait after giving up: an hour.
 const GIVE_UP_ROUNDS: u32 = 720;
@@ -60,17 +61,19 @@ impl Rebalancer {
     /// Decides from the connections of this node, and from those of the other nodes that accept clients.
     pub fn round(&mut self, own: u64, others: Vec<(NodeName, u64)>) -> Rebalancing {
         let (others, loads): (Vec<_>, Vec<u64>) = others.into_iter().unzip();
+        self.waiting_rounds = self.waiting_rounds.saturating_sub(1);
         if others != self.others {
-            *self = Self { others, waiting_rounds: SETTLE_ROUNDS, ..Self::default() };
+            *self = Self {
+                others,
+                recent: [own; REPORT_DELAY_ROUNDS + 1],
+                waiting_rounds: SETTLE_ROUNDS,
+                trial: None,
+            };
         }
         // New connections count only once the others have reported theirs. Otherwise each node would seem the fullest in a surge.
         self.recent.rotate_right(1);
         self.recent[0] = own;
         let own = self.recent.into_iter().fold(own, u64::min);
-        if self.waiting_rounds > 0 {
-            self.waiting_rounds -= 1;
-            return Rebalancing::Wait;
-        }
         let least = loads.iter().copied().fold(own, u64::min);
         let mean = (own + loads.iter().sum::<u64>()) / (loads.len() as u64 + 1);
         let (gap, excess) = (own - least, own.saturating_sub(mean));
@@ -78,6 +81,9 @@ impl Rebalancer {
             if self.trial.is_some() { (END_PERCENT, 2) } else { (BEGIN_PERCENT, MIN_GAP) };
         if gap < min_gap || excess.max(mean - least) * 100 <= mean * percent {
             self.trial = None;
+            self.waiting_rounds = self.waiting_rounds.max(SETTLE_ROUNDS);
+        }
+        if self.waiting_rounds > 0 {
             return Rebalancing::Wait;
         }
         let over = self.trial.take_if(|trial| trial.rounds >= TRIAL.0 && trial.moved >= TRIAL.1);
@@ -165,6 +171,16 @@ mod tests {
                 assert_eq!(rebalancer.round(*own, others), Rebalancing::Wait, "{own} beside {reported}");
             }
         }
+    }
+
+    #[test]
+    fn a_difference_moves_clients_only_after_it_has_lasted() {
+        let mut rebalancer = Rebalancer::default();
+        let mut round = |reported| rebalancer.round(1_000, vec![(NodeName::new("n", 1).unwrap(), reported)]);
+        for reported in [&[1_000; 10][..], &[0, 1_000], &[0; 5], &[1_000], &[0; 5]].concat() {
+            assert_eq!(round(reported), Rebalancing::Wait);
+        }
+        assert_eq!(round(0), Rebalancing::Move(50));
     }
 
     #[test]
