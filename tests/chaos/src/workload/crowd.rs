@@ -86,11 +86,13 @@ impl Crowd {
 
     /// Connects each person to each of these servers, of which the first one will restart, and waits until all have their counts.
     pub(crate) async fn connect(&self, servers: &[Access]) -> Result<ConnectedCrowd> {
-        let speaker = self.device(&self.speaker, 1, servers).await?;
+        let speaker = self.sign_in(&self.speaker, 1, servers).await?;
         let mut devices = Vec::new();
         for number in 0..PEOPLE * servers.len() {
-            devices.push(self.device(&self.people[number / servers.len()], number, servers).await?);
+            devices.push(self.sign_in(&self.people[number / servers.len()], number, servers).await?);
         }
+        // Signing in is slow. Earlier connections would be the oldest of their servers by now, which rebalancing closes first.
+        let (speaker, devices) = (speaker(), devices.into_iter().map(|connect| connect()).collect());
         let heads = Mutex::new(self.rooms.iter().copied().collect());
         let crowd = ConnectedCrowd { speaker, devices, rooms: Arc::clone(&self.rooms), heads };
         timeout(PREPARATION, crowd.speak()).await.context("the crowd could not open its rooms")??;
@@ -100,16 +102,24 @@ impl Crowd {
         Ok(crowd)
     }
 
-    async fn device(&self, account: &Account, number: usize, servers: &[Access]) -> Result<Device> {
+    /// Signs a device in, and returns the function that connects it.
+    async fn sign_in(
+        &self,
+        account: &Account,
+        number: usize,
+        servers: &[Access],
+    ) -> Result<impl FnOnce() -> Device + use<>> {
         let (mut random, server) =
             (self.random.lock().expect("no holder panics").fork(), number % servers.len());
         let (settings, _relay, _) = account.device(&servers[server], &mut random).await?;
         let told = Arc::<Mutex<Told>>::default();
         let observer = observer(Arc::clone(&self.rooms), Arc::clone(&told));
-        let (client, (open, _)) =
-            (Client::start_observed(settings, Instant::now(), observer), self.rooms[number % BUSY_ROOMS]);
-        client.open(open);
-        Ok(Device { client, open, told, is_bystander: server != 0, _relay })
+        let (open, _) = self.rooms[number % BUSY_ROOMS];
+        Ok(move || {
+            let client = Client::start_observed(settings, Instant::now(), observer);
+            client.open(open);
+            Device { client, open, told, is_bystander: server != 0, _relay }
+        })
     }
 }
 
