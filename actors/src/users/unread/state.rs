@@ -102,6 +102,8 @@ pub(super) struct UnreadState {
     for_others: HashMap<RoomId, HeadUpdate>,
     /// What has changed lately, and before that, in rooms that nobody here was known to be in.
     unwatched: [HashMap<RoomId, HeadUpdate>; 2],
+    /// The numbers of the loads that are not answered yet.
+    loads: BTreeSet<u64>,
     outdated: Outdated,
     /// Rooms whose heads a session still has to receive: at most those of its user.
     backlog: HashMap<(UserId, SessionId), BTreeSet<RoomId>>,
@@ -147,6 +149,8 @@ struct Membership {
 #[derive(Default)]
 struct WatchedRoom {
     head: RoomCounts,
+    /// The number of the last event before its newest update. Loads up to that number may lack the update.
+    updated_after: u64,
     announced: Announced,
     members: HashSet<UserId>,
     /// The deleted messages behind the marks of `members`, and maybe earlier ones.
@@ -259,6 +263,7 @@ impl UnreadState {
             self.unwatched[0].entry(room).or_default().merge(update);
             return;
         };
+        watched.updated_after = self.events;
         self.totals.room_changed(room);
         let HeadUpdate { head, mentioned, .. } = update;
         if head.seq == watched.head.seq && watched.head.totals.is_some() && mentioned.is_empty() {
@@ -500,7 +505,7 @@ impl UnreadState {
         let Some(watched) = self.rooms.get_mut(&room) else { return };
         watched.members.remove(&user);
         if watched.members.is_empty() {
-            self.rooms.remove(&room);
+            self.remove_room(room);
         }
     }
 }

@@ -152,6 +152,7 @@ impl UnreadState {
         let Some(connected) = self.users.get_mut(&user).filter(|it| it.load.is_none()) else { return false };
         self.events += 1;
         connected.load = Some(Box::new(Load { number: self.events, ..Load::default() }));
+        self.loads.insert(self.events);
         out.push(Output::Query(Query::Rooms { user, number: self.events }));
         true
     }
@@ -164,6 +165,7 @@ impl UnreadState {
         loaded: Option<LoadedRooms>,
         out: &mut Vec<Output>,
     ) {
+        self.loads.remove(&number);
         let Some(connected) = self.users.get_mut(&user) else { return };
         let Some(load) = connected.load.take_if(|load| load.number == number) else { return };
         // It answers the sessions that have waited since before this event.
@@ -255,11 +257,23 @@ impl UnreadState {
                 known.advance(mark); // adds the totals
             }
         }
-        if !is_new || is_ephemeral {
+        // A join also begins to watch a room, and leaves its earlier updates here.
+        let mut updates = self.unwatched.iter().filter_map(|updates| updates.get(&room));
+        if is_ephemeral || !is_new && updates.all(|update| update.head.seq <= log.head) {
             return Vec::new();
         }
         let [new, old] = &mut self.unwatched;
         [old, new].into_iter().filter_map(|updates| updates.remove_entry(&room)).collect()
+    }
+
+    /// Stops watching a room. A load that is under way may still find it, so the updates since that load began are kept.
+    pub(super) fn remove_room(&mut self, room: RoomId) {
+        let Some(watched) = self.rooms.remove(&room) else { return };
+        if self.loads.first().is_some_and(|oldest| *oldest <= watched.updated_after) {
+            let mut update = HeadUpdate::new(watched.head);
+            update.deletions.is_incomplete = watched.incomplete_at > 0 || watched.deleted.count() > 0;
+            self.unwatched[0].entry(room).or_default().merge(update);
+        }
     }
 
     fn shown(&self, user: UserId) -> Shown {
@@ -345,8 +359,7 @@ impl UnreadState {
 
     fn forget_unwatched(&mut self, now: Instant) {
         let (at, event) = *self.outdated.forgot_at.get_or_insert((now, 0));
-        let mut loads = self.users.values().filter_map(|connected| connected.load.as_ref());
-        if now - at >= MEMORY && loads.all(|load| load.number > event) {
+        if now - at >= MEMORY && self.loads.first().is_none_or(|oldest| *oldest > event) {
             self.outdated.forgot_at = Some((now, self.events));
             self.authors.retain(|(_, room)| self.rooms.contains_key(room));
             self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];

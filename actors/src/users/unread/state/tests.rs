@@ -514,3 +514,58 @@ fn the_count_of_a_read_mark_does_not_move_a_head_beyond_the_entries_that_are_bei
     let mark = ServerFrame::ReadMark(ReadMark { room: ROOM, seq: 6, unread: 3, mentions: 0 });
     assert_eq!(answer(&mut state, Answer::Latest(Vec::new())).frames, [(1, mark)]);
 }
+
+const OTHER: UserId = UserId::from_u128(2);
+
+/// Entry 6 deletes message 5.
+fn delete_newest(state: &mut UnreadState) {
+    let deletions = Deletions { messages: vec![(5, false)], is_incomplete: false };
+    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
+}
+
+fn connect_other(state: &mut UnreadState, loaded: LoadedRooms) {
+    let number = Effects::of(|out| state.connect(session(OTHER, 9).0, out)).load();
+    answer(state, Answer::Rooms { user: OTHER, number, loaded: Some(loaded) });
+}
+
+#[test]
+fn a_message_during_a_load_counts_although_the_only_other_member_has_disconnected() {
+    let mut state = UnreadState::new(false);
+    connect_other(&mut state, view());
+    let load = connect(&mut state, 1).load();
+    state.head_changed(ROOM, update(6, 5));
+    state.disconnect(OTHER, SessionId::from_u128(9));
+    let told = finish_load(&mut state, load, view());
+    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 6, unread: 3, mentions: 0 })]);
+    assert_eq!(deletion_queries(&mut state), []);
+}
+
+#[test]
+fn a_deletion_that_a_disconnected_member_has_seen_is_looked_up_only_for_an_older_load() {
+    for is_during_load in [true, false] {
+        let mut state = UnreadState::new(false);
+        connect_other(&mut state, view());
+        if !is_during_load {
+            delete_newest(&mut state);
+        }
+        let load = connect(&mut state, 1).load();
+        if is_during_load {
+            delete_newest(&mut state);
+        }
+        state.disconnect(OTHER, SessionId::from_u128(9));
+        assert_eq!(finish_load(&mut state, load, view()).heads().is_empty(), is_during_load);
+        assert_eq!(deletion_queries(&mut state).len(), usize::from(is_during_load));
+    }
+}
+
+#[test]
+fn a_deletion_during_a_load_counts_although_another_user_has_joined_since() {
+    let mut state = UnreadState::new(false);
+    connect_other(&mut state, LoadedRooms { rooms: Vec::new(), ..view() });
+    let load = connect(&mut state, 1).load();
+    delete_newest(&mut state);
+    state.member(OTHER, ROOM, MemberState::Joined, 7, &mut Vec::new());
+    state.head_changed(ROOM, update(7, 4));
+    let told = finish_load(&mut state, load, view());
+    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 7, unread: 1, mentions: 0 })]);
+}
