@@ -5,6 +5,7 @@
 //!
 //! * [`state`] decides, and this file acts;
 //! * [`query`]: all that the state asks the store and the owners of rooms, and their answers;
+//! * [`in_flight`]: which lookups wait for an earlier one;
 //! * [`owners`]: the request for counts to the nodes on which rooms are placed;
 //! * [`summaries`] and their [`cache`]: what these nodes answer from;
 //! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
@@ -16,6 +17,7 @@ mod cache;
 mod cluster;
 mod exchange;
 mod followers;
+mod in_flight;
 mod latest_frame;
 mod losses;
 mod overview_calls;
@@ -42,6 +44,7 @@ use tokio::{sync::oneshot, time::Instant};
 
 use self::{
     followers::Followers,
+    in_flight::InFlight,
     losses::Losses,
     overview_calls::OverviewCalls,
     owners::Owners,
@@ -246,7 +249,7 @@ struct UnreadActor {
 
 impl Actor for UnreadActor {
     type Msg = UnreadMessage;
-    type State = (UnreadState, Passes);
+    type State = (UnreadState, Passes, InFlight);
     type Arguments = ();
 
     async fn pre_start(
@@ -255,14 +258,14 @@ impl Actor for UnreadActor {
         (): (),
     ) -> Result<Self::State, ActorProcessingErr> {
         myself.send_interval(NOTIFY_EVERY, || UnreadMessage::Notify);
-        Ok((UnreadState::new(self.remote.peers().is_none()), Passes::default()))
+        Ok((UnreadState::new(self.remote.peers().is_none()), Passes::default(), InFlight::default()))
     }
 
     async fn handle(
         &self,
         myself: ActorRef<UnreadMessage>,
         message: UnreadMessage,
-        (state, passes): &mut Self::State,
+        (state, passes, in_flight): &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         self.changed_heads.retain(|room, update| {
             state.local_head_changed(*room, std::mem::take(update));
@@ -302,6 +305,7 @@ impl Actor for UnreadActor {
                 if matches!(answer, Answer::Latest(_)) {
                     passes.add_late_news();
                 }
+                out.extend(in_flight.ended(&answer).map(Output::Query));
                 state.answered(answer, out);
             }
             UnreadMessage::Notify => self.tick(state, passes, now, out),
@@ -314,7 +318,7 @@ impl Actor for UnreadActor {
                 let _ = done.send(()); // the caller has stopped waiting
             }
         }
-        out.drain(..).for_each(|output| self.act(&myself, passes, output, &starting));
+        out.drain(..).for_each(|output| self.act(&myself, passes, in_flight, output, &starting));
         self.write(&myself, state, passes.due(now));
         Ok(())
     }
@@ -366,6 +370,7 @@ impl UnreadActor {
         &self,
         myself: &ActorRef<UnreadMessage>,
         passes: &mut Passes,
+        in_flight: &mut InFlight,
         output: Output,
         starting: &StartGuard,
     ) {
@@ -376,6 +381,7 @@ impl UnreadActor {
             Output::PushChanged(session, user) => passes.add(Write::Changed(session, user)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
+                let Some(query) = in_flight.begin(query) else { return };
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());
                 let starting = starting.clone();
                 tokio::spawn(async move {
