@@ -84,6 +84,8 @@ pub struct ClientInfo {
 pub enum ClientEvent {
     /// The server at this address has accepted the client.
     Connected { server: String },
+    /// A REST request has ended, which had its own connection to this server.
+    Requested { server: String },
     /// The connection has ended, with the close code that the server had announced.
     Lost { code: Option<u16> },
     /// The client asks to open a room, or for a page of its log.

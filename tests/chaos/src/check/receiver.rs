@@ -183,7 +183,7 @@ impl<'r> ReceiverCheck<'r> {
             ClientEvent::Presence { user, online } => self.presence.saw(*user, *online),
             ClientEvent::Rejoins { room } => self.rooms[*room].rejoins += 1,
             ClientEvent::Disturbed { until } => self.disturbed.push((at, until + RECONNECT)),
-            ClientEvent::Error { .. } => {}
+            ClientEvent::Error { .. } | ClientEvent::Requested { .. } => {}
         }
     }
 

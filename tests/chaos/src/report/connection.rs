@@ -17,6 +17,8 @@ pub(super) struct ConnectionHistory {
     lost_at: Option<u64>,
     /// The servers that the client had, with the beginning of each connection.
     servers: Vec<(u64, String)>,
+    /// The servers of its REST requests, with the end of each request.
+    requests: Vec<(u64, String)>,
 }
 
 impl ConnectionHistory {
@@ -25,6 +27,7 @@ impl ConnectionHistory {
             self.servers.push((at, server.clone()));
         }
         match event {
+            ClientEvent::Requested { server } => self.requests.push((at, server.clone())),
             ClientEvent::Disturbed { until } => {
                 self.disturbed.push((at, until + DISTURBANCE));
                 // How long the client would have been without a connection is not known.
@@ -58,6 +61,7 @@ impl ConnectionHistory {
         let ends = self.servers.iter().skip(1).map(|(at, _)| *at).chain([u64::MAX]);
         let mut connections = self.servers.iter().zip(ends);
         connections.any(|((begin, on), end)| on == server && *begin <= until && from < end)
+            || self.requests.iter().any(|(at, to)| (from..=until).contains(at) && to == server)
     }
 
     pub(super) fn outages(&self) -> &[(u64, u64)] {
@@ -74,6 +78,15 @@ mod tests {
     use protocol::Incarnation;
 
     use super::*;
+
+    #[test]
+    fn a_request_is_attributed_to_its_own_server_only() {
+        let mut history = ConnectionHistory::default();
+        history.note(10, &ClientEvent::Requested { server: "deaf".to_owned() });
+        history.note(30, &ClientEvent::Requested { server: "healthy".to_owned() });
+        assert!(history.was_on("deaf", (0, 11)));
+        assert!(!history.was_on("deaf", (20, 31)));
+    }
 
     #[test]
     fn only_what_a_server_ended_is_an_outage() {

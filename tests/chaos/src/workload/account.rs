@@ -34,7 +34,7 @@ pub(super) struct Account {
     user: UserId,
     rest: Mutex<Rest>,
     /// Requests go through it, if there is one.
-    _relay: Option<Relay>,
+    relay: Option<Relay>,
 }
 
 /// Gives the server that a client has just connected to, for its history.
@@ -80,7 +80,7 @@ impl Account {
     }
 
     fn new(name: &str, rest: Rest, relay: Option<Relay>) -> Self {
-        Self { name: name.to_owned(), user: rest.session().user.id, rest: Mutex::new(rest), _relay: relay }
+        Self { name: name.to_owned(), user: rest.session().user.id, rest: Mutex::new(rest), relay }
     }
 
     /// The same user on another device.
@@ -96,6 +96,11 @@ impl Account {
 
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The server that the newest request went to.
+    pub(super) fn last_server(&self) -> String {
+        connected_to(self.rest().server(), self.relay.as_ref())()
     }
 
     /// Signs in for a socket. Gives the settings of its client, its relay, and its [`connected_to`].

@@ -74,7 +74,9 @@ impl Poster {
         let deadline = Instant::now() + PATIENCE;
         let mut outcome = SentOutcome::Open;
         while Instant::now() < deadline {
-            match self.account.try_call(HttpMethod::POST, &path, Some(request.clone())).await {
+            let answer = self.account.try_call(HttpMethod::POST, &path, Some(request.clone())).await;
+            self.recorder.record(ClientEvent::Requested { server: self.account.last_server() });
+            match answer {
                 Ok(answer) if answer.status < 300 => {
                     let Ok(Posted { seq, at }) = answer.parse() else { continue };
                     self.recorder.record(ClientEvent::Acked { room, writer: self.writer, n, seq, at });
