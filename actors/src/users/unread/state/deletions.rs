@@ -66,6 +66,17 @@ impl UnreadState {
         entries > 0 && messages.is_none_or(|new| new.messages != entries)
     }
 
+    /// A member's load has read the log up to `head`. Later deletions are looked up again, because an earlier lookup may have begun
+    /// behind this member's mark. Returns whether there are any. The room's heads then wait for that lookup.
+    pub(super) fn look_up_again_after(&mut self, room: RoomId, head: Seq) -> bool {
+        let Some(watched) = self.rooms.get_mut(&room).filter(|it| it.incomplete_at > head) else {
+            return false;
+        };
+        watched.looked_up_at = watched.looked_up_at.min(head);
+        self.deletion_lookups.insert(room);
+        true
+    }
+
     /// Asks for the deletions that rooms lack. To be called each second.
     pub(crate) fn look_up_deletions(&mut self, out: &mut Vec<Output>) {
         let rooms = std::mem::take(&mut self.deletion_lookups);
@@ -86,15 +97,22 @@ impl UnreadState {
         logs: &[LogCounts],
         out: &mut Vec<Output>,
     ) {
+        let mut complete = Vec::new();
         for (lookup, log) in lookups.iter().zip(logs) {
             self.note_log(lookup.room, log);
+            if self.lowest_mark(lookup.room).is_some_and(|mark| mark < lookup.mark) {
+                // A member with an earlier mark has connected since the lookup began.
+                self.deletion_lookups.insert(lookup.room);
+                continue;
+            }
+            complete.push((lookup.room, Recipients::ALL, None));
             self.news.remove(&lookup.room);
             self.grown.remove(&lookup.room);
             if let Some(watched) = self.rooms.get_mut(&lookup.room) {
                 watched.looked_up_at = watched.looked_up_at.max(lookup.incomplete_at);
             }
         }
-        self.send_heads(lookups.iter().map(|lookup| (lookup.room, Recipients::ALL, None)), out);
+        self.send_heads(complete.into_iter(), out);
     }
 
     fn lowest_mark(&self, room: RoomId) -> Option<Seq> {

@@ -229,11 +229,8 @@ impl UnreadState {
         for (room, seq) in loaded.mentions.into_iter().chain(load.mentions) {
             self.mentioned(user, room, seq);
         }
-        let is_old =
-            |(room, head): &(RoomId, Seq)| self.rooms.get(room).is_some_and(|it| it.incomplete_at > *head);
-        let held_back: HashSet<RoomId> = heads.into_iter().filter(is_old).map(|(room, _)| room).collect();
-        // An earlier lookup may have begun behind this user's mark.
-        self.deletion_lookups.extend(&held_back);
+        let held_back = heads.into_iter().filter(|(room, head)| self.look_up_again_after(*room, *head));
+        let held_back: HashSet<RoomId> = held_back.map(|(room, _)| room).collect();
         self.send_corrections(user, &before, &held_back, out);
         held_back
     }

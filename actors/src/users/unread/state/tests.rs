@@ -569,3 +569,30 @@ fn a_deletion_during_a_load_counts_although_another_user_has_joined_since() {
     let told = finish_load(&mut state, load, view());
     assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 7, unread: 1, mentions: 0 })]);
 }
+
+#[test]
+fn a_lookup_from_a_later_mark_does_not_release_the_counts_of_a_new_session() {
+    for ends_before_load in [true, false] {
+        let (mut state, mut all_read) = (UnreadState::new(false), view());
+        (all_read.rooms[0].mark, all_read.rooms[0].log.read) = (5, totals(4));
+        connect_other(&mut state, all_read);
+        let load = connect(&mut state, 1).load();
+        let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
+        state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
+        let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("no lookup") };
+        let log = LogCounts { head: 6, total: totals(4), read: totals(4), ..LogCounts::default() };
+        let mut answers = [
+            Answer::Rooms { user: USER, number: load, loaded: Some(view()) },
+            Answer::Deletions(lookups, Some(vec![log.clone()])),
+        ];
+        answers.rotate_left(usize::from(ends_before_load));
+        let mut told: Vec<_> = answers.into_iter().flat_map(|it| answer(&mut state, it).heads()).collect();
+        state.head_changed(ROOM, update(7, 5));
+        told.extend(news(&mut state));
+        let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("no lookup") };
+        let log = LogCounts { read: totals(2), deleted: [(5, false)].into_iter().collect(), ..log };
+        told.extend(answer(&mut state, Answer::Deletions(lookups, Some(vec![log]))).heads());
+        told.retain(|(session, _)| *session == 1);
+        assert_eq!(told, [(1, Head { room: ROOM, head: 7, unread: 2, mentions: 0 })]);
+    }
+}
