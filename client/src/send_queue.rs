@@ -25,7 +25,7 @@
 
 mod seals;
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, time::Duration};
 
 use protocol::{
     Body, ErrorCode, Kind, Seq, WriterId,
@@ -37,6 +37,8 @@ use crate::queue_file::StoredMessage;
 
 /// Refusals of one message after a resend, none of them definite, before its outcome counts as unknown.
 const INDEFINITE_REFUSALS: u32 = 5;
+/// For how long it is repeated after the first of them, if the server is slow. The room's later messages wait meanwhile.
+const INDEFINITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A message without an answer.
 #[derive(Debug)]
@@ -60,6 +62,8 @@ pub struct Pending {
     attempts: u32,
     /// Refusals that were not definite.
     refusals: u32,
+    /// When the first of them came.
+    refused_since: Option<Duration>,
     /// An earlier process has given it its number, and may have sent it.
     is_inherited: bool,
 }
@@ -215,6 +219,7 @@ impl SendQueue {
             in_flight: false,
             attempts: 0,
             refusals: 0,
+            refused_since: None,
             is_inherited: false,
         });
     }
@@ -280,6 +285,11 @@ impl SendQueue {
 
     /// Handles a `refused`.
     pub fn refused(&mut self, refused: &Refused) -> Verdict {
+        self.refused_at(refused, Duration::ZERO)
+    }
+
+    /// The same with a clock, so that repeats also end after [`INDEFINITE_TIMEOUT`].
+    pub(crate) fn refused_at(&mut self, refused: &Refused, now: Duration) -> Verdict {
         let Some(index) = self.queue.iter().position(|pending| pending.n == refused.n && pending.in_flight)
         else {
             return Verdict::default();
@@ -318,15 +328,16 @@ impl SendQueue {
                 let settled = self.remove(refused.n).map(|message| Settled::Refused { message, code });
                 self.verdict(settled)
             }
-            _ => self.indefinite_refusal(index),
+            _ => self.indefinite_refusal(index, now),
         }
     }
 
     /// A refusal that is not definite: an earlier attempt may have stored the message.
-    fn indefinite_refusal(&mut self, index: usize) -> Verdict {
+    fn indefinite_refusal(&mut self, index: usize, now: Duration) -> Verdict {
         let pending = &mut self.queue[index];
         pending.refusals += 1;
-        if pending.refusals < INDEFINITE_REFUSALS {
+        let deadline = *pending.refused_since.get_or_insert(now) + INDEFINITE_TIMEOUT;
+        if pending.refusals < INDEFINITE_REFUSALS && now < deadline {
             return Verdict { wait_ms: Some(200), ..self.verdict(None) };
         }
         Verdict { retire: true, ..Verdict::default() }
@@ -476,6 +487,18 @@ mod tests {
         }
         take_all(&mut queue);
         assert!(queue.refused(&refusal(1, ErrorCode::Muted, None)).retire);
+    }
+
+    #[test]
+    fn a_slow_server_gets_fewer_repeats_of_a_refused_message() {
+        let mut queue = queue_of(1);
+        take_all(&mut queue);
+        queue.lost();
+        let retires = [60_000, 60_700, 61_400].map(|ms| {
+            take_all(&mut queue);
+            queue.refused_at(&refusal(1, ErrorCode::Invalid, None), Duration::from_millis(ms)).retire
+        });
+        assert_eq!(retires, [false, false, true]);
     }
 
     #[test]

@@ -38,7 +38,7 @@ impl ClientState {
                     self.pacer.slow_down(RateKind::Sends, now);
                 }
                 if !self.seal_again(&refused, now) {
-                    self.answered(refused.room, refused.writer, now, |sends| sends.refused(&refused));
+                    self.answered(refused.room, refused.writer, now, |sends| sends.refused_at(&refused, now));
                 }
             }
             ServerFrame::Error(error) => self.failed(&error, now),
