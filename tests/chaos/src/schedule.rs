@@ -68,7 +68,8 @@ impl Schedule {
                 }
                 let longest = faults.iter().map(|planned| planned.duration).max();
                 planned += quiet + longest.unwrap_or_default() + cost(fault);
-                steps.push(Step { quiet, faults });
+                let backoff = steps.last().map_or(Duration::ZERO, |previous| tcp_backoff(previous, fault));
+                steps.push(Step { quiet: quiet + backoff, faults });
             }
             round += 1;
         }
@@ -105,6 +106,14 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
     Planned { fault, victim: random.below(servers as u64) as usize, duration }
 }
 
+/// The additional wait before a fault with a deadline for deliveries. TCP doubles the time between retransmissions, so the clients
+/// of a server that was unplugged may receive nothing for as long again.
+fn tcp_backoff(previous: &Step, next: Fault) -> Duration {
+    let has_deadline = matches!(next, Fault::Join | Fault::Joins | Fault::Restart | Fault::CrowdRestart);
+    let unplugged = previous.faults.iter().find(|planned| planned.fault == Fault::Unplug);
+    unplugged.filter(|_| has_deadline).map_or(Duration::ZERO, |planned| planned.duration)
+}
+
 /// About how long a fault takes besides its duration, because processes have to start.
 fn cost(fault: Fault) -> Duration {
     Duration::from_secs(match fault {
@@ -137,6 +146,19 @@ mod tests {
     use clap::ValueEnum;
 
     use super::*;
+
+    #[test]
+    fn only_a_join_waits_for_the_retransmissions_after_an_unplug() {
+        let minute = Duration::from_secs(60);
+        let options = ScheduleOptions { time: 60 * minute, may_combine: false, fault_time: Some(minute) };
+        let Schedule(steps) =
+            Schedule::draw(&[Fault::Unplug, Fault::Joins, Fault::Kill], 3, options, &mut Random(7));
+        assert!(steps.iter().any(|step| step.quiet > minute));
+        for pair in steps.windows(2) {
+            let faults = (pair[0].faults[0].fault, pair[1].faults[0].fault);
+            assert_eq!(pair[1].quiet > minute, faults == (Fault::Unplug, Fault::Joins));
+        }
+    }
 
     #[test]
     fn a_seed_repeats_its_schedule_and_every_fault_is_in_it() {
