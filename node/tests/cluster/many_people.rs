@@ -28,6 +28,7 @@ async fn lists_for_administrators_do_not_read_all_accounts() {
         (nodes.servers[0].administrator("zora").await, Database::open(&nodes.keyspace).await);
     boss.create_room("general").await.unwrap();
     get(&boss, "/v1/admin/integrations").await;
+    database.wait_for_conversions().await;
     let mut excessive = Vec::new();
     for people in [1_000, 100_000] {
         database.create_idle_accounts(people).await;

@@ -22,10 +22,11 @@ use store::{
     members::{DerivedUpdates, RoomRecord},
     owner::{self, AppendBatch, AppendResult},
     scylla::{ScyllaOptions, ScyllaStore},
+    updates::{Conversion, Updates},
 };
 
 use super::layout::{Room, user};
-use crate::support::{CANARY, PATIENCE};
+use crate::support::{CANARY, PATIENCE, POLL, within};
 
 /// Requests at the same time, which share the syncs of the database's commit log.
 const AT_ONCE: usize = 64;
@@ -78,6 +79,18 @@ impl Database {
             ..ScyllaOptions::default()
         };
         Self(Arc::new(ScyllaStore::open(&options).await.unwrap()))
+    }
+
+    /// Waits for the conversions that follow the first start. One of them rewrites every account that it finds.
+    pub(crate) async fn wait_for_conversions(&self) {
+        within("the end of the conversions", async {
+            for conversion in Conversion::ALL {
+                while !self.0.is_converted(*conversion).await.unwrap() {
+                    tokio::time::sleep(POLL).await;
+                }
+            }
+        })
+        .await;
     }
 
     /// Returns an access token for each person, signed with the key that the servers have stored.
