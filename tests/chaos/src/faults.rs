@@ -96,6 +96,9 @@ pub struct Planned {
     pub duration: Duration,
 }
 
+/// The names of the faults in which rooms are handed over to servers that join.
+pub(crate) const JOIN_FAULTS: [&str; 4] = ["join", "joins", "restart", "crowd-restart"];
+
 impl Fault {
     /// Its name on the command line.
     pub fn name(self) -> String {

@@ -3,7 +3,7 @@
 use std::{fmt, time::Duration};
 
 use crate::{
-    faults::{Fault, Planned},
+    faults::{Fault, JOIN_FAULTS, Planned},
     random::Random,
 };
 
@@ -109,7 +109,7 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
 /// The additional wait before a fault with a deadline for deliveries. TCP doubles the time between retransmissions, so the clients
 /// of a server that was unplugged may receive nothing for as long again.
 fn tcp_backoff(previous: &Step, next: Fault) -> Duration {
-    let has_deadline = matches!(next, Fault::Join | Fault::Joins | Fault::Restart | Fault::CrowdRestart);
+    let has_deadline = JOIN_FAULTS.contains(&next.name().as_str());
     let unplugged = previous.faults.iter().find(|planned| planned.fault == Fault::Unplug);
     unplugged.filter(|_| has_deadline).map_or(Duration::ZERO, |planned| planned.duration)
 }

@@ -7,6 +7,7 @@ use protocol::Seq;
 use super::{FaultResult, connection::ConnectionHistory};
 use crate::{
     check::story::seconds,
+    faults::JOIN_FAULTS,
     history::{At, ClientEvent, CrowdRestart, Operation},
 };
 
@@ -14,8 +15,6 @@ use crate::{
 const FAILOVER_FAULTS: [&str; 2] = ["deaf", "database-cut"];
 /// Longest time for which a room may not answer then, in microseconds: 4.5 s, and more for a busy machine.
 const FAILOVER: u64 = 8_000_000;
-/// Faults in which rooms are handed over to servers that join.
-const JOIN_FAULTS: [&str; 4] = ["join", "joins", "restart", "crowd-restart"];
 /// Longest time from an ack to a delivery then, in microseconds. A subscription is renewed after 5 s.
 const DELIVERY: u64 = 2_000_000;
 /// The deadline is for entries that are acknowledged so near to a change of their room's owner, in microseconds.
