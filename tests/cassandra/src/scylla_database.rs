@@ -67,7 +67,7 @@ impl Scylla {
 
     /// The requests that the proxy has seen, after the first `skip`.
     pub fn requests(&self, skip: usize) -> Vec<SeenRequest> {
-        self.inspect(|emulation| emulation.seen.iter().skip(skip).cloned().collect()).unwrap_or_default()
+        self.inspect(|emulation| emulation.requests(skip)).unwrap_or_default()
     }
 
     fn inspect<T>(&self, read: impl FnOnce(&Emulation) -> T) -> Option<T> {

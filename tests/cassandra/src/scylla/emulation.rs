@@ -73,7 +73,7 @@ pub(crate) struct Emulation {
     /// Each refused statement with its error.
     pub(crate) refusals: Vec<String>,
     /// The requests so far, without those about system tables.
-    pub(crate) seen: Vec<SeenRequest>,
+    seen: Vec<SeenRequest>,
 }
 
 impl Emulation {
@@ -95,6 +95,12 @@ impl Emulation {
         own.map(Statement::without_keyspace)
             .map(|text| (text.clone(), self.executed.contains(&text)))
             .collect()
+    }
+
+    /// The requests after the first `skip`. Panics if the record is full, because every later count would be zero.
+    pub(crate) fn requests(&self, skip: usize) -> Vec<SeenRequest> {
+        assert!(self.seen.len() < MAX_SEEN, "the proxy has stopped recording after {MAX_SEEN} requests");
+        self.seen.iter().skip(skip).cloned().collect()
     }
 
     /// `None` if the request can't be decoded, or if it runs a statement that was not prepared through this proxy. `now` is the
