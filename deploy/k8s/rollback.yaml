@@ -37,7 +37,7 @@ spec:
       containers:
         - name: restore
           # Set this to the new version.
-          image: rookery:0.3.0
+          image: rookery:0.4.0
           args: [admin, restore, /data/newer/$(COPY)]
           env: *copy
           securityContext: *rights
