@@ -146,7 +146,7 @@ mod tests {
     fn every_stored_kind_is_declared_once() {
         let names: BTreeSet<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
         assert_eq!(names.len(), Kind::ALL.len());
-        for line in include_str!("../fixtures/1d93bf12/documents.txt").lines() {
+        for line in include_str!("../fixtures/bf25a94f/documents.txt").lines() {
             assert!(names.contains(line.split_once(' ').unwrap().0), "{line}");
         }
     }

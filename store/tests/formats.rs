@@ -1,6 +1,6 @@
 //! Released versions' data stays readable, and today's code writes the same data as they did.
 //!
-//! * [`contents`], [`additions`], [`later_additions`]: some of everything that each [`Release`] stores;
+//! * [`contents`], [`additions`], [`later_additions`], [`own_columns`]: some of everything that each [`Release`] stores;
 //! * [`sqlite`], [`cql`]: compare it, row by row, with the fixtures in `store/fixtures`;
 //! * [`released`]: whole data folders.
 
@@ -8,6 +8,7 @@ mod additions;
 mod contents;
 mod cql;
 mod later_additions;
+mod own_columns;
 mod released;
 mod sqlite;
 
@@ -26,6 +27,8 @@ enum Release {
     R8844b0a6,
     /// 0.2.0, which has the same tables.
     R1d93bf12,
+    /// 0.3.0.
+    Bf25a94f,
 }
 
 impl Release {
@@ -47,6 +50,9 @@ impl Release {
         if self >= Self::R8844b0a6 {
             later_additions::write(store).await;
         }
+        if self >= Self::Bf25a94f {
+            own_columns::write(store).await;
+        }
     }
 
     /// Checks all of that, and continues with it.
@@ -60,6 +66,10 @@ impl Release {
         if self >= Self::R8844b0a6 {
             later_additions::assert_read(store).await;
             later_additions::go_on(store).await;
+        }
+        if self >= Self::Bf25a94f {
+            own_columns::assert_read(store).await;
+            own_columns::go_on(store).await;
         }
     }
 }

@@ -5,7 +5,7 @@
 //! * [`guests`]: what restricted users may see;
 //! * `states`: changes the kind or the state of an account; `suspension`: for users who may have left.
 
-mod claims;
+pub(crate) mod claims;
 mod emails;
 pub mod guests;
 pub mod invitations;

@@ -16,7 +16,7 @@ mod reports;
 pub(crate) mod reset_links;
 mod roles;
 mod room_invites;
-mod rooms;
+pub(crate) mod rooms;
 mod settings;
 mod setup;
 pub(crate) mod storage;

@@ -3,7 +3,7 @@
 
 mod erased_names;
 pub mod erasure;
-mod purge;
+pub(crate) mod purge;
 pub mod retention;
 mod rooms;
 mod traces;

@@ -2,7 +2,7 @@
 //!
 //! `members` changes memberships, `invites` manages invitation links, and `archive` makes a room read-only.
 
-mod archive;
+pub(crate) mod archive;
 mod invites;
 mod members;
 

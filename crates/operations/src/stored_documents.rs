@@ -1,43 +1,55 @@
 //! Every kind of document is read and written as the releases have stored it.
 
 use store::{
+    account_policy::Exemption,
     backends::{Backend, ExternalIdentity, RoomDetails, UserDetails},
     bots::{Bot, BotToken, DeletedBot, ListedBot, OwnedBot, Position},
     documents::Record,
     encryption::{KeyCheck, KeyOwner, OwedKeys},
-    feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, StoredCursors},
+    evidence::ReportedFiles,
+    feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, ReportReason, StoredCursors},
     inbox::InboxRecord,
     integrations::{
         CachedPreview, Command, CommandRun, IncomingHook, ListedHook, OutgoingHook, PreviewPicture,
         PreviewSetting,
     },
+    receipts::ReceiptConsent,
     restores::{Restore, ResumedSession},
+    staff::Staff,
+    streamed::UnfinishedMessage,
+    unread::erased::ErasedMessages,
 };
 
 use crate::{
-    accounts::server_invites::InviteDetails,
+    accounts::{claims::UnclaimedAccount, server_invites::InviteDetails},
     administration::{
-        evidence::ReportedKeys, reset_links::ResetLink, storage::StorageUsage, usage::DailyUsage,
+        evidence::ReportedKeys, reset_links::ResetLink, rooms::ArchiveLock, storage::StorageUsage,
+        usage::DailyUsage,
     },
+    archives::import::ids::ImportedId,
+    deletion::purge::PendingPurge,
     jobs::job::StoredJob,
     key_service::records::{
         CommitRecord, DevicePackages, GroupRecord, PendingApproval, RoomBackup, SummaryRecord, UserKeys,
     },
+    rooms::archive::OwnArchival,
+    scheduled::Scheduled,
     server::settings::Administration,
     sign_in::{
         confirmation::Confirmation,
         device_codes::{DeviceRequest, UserGuesses},
         pending::Pending,
         second_factor::{passkeys::Challenge, record::SecondFactors, setup::Setup},
-        sso::{Authorization, access::ProviderAccess, identities::IdentityOwner},
+        sso::{Authorization, access::ProviderAccess, grace::ProviderUptime, identities::IdentityOwner},
         tokens::SignInToken,
     },
 };
 
 /// A line for each document: its kind, parent, id and content.
-const DOCUMENTS: [&str; 2] = [
+const DOCUMENTS: [&str; 3] = [
     include_str!("../../../store/fixtures/8844b0a6/documents.txt"),
     include_str!("../../../store/fixtures/1d93bf12/documents.txt"),
+    include_str!("../../../store/fixtures/bf25a94f/documents.txt"),
 ];
 
 /// Whether a line can be read as this type, and is then written the same.
@@ -52,6 +64,7 @@ fn is_unchanged<R: Record>(line: &str) -> bool {
 fn released_documents_keep_their_keys_and_contents() {
     let types = [
         is_unchanged::<Administration>,
+        is_unchanged::<ArchiveLock>,
         is_unchanged::<Backend>,
         is_unchanged::<Bot>,
         is_unchanged::<BotToken>,
@@ -63,6 +76,8 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<DailyUsage>,
         is_unchanged::<DeletedBot>,
         is_unchanged::<DevicePackages>,
+        is_unchanged::<ErasedMessages>,
+        is_unchanged::<Exemption>,
         is_unchanged::<ExternalIdentity>,
         is_unchanged::<FeedEnd>,
         is_unchanged::<FeedPage>,
@@ -70,6 +85,7 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<FeedWebhook>,
         is_unchanged::<GroupRecord>,
         is_unchanged::<IdentityOwner>,
+        is_unchanged::<ImportedId>,
         is_unchanged::<InboxRecord>,
         is_unchanged::<IncomingHook>,
         is_unchanged::<InviteDetails>,
@@ -79,6 +95,7 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<ListedHook>,
         is_unchanged::<OutgoingHook>,
         is_unchanged::<OwedKeys>,
+        is_unchanged::<OwnArchival>,
         is_unchanged::<OwnedBot>,
         is_unchanged::<Pending<Authorization>>,
         is_unchanged::<Pending<Challenge>>,
@@ -86,26 +103,37 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<Pending<Setup>>,
         is_unchanged::<Pending<SignInToken>>,
         is_unchanged::<PendingApproval>,
+        is_unchanged::<PendingPurge>,
         is_unchanged::<Position>,
         is_unchanged::<PreviewPicture>,
         is_unchanged::<PreviewSetting>,
         is_unchanged::<ProviderAccess>,
+        is_unchanged::<ProviderUptime>,
+        is_unchanged::<ReceiptConsent>,
+        is_unchanged::<ReportReason>,
+        is_unchanged::<ReportedFiles>,
         is_unchanged::<ReportedKeys>,
         is_unchanged::<ResetLink>,
         is_unchanged::<Restore>,
         is_unchanged::<ResumedSession>,
         is_unchanged::<RoomBackup>,
         is_unchanged::<RoomDetails>,
+        is_unchanged::<Scheduled>,
         is_unchanged::<SecondFactors>,
+        is_unchanged::<Staff>,
         is_unchanged::<StorageUsage>,
         is_unchanged::<StoredCursors>,
         is_unchanged::<StoredJob>,
         is_unchanged::<SummaryRecord>,
+        is_unchanged::<UnclaimedAccount>,
+        is_unchanged::<UnfinishedMessage>,
         is_unchanged::<UserDetails>,
         is_unchanged::<UserGuesses>,
         is_unchanged::<UserKeys>,
     ];
-    let lines = || DOCUMENTS.into_iter().flat_map(str::lines);
+    // The crate `rookery` has the type of heartbeats, and tests it.
+    let is_here = |line: &&str| !line.starts_with("server_heartbeat ");
+    let lines = || DOCUMENTS.into_iter().flat_map(str::lines).filter(is_here);
     for line in lines() {
         assert!(types.iter().any(|is_unchanged| is_unchanged(line)), "{line}");
     }

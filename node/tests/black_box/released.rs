@@ -2,6 +2,7 @@
 
 mod backends;
 mod integrations;
+mod team;
 
 use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
@@ -208,8 +209,19 @@ async fn data_of_release_1d93bf12_is_served_unchanged_and_can_be_continued() {
 }
 
 #[tokio::test]
-async fn a_second_factor_of_release_1d93bf12_is_still_needed_and_accepted() {
-    let (mut server, told) = prepare("1d93bf12", &[]);
+async fn data_of_release_bf25a94f_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("bf25a94f").await;
+}
+
+#[tokio::test]
+async fn a_second_factor_of_a_release_is_still_needed_and_accepted() {
+    for release in ["1d93bf12", "bf25a94f"] {
+        assert_second_factor(release).await;
+    }
+}
+
+async fn assert_second_factor(release: &str) {
+    let (mut server, told) = prepare(release, &[]);
     server.run();
     let user = &told["second_factor"];
     let secret = data_encoding::BASE32_NOPAD.decode(user["secret"].as_str().unwrap().as_bytes()).unwrap();

@@ -197,9 +197,14 @@ pub(crate) fn create_key(server: &Server) -> String {
 
 /// The token that this backend gives one of its users.
 pub(crate) fn customer_token(key: &str, subject: &str) -> String {
+    backend_token("shop", key, subject)
+}
+
+/// The same for any backend.
+pub(crate) fn backend_token(backend: &str, key: &str, subject: &str) -> String {
     let exp = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 600;
     let parts =
-        [json!({ "alg": "HS256" }), json!({ "iss": "shop", "aud": "rookery", "sub": subject, "exp": exp })];
+        [json!({ "alg": "HS256" }), json!({ "iss": backend, "aud": "rookery", "sub": subject, "exp": exp })];
     let signed = parts.map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), signed.as_bytes());
     format!("{signed}.{}", BASE64URL_NOPAD.encode(signature.as_ref()))

@@ -18,7 +18,7 @@ const PAGE: usize = 1_000;
 
 /// The erased messages in one bucket of a log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct ErasedMessages {
+pub struct ErasedMessages {
     room: RoomId,
     bucket: u64,
     /// The messages in the room's totals, each with whether it mentioned everybody.

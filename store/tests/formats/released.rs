@@ -65,6 +65,13 @@ async fn a_data_folder_of_0_2_0_is_migrated_and_used() {
         .await;
 }
 
+#[tokio::test]
+async fn a_data_folder_with_schema_9_is_migrated_and_used() {
+    let heads =
+        [23, 6, 110, 5, 6, 2, 3, 5, 5, 5, 6, 3, 6, 5, 10, 5, 126, 17, 17, 5, 3, 15, 3, 12, 4, 14, 4, 123];
+    assert_migrated_and_used(Release::Bf25a94f, 9, 32, &heads).await;
+}
+
 /// Version 0.2.0 has these marks in the columns of the password and the slow mode.
 #[tokio::test]
 async fn the_marks_of_0_2_0_move_into_their_own_columns() {

@@ -99,3 +99,8 @@ async fn rows_of_schema_4_are_read_and_written_as_in_their_release() {
 async fn rows_of_schema_7_are_read_and_written_as_in_their_release() {
     assert_read_and_written_alike(Release::R8844b0a6).await;
 }
+
+#[tokio::test]
+async fn rows_of_schema_9_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::Bf25a94f).await;
+}

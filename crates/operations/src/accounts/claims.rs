@@ -24,7 +24,7 @@ const LIFETIME: Millis = 14 * 24 * 60 * 60_000;
 
 /// An imported account of a person who has not used their link.
 #[derive(Clone, Serialize, Deserialize)]
-struct UnclaimedAccount {
+pub(crate) struct UnclaimedAccount {
     user: UserId,
     /// Whether the user administers the source.
     is_administrator: bool,

@@ -41,7 +41,7 @@ pub struct RoomSummary {
 
 /// Marks a room that an administrator has archived, so that its owner or its backend can't reopen it.
 #[derive(Clone, Serialize, Deserialize)]
-struct ArchiveLock {
+pub(crate) struct ArchiveLock {
     room: RoomId,
 }
 

@@ -20,7 +20,7 @@ const PAGE: usize = 500;
 
 /// A deleted room that awaits its purge.
 #[derive(Clone, Serialize, Deserialize)]
-struct PendingPurge {
+pub(crate) struct PendingPurge {
     room: RoomId,
     deleted_at: Millis,
 }

@@ -10,7 +10,7 @@ use crate::{Error, Operations, SignedIn, access::RoomAccess, audit::Action};
 /// Marks a room that a member has archived at some time. Rooms that administrators archived with version 0.2.0 have no lock, and are
 /// recognised by the lack of this mark.
 #[derive(Clone, Serialize, Deserialize)]
-struct OwnArchival {
+pub(crate) struct OwnArchival {
     room: RoomId,
 }
 

@@ -13,7 +13,7 @@
 pub(crate) mod access;
 mod availability;
 mod checks;
-mod grace;
+pub(crate) mod grace;
 mod grants;
 pub(crate) mod identities;
 mod logout;

@@ -1,4 +1,4 @@
-//! The keys, users, rooms and feed of a backend that 0.2.0 has stored keep working.
+//! The keys, users, rooms and feed of a backend that releases have stored keep working.
 
 use serde_json::{Value, json};
 
@@ -14,9 +14,17 @@ use crate::support::{
 
 #[tokio::test]
 async fn a_backend_keeps_its_rights_and_continues_its_feed() {
-    let (mut server, told) = prepare("1d93bf12", &[ALLOW_LOOPBACK]);
-    let (receiver, told) =
-        (replace_receiver(&server, text(&told["integrations"]["receiver"]), true).await, &told["backend"]);
+    for release in ["1d93bf12", "bf25a94f"] {
+        assert_rights_and_feed(release).await;
+    }
+}
+
+async fn assert_rights_and_feed(release: &str) {
+    let (mut server, told) = prepare(release, &[ALLOW_LOOPBACK]);
+    let (receiver, told) = (
+        replace_receiver(&server, text(&told["integrations"]["receiver"]), &["feed_webhook"]).await,
+        &told["backend"],
+    );
     server.run();
     let key = |name: &str| text(&told["keys"][name]);
     let backend = server.rest().with_token(key("full"));

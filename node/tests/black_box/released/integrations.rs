@@ -18,19 +18,19 @@ use crate::support::{
     within,
 };
 
-const RELEASES: [&str; 2] = ["8844b0a6", "1d93bf12"];
+const RELEASES: [&str; 3] = ["8844b0a6", "1d93bf12", "bf25a94f"];
 
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap()
 }
 
-/// Listens on a free port, and puts that into the stored URLs of receivers: of backends, or of rooms. The others get a closed port.
-pub(super) async fn replace_receiver(server: &Server, url: &str, is_of_backend: bool) -> TcpListener {
+/// Listens on a free port, and puts that into the stored URLs of receivers in these kinds of documents. The others get a closed port.
+pub(super) async fn replace_receiver(server: &Server, url: &str, kinds: &[&str]) -> TcpListener {
     let receiver = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let own = format!("http://{}", receiver.local_addr().unwrap());
     let db = rusqlite::Connection::open(server.data().join("rookery.db")).unwrap();
-    let sql = "UPDATE document SET content = replace(content, ?1, iif((kind = 'feed_webhook') = ?2, ?3, 'http://127.0.0.1:1'))";
-    db.execute(sql, (url, is_of_backend, own)).unwrap();
+    let sql = "UPDATE document SET content = replace(content, ?1, iif(kind IN (SELECT value FROM json_each(?2)), ?3, 'http://127.0.0.1:1'))";
+    db.execute(sql, (url, json!(kinds).to_string(), own)).unwrap();
     receiver
 }
 
@@ -81,8 +81,10 @@ async fn an_outgoing_webhook_continues_where_it_failed_and_a_command_calls_its_r
 async fn assert_calls(release: &str) {
     let (mut server, told) = prepare(release, &[ALLOW_LOOPBACK]);
     let (password, told) = (text(&told["users"]["bob"]["password"]), &told["integrations"]);
-    let (receiver, outgoing) =
-        (replace_receiver(&server, text(&told["receiver"]), false).await, &told["outgoing"]);
+    let (receiver, outgoing) = (
+        replace_receiver(&server, text(&told["receiver"]), &["outgoing_hook", "command"]).await,
+        &told["outgoing"],
+    );
     server.run();
     for (place, seq) in outgoing["waiting"].as_array().unwrap().iter().enumerate() {
         let request = receive(&receiver, &outgoing["secret"]).await;
