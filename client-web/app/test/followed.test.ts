@@ -1,9 +1,9 @@
 import type { FollowedThread } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { merged, requestOne, requestUnread } from "../src/lib/threads/followed.js";
+import { merged, requestUnread } from "../src/lib/threads/followed.js";
 
 const thread = (seq: number, at = seq) => ({ room: "room", root: { seq }, last: { at } }) as FollowedThread;
-/** Two pages, whatever the filter. */
+/** Two pages. */
 const rest = { findFollowedThreads: async ({ cursor }: { cursor?: unknown }) => (cursor ? { items: [thread(1)] } : { items: [thread(2)], next: "2" }) };
 
 test("a thread with a new reply replaces its older state, and comes first", () => {
@@ -12,8 +12,4 @@ test("a thread with a new reply replaces its older state, and comes first", () =
 
 test("unread threads are loaded from all pages", async () => {
   expect(await requestUnread(rest)).toEqual([thread(2), thread(1)]);
-});
-
-test("one thread is found on a server that ignores the filter", async () => {
-  expect([await requestOne(rest, "room", 1), await requestOne(rest, "other", 1)]).toEqual([thread(1), undefined]);
 });

@@ -124,19 +124,14 @@ test.each([1, 2])("lists stay equal to the log while old messages change (seed %
   }
 });
 
-test("with a server that lacks pages, rooms and threads are read from the log", async () => {
+test("with a server that lacks pages, the SDK reads messages from the log", async () => {
   vi.spyOn(bob.rest, "timeline").mockRejectedValue(new Refusal("not_found", "no such route", 404));
   const { room, root } = await newRoom();
   await talk(room, 120);
   await post(room, "edit", root, { text: "How?" });
-  await post(room, "reply", root, inThread({ text: "Like this" }));
   await talk(room, 120);
-  await until(async () => (await bob.rest.threads(room, root, root)).items.length, "the thread");
   bob.open(room);
-  for (const { pages, check } of [list(room), list(room, root)]) {
-    await pages.open(root);
-    await check();
-  }
+  await until(() => bob.messages(room).length, "the newest messages");
   while (await bob.loadOlderMessages(room));
-  expect(bob.messages(room)).toHaveLength(242);
+  expect(bob.messages(room)).toHaveLength(241);
 });

@@ -26,8 +26,7 @@ export interface Account {
   last_visit?: Millis;
   online: boolean;
   erased: boolean;
-  /** Absent on servers of version 0.2.0. */
-  state?: AccountState;
+  state: AccountState;
   /** `limited`: named in `admin.accounts`, and may only read the activity log and dismiss reports. */
   administration?: "full" | "limited";
 }

@@ -1,5 +1,5 @@
 /** Loads the other people of the conversations that the inbox has on the screen. */
-import { Refusal, type Id, type Rookery, type Seq, type ServerFrame } from "@rookery/sdk";
+import type { Id, Rookery, Seq, ServerFrame } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { withStatus } from "../../../sdk/src/rest/rest.js";
 import { Refreshes } from "../../../sdk/src/rooms/refreshes.js";
@@ -60,8 +60,6 @@ export class Parties {
       this.rookery.people.learn(items.flatMap(({ users }) => users.map(withStatus)));
       for (const { room, users } of items) this.users.set(room, users.map(({ id }) => id));
     } catch (error) {
-      // A server of 0.2.0 lacks the route, and is asked again only after a reconnect.
-      if (error instanceof Refusal && [404, 405, 409].includes(error.status)) return;
       for (const room of rooms) this.#loaded.delete(room);
       throw error;
     } finally {

@@ -6,6 +6,6 @@
 </script>
 
 {#if account.administration}<span class="tag accent">{words.roles[account.administration]}</span>{/if}
-{#if account.erased}<span class="tag">{words.states[account.state ?? "erased"]}</span>
+{#if account.erased}<span class="tag">{words.states[account.state]}</span>
 {:else if account.user.disabled}<span class="tag danger">{words.states.disabled}</span>
 {:else if account.user.suspended}<span class="tag warn">{words.states.suspended}</span>{/if}

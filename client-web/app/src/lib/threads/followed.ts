@@ -1,4 +1,4 @@
-/** Requests parts of the list of followed threads. Servers up to 0.2.0 ignore the filters, and return the pages of the whole list. */
+/** Requests parts of the list of followed threads. */
 import type { FollowedThread, Id, Rest, Seq } from "@rookery/sdk";
 
 type Source = Pick<Rest, "findFollowedThreads">;
@@ -9,14 +9,14 @@ const keyOf = ({ room, root }: FollowedThread): string => `${room} ${root.seq}`;
 export const merged = (known: readonly FollowedThread[], told: readonly FollowedThread[]): FollowedThread[] =>
   [...new Map([...known, ...told].map((thread) => [keyOf(thread), thread])).values()].sort((a, b) => b.last.at - a.last.at);
 
-/** At least the threads with unread replies. */
+/** The threads with unread replies. */
 export async function requestUnread(rest: Source, cursor?: string): Promise<FollowedThread[]> {
   const { items, next } = await rest.findFollowedThreads({ unread: true, cursor });
   return next ? [...items, ...(await requestUnread(rest, next))] : items;
 }
 
 /** Undefined unless the user follows this thread and it has replies. */
-export async function requestOne(rest: Source, room: Id, root: Seq, cursor?: string): Promise<FollowedThread | undefined> {
-  const { items, next } = await rest.findFollowedThreads({ room, root, cursor });
-  return items.find((thread) => thread.room === room && thread.root.seq === root) ?? (next ? requestOne(rest, room, root, next) : undefined);
+export async function requestOne(rest: Source, room: Id, root: Seq): Promise<FollowedThread | undefined> {
+  const { items } = await rest.findFollowedThreads({ room, root });
+  return items.find((thread) => thread.room === room && thread.root.seq === root);
 }
