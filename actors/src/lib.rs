@@ -69,7 +69,7 @@ pub use inbound::Inbound;
 pub use peers::{ClusterHandler, PeerId, Peers};
 pub use recent::recent_entries_bytes;
 pub use remote::{
-    feeds::{FeedVersions, JournalPlace},
+    feeds::FeedVersions,
     servers::{ServerReporter, Servers},
 };
 pub use rooms::Rooms;

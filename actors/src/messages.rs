@@ -151,7 +151,7 @@ pub enum RoomCommand {
     KeysChanged,
     /// A change for which no role in the room is needed. The caller has checked the rights.
     Administer(AdminCommand),
-    /// Change who may do what. Version 0.2.0 does not know this command.
+    /// Change who may do what.
     SetPermissions(PermissionChange),
 }
 
@@ -182,7 +182,7 @@ pub enum AdminCommand {
     Admit,
     /// Make a user a member.
     Add(UserId),
-    /// Remove a member with their bots, or withdraw an invitation. Version 0.2.0 does not know this command.
+    /// Remove a member with their bots, or withdraw an invitation.
     Remove(UserId),
     /// Change the role of a member.
     SetRole {
@@ -195,9 +195,9 @@ pub enum AdminCommand {
     SetArchived(bool),
     /// Delete the room.
     Delete,
-    /// Add a `room` entry that changes nothing, on which clients read the room again. Version 0.2.0 does not know this command.
+    /// Add a `room` entry that changes nothing, on which clients read the room again.
     Announce,
-    /// Make a user a member, for whom earlier messages are unread. For a backend and its staff. Version 0.2.0 does not know this command.
+    /// Make a user a member, for whom earlier messages are unread. For a backend and its staff.
     Assign(UserId),
 }
 

@@ -52,7 +52,7 @@ use self::{
 };
 use crate::{
     local_sessions::LocalSessions,
-    peers::{KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
+    peers::{LinkUnavailable, PeerId, Peers, Priority},
 };
 
 /// Where a room or user lives.
@@ -142,11 +142,6 @@ impl RemoteNodes {
             Some(peer) => Location::Remote(peer),
             None => Location::Unknown,
         }
-    }
-
-    /// Whether a peer knows the messages that were added since version 0.2.0.
-    pub(crate) fn is_updated(&self, peer: PeerId) -> bool {
-        self.peers.as_ref().is_some_and(|peers| peers.known_messages(peer) >= KNOWN_MESSAGES)
     }
 
     /// The other nodes that can be reached now.

@@ -70,6 +70,9 @@ use self::{
 /// declared dead.
 const INTERVALS: std::ops::RangeInclusive<Duration> = Duration::from_millis(20)..=Duration::from_secs(1);
 
+/// The rounds after which [`Gossip::probe`] takes silence for absence. Each round contacts one seed, of which most may have stopped.
+const PROBE_ROUNDS: u32 = 25;
+
 /// The handle of this node's gossip. Cheap to clone. When the last clone is dropped, gossip stops at once, without
 /// announcing that this node leaves.
 #[derive(Clone)]
@@ -116,6 +119,25 @@ impl Gossip {
         let end = Arc::new(shared.stop.clone().drop_guard());
         let secrets = Arc::new(secrets);
         Ok(Self { shared, view, secrets, metrics, address, interval, cluster_id, _end: end })
+    }
+
+    /// Whether any node responds through the seeds. Gossips until one does, or for [`PROBE_ROUNDS`], and then leaves.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub async fn probe(settings: GossipSettings) -> Result<bool, GossipStartError> {
+        let (me, (events, _unread)) = (settings.name.clone(), mpsc::channel(EVENTS));
+        let gossip = Self::start(settings, events)?;
+        let has_heard = || gossip.known_nodes().iter().any(|node| node.name != me);
+        for _ in 0..PROBE_ROUNDS {
+            if has_heard() {
+                break;
+            }
+            tokio::time::sleep(gossip.interval).await;
+        }
+        let has_heard = has_heard();
+        gossip.stop().await;
+        Ok(has_heard)
     }
 
     /// The bound UDP address.

@@ -6,7 +6,6 @@ use std::{
     time::Duration,
 };
 
-use actors::SecureRandom;
 use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};
 use telemetry::{LogFormat, Tracer};
@@ -19,10 +18,9 @@ use crate::{
     admin::{caller, request::AdminRequest},
     config::{self, Config, DEFAULTS},
     console::{say, warn},
-    environment::SystemRandom,
+    migration::{self, MigrationChoices},
     preflight::{self, MissingFiles},
     serve, settings, stores,
-    stores::MigrationChoices,
 };
 
 /// A thread for each core.
@@ -114,7 +112,7 @@ impl Cli {
             Command::Migrate { config, choices } => {
                 let config = load_and_warn(config.as_deref())?;
                 runtime(ONE_EACH)?
-                    .block_on(stores::migrate(&config, choices, SystemRandom.bits()))
+                    .block_on(migration::migrate(&config, choices))
                     .map_err(|error| config.redaction.error(error))
             }
             Command::Version => say(concat!("rookery ", env!("CARGO_PKG_VERSION"))),

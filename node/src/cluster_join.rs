@@ -2,11 +2,11 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use actors::{Actors, Peers};
+use actors::{Actors, Clock, Peers, SecureRandom};
 use anyhow::{Context, Result, anyhow, bail};
 use cluster::{
     Cluster, ClusterPeers, ClusterSettings, NodeName,
-    gossip::{ClusterSecret, ClusterSecrets, NodeRole},
+    gossip::{self, ClusterSecret, ClusterSecrets, Gossip, GossipSettings, NodeMetadata, NodeRole},
     link::{NodeTls, NodeTlsFiles},
 };
 use credentials::SharedSecret;
@@ -88,6 +88,41 @@ impl ClusterJoin {
     }
 }
 
+/// Whether a server of the configured cluster responds to gossip. For a command, which listens on a port of its own.
+pub(crate) async fn has_running_seed(
+    config: &config::ClusterConfig,
+    clock: Arc<dyn Clock>,
+    random: Arc<dyn SecureRandom>,
+) -> Result<bool> {
+    if !config.enabled || config.seeds.is_empty() {
+        return Ok(false);
+    }
+    let (listen, advertise) = ((config.gossip().ip(), 0).into(), (config.advertise()?, 0).into());
+    let meta = NodeMetadata {
+        protocol: gossip::PROTOCOL,
+        build: env!("CARGO_PKG_VERSION").to_owned(),
+        roles: Vec::new(),
+        link: advertise,
+        public: None,
+        socket: None,
+        zone: None,
+        messages: actors::peers::KNOWN_MESSAGES,
+    };
+    let settings = GossipSettings {
+        name: NodeName::new("rookery-migrate", clock.now() * 1_000)?,
+        listen,
+        advertise,
+        seeds: config.seeds.clone(),
+        cluster_id: config.id.clone(),
+        secrets: secrets(config)?,
+        interval: gossip::INTERVAL,
+        meta,
+        clock,
+        random,
+    };
+    Ok(Gossip::probe(settings).await?)
+}
+
 /// Claims the keyspace for this server's cluster. Returns the task that renews the claim; `None` outside a cluster.
 ///
 /// # Errors
@@ -162,9 +197,7 @@ pub(crate) async fn refusal(cluster: Option<&Cluster>) -> anyhow::Error {
     let Some(cluster) = cluster else { return std::future::pending().await };
     let outdated = cluster.outdated_node().await;
     anyhow!(
-        "the server {} of this cluster is older than 0.2.0, and version {} can't run beside it. Update all \
-         servers to 0.2.0 first, or stop all servers before you start this version. If it is the only such server, \
-         stop only that one",
+        "the server {} of this cluster is older than 0.3.0, and version {} can't run beside it. Stop that server",
         outdated.id(),
         env!("CARGO_PKG_VERSION")
     )

@@ -92,8 +92,7 @@ async fn exchange_heartbeats(node: &NodeContext, cluster: &Cluster) -> Result<He
     let own = ServerHeartbeat { node: cluster.view().me.id().to_owned(), at: node.clock.now() };
     records.change(own.key(), |_| Some(own.clone())).await?;
     let missing = cluster.missing_nodes();
-    // Version 0.2.0 writes no heartbeats.
-    if missing.is_empty() || !node.store.is_finalised().await? {
+    if missing.is_empty() {
         return Ok(Vec::new());
     }
     tracing::warn!(?missing, "this server is isolated, and waits while a missing server uses the database");
@@ -112,6 +111,15 @@ mod tests {
         let mut silence = Silence::default();
         let read = |at| if at == 0 { Vec::new() } else { vec![("b".into(), None), ("c".into(), Some(at))] };
         heartbeats_of_other.iter().position(|at| silence.observe(read(*at)).is_some())
+    }
+
+    #[test]
+    fn a_heartbeat_of_0_3_0_keeps_its_key_and_content() {
+        let mut lines = include_str!("../../store/fixtures/bf25a94f/documents.txt").lines();
+        let stored = lines.find_map(|line| line.strip_prefix("server_heartbeat ")).unwrap();
+        let heartbeat: ServerHeartbeat = serde_json::from_str(stored.splitn(3, ' ').last().unwrap()).unwrap();
+        let ((parent, id), content) = (heartbeat.key(), serde_json::to_string(&heartbeat).unwrap());
+        assert_eq!(format!("{parent:032x} {id:032x} {content}"), stored);
     }
 
     #[test]

@@ -11,7 +11,7 @@
 //! * `advice`: which server clients should use; `rebalancing`: moves clients to emptier servers;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
-//! * `cleanup`: deletes old records; `finalisation`: ends an update from the previous release;
+//! * `cleanup`: deletes old records; `migration`: updates the tables; `finalisation`: ends an update from the previous release;
 //! * `admin`: commands and HTTP endpoints for operators;
 //! * `metrics`: all metrics, for Prometheus and OpenTelemetry; `health`: what the administrators' page shows of the servers.
 
@@ -36,6 +36,7 @@ mod integrations;
 mod mail;
 mod message_search;
 mod metrics;
+mod migration;
 mod notifications;
 mod open_files;
 mod preflight;

@@ -2,23 +2,13 @@
 
 use std::{os::unix::net::UnixStream, path::PathBuf, sync::Arc, time::Duration};
 
-use actors::Clock;
 use anyhow::{Context, Result, bail, ensure};
-use clap::Args;
-use store::{
-    Store, StoreError,
-    folder::FolderLock,
-    restores,
-    scylla::{self, MigrationOptions, ScyllaStore},
-    sqlite::SqliteStore,
-    updates::require_finalised,
-};
+use store::{Store, StoreError, folder::FolderLock, scylla::ScyllaStore, sqlite::SqliteStore};
 use tokio::time::sleep;
 
 use crate::{
     config::{Config, StoreKind},
-    console::{say, warn},
-    environment::SteadyClock,
+    console::warn,
     settings,
 };
 
@@ -82,9 +72,8 @@ impl OpenStore {
     /// Fails if a server runs in the data folder, or in a cluster with this database.
     pub(crate) async fn ensure_unused(&self, config: &Config) -> Result<()> {
         let Self::Scylla(store) = self else { return Ok(()) };
-        let is_served_here = config.admin_socket().is_some_and(|socket| UnixStream::connect(socket).is_ok());
         ensure!(
-            !is_served_here && !store.is_in_use().await?,
+            !is_served_here(config) && !store.is_in_use().await?,
             "servers use {}: stop all of them first",
             describe(config)
         );
@@ -118,6 +107,11 @@ impl OpenStore {
             Self::Scylla(store) => store.clone(),
         }
     }
+}
+
+/// Whether a server runs on this machine with this configuration.
+pub(crate) fn is_served_here(config: &Config) -> bool {
+    config.admin_socket().is_some_and(|socket| UnixStream::connect(socket).is_ok())
 }
 
 /// Names the configured database in messages.
@@ -154,69 +148,4 @@ pub(crate) async fn open_or_create(config: &Config) -> Result<OpenStore> {
         ));
     }
     Ok(store)
-}
-
-/// Updates the tables to this program's version, and prints what was done.
-pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u128) -> Result<()> {
-    match config.store.kind {
-        StoreKind::Sqlite => {
-            open_or_create(config).await?;
-            say("the tables are up to date: SQLite tables are updated whenever the server opens them")
-        }
-        StoreKind::Scylla => {
-            let MigrationChoices { home_data_centre, while_running, accept_risks } = choices;
-            let chooses_home = home_data_centre.is_some() && !while_running;
-            let mut options = settings::scylla(&config.scylla)?;
-            options.migration = MigrationOptions { home_data_centre, while_running, accept_risks };
-            let mut told = Ok(());
-            let mut progress = |step: &str| {
-                if told.is_ok() {
-                    told = say(step);
-                }
-            };
-            let done = scylla::migrate(&options, nonce, &mut progress).await?;
-            told?;
-            if chooses_home {
-                announce_new_home(&ScyllaStore::open(&options).await?).await?;
-            }
-            if done.to < scylla::SCHEMA_VERSION {
-                return say(
-                    "the tables are ready for this version, and the previous release can use them until the update is finalised",
-                );
-            }
-            if done.from == done.to {
-                return say(&format!("the tables already have version {}", done.to));
-            }
-            say(&format!("updated the tables from version {} to {}", done.from, done.to))
-        }
-    }
-}
-
-/// A new home data centre may lack the last messages. This also runs when the command is repeated, which may follow an interruption.
-async fn announce_new_home(store: &ScyllaStore) -> Result<()> {
-    if store.has_changed_home() && !store.is_in_use().await? {
-        ensure_finalised(store).await?;
-        restores::begin_incarnation(store, SteadyClock::start().now()).await?;
-        say("clients will reload their rooms, and backends will be told of a gap")?;
-    }
-    Ok(())
-}
-
-/// For commands that need a finalised update while no server runs.
-pub(crate) async fn ensure_finalised(store: &dyn Store) -> Result<()> {
-    require_finalised(store, "this command").await.context("run `rookery admin --offline finalise-update`, which rules out the previous release, and repeat the command")
-}
-
-/// Decisions about an external database.
-#[derive(Debug, Args)]
-pub(crate) struct MigrationChoices {
-    /// Data centre that all servers send their database requests to. To change it, stop all servers.
-    #[arg(long, value_name = "NAME")]
-    pub(crate) home_data_centre: Option<String>,
-    /// Choose the first home data centre while servers run. Safe only if all of them use that one already.
-    #[arg(long, requires = "home_data_centre")]
-    pub(crate) while_running: bool,
-    /// Create the keyspace although the database can lose acknowledged messages.
-    #[arg(long)]
-    pub(crate) accept_risks: bool,
 }

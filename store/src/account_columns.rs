@@ -28,7 +28,7 @@ pub(crate) struct Access {
     pub(crate) protected: bool,
 }
 
-/// The columns. The last three are empty in a row that version 0.2.0 can use.
+/// The columns. The last three are empty in a row of version 0.2.0 that is not converted yet.
 #[derive(Clone, Default)]
 pub(crate) struct AccessColumns {
     pub(crate) password_hash: String,
@@ -44,7 +44,6 @@ impl Access {
         Self { password_hash: account.password_hash.clone(), kind, state, protected }
     }
 
-    /// The columns after the update is finalised.
     pub(crate) fn columns(self) -> AccessColumns {
         AccessColumns {
             disabled: self.disabled_column(),
@@ -52,18 +51,6 @@ impl Access {
             state: Some(self.state.name().to_owned()),
             protected: Some(self.protected),
             password_hash: self.password_hash,
-        }
-    }
-
-    /// The columns while servers of version 0.2.0 may use the database.
-    pub(crate) fn old_columns(self) -> AccessColumns {
-        let state = if self.state == AccountState::Active { ENABLED } else { DISABLED };
-        let mark = |is_set, mark| if is_set { [mark, state].concat() } else { String::new() };
-        let marks = mark(self.kind.is_restricted(), RESTRICTED) + &mark(self.protected, PROTECTED);
-        AccessColumns {
-            password_hash: marks + &self.password_hash,
-            disabled: self.disabled_column(),
-            ..AccessColumns::default()
         }
     }
 
@@ -79,7 +66,7 @@ impl AccessColumns {
         if let (Some(kind), Some(state), Some(protected)) = (&self.kind, &self.state, self.protected) {
             let (kind, state) = (NamedEnum::from_name(kind)?, NamedEnum::from_name(state)?);
             let access = Access { password_hash: self.password_hash.clone(), kind, state, protected };
-            // A server of version 0.2.0 that was starting during the finalisation may have disabled the account since.
+            // A server of version 0.2.0 that was starting while that version was locked out may have disabled the account since.
             if access.disabled_column() || !self.disabled {
                 return Ok(access);
             }
@@ -128,7 +115,7 @@ mod tests {
     const PERSON: UserId = UserId::from_u128(7);
 
     #[test]
-    fn the_columns_of_the_previous_release_are_read_and_written_unchanged() {
+    fn the_columns_of_0_2_0_are_read_and_converted() {
         for (user, name, hash, disabled, expected) in [
             (PERSON, "ann", "$h", false, (Member, Active, false)),
             (PERSON, "ann", "$h", true, (Member, Disabled, false)),
@@ -148,8 +135,6 @@ mod tests {
                 (expected, "$h")
             );
             assert!(access.clone().columns().decode(user, name, name).unwrap() == access, "{expected:?}");
-            let written = access.old_columns();
-            assert_eq!((&*written.password_hash, written.disabled, written.kind), (hash, disabled, None));
         }
     }
 

@@ -285,8 +285,6 @@ pub trait Accounts: Send + Sync {
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError>;
 
     /// Changes the state of an account. `false` if the account does not exist, or its state is not `from`.
-    ///
-    /// Until an update is finalised, a CQL store can't tell [`AccountState::Disabled`] from `Suspended`, `Deleted` and `Erasing`.
     async fn change_state(
         &self,
         user: UserId,

@@ -25,7 +25,7 @@ use crate::{
     pins,
     reader::room_members_for_owner,
     threads::ThreadEntry,
-    updates::{repeat_conversions, require_finalised},
+    updates::{Release, repeat_conversions, require_finalised},
 };
 
 /// Items per query.
@@ -64,7 +64,7 @@ pub trait Progress: Send {
 /// # Errors
 /// * [`StoreError::Invalid`]: the target is the source, or holds different data under the same id or name;
 /// * [`StoreError::Corrupt`]: the copy differs from the source, or the source is inconsistent;
-/// * [`StoreError::NotFinalised`]: the previous release may still use the target;
+/// * [`StoreError::NotFinalised`]: the previous release may still use the target, and might misread the source's data;
 /// * those of the stores. Call it again to resume.
 pub async fn copy(
     from: &dyn Store,
@@ -73,7 +73,9 @@ pub async fn copy(
     progress: &mut dyn Progress,
 ) -> Result<CopyReport, StoreError> {
     ensure_distinct(from, to).await?;
-    require_finalised(to, "copying into this database").await?;
+    if from.is_finalised(Release::CURRENT).await? {
+        require_finalised(to, Release::CURRENT, "copying into this database").await?;
+    }
     repeat_conversions(to).await?;
     to.set_incarnation_offset(from.incarnation_offset()).await?;
     let mut copied = CopyReport::default();

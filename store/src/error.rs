@@ -27,14 +27,20 @@ pub enum StoreError {
         /// The newest version that this program supports.
         known: u32,
     },
-    /// An older version of the program wrote this store, or it is empty.
+    /// The keyspace is empty.
     #[error("the store has schema version {found}, this program needs {known}: run `rookery migrate`")]
     OlderSchema {
-        /// The stored version; 0 if the store is empty.
+        /// The stored version.
         found: u32,
         /// The newest version that this program supports.
         known: u32,
     },
+    /// Releases that this program can't run beside may still use the keyspace.
+    #[error(
+        "releases before 0.3.0 can still use this keyspace. Stop all its servers and run `rookery migrate`, which locks these releases \
+         out. To avoid the downtime, update to 0.3.0 and finalise that update first"
+    )]
+    OutdatedKeyspace,
     /// An older version of the program has created the tables, and this one needs more of them.
     #[error("the store lacks tables or columns of this version: run `rookery migrate`")]
     MissingTables,

@@ -72,7 +72,7 @@ pub struct FeedItem {
     /// deleted, an earlier one takes its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_by: Option<UserId>,
-    /// If set, the item has no entries, so version 0.2.0 passes over it.
+    /// If set, the item has no entries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notice: Option<FeedNotice>,
 }

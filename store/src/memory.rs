@@ -41,6 +41,7 @@ use crate::{
     preferences::PreferenceValues,
     retention::RetentionPolicy,
     threads::ThreadEntry,
+    updates::Release,
 };
 
 /// Delays a request or its answer.
@@ -98,7 +99,7 @@ struct State {
     documents: BTreeMap<DocumentKey, (String, Option<Lifetime>)>,
     server_keys: HashMap<String, Vec<u8>>,
     audit: Vec<AuditRecord>,
-    is_updating: bool,
+    pending_update: Option<Release>,
     conversions: HashMap<&'static str, bool>,
     accesses: usize,
 }

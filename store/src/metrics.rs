@@ -56,6 +56,7 @@ impl From<&StoreError> for ErrorClass {
             StoreError::Corrupt(_) => Self::Corrupt,
             StoreError::NewerSchema { .. }
             | StoreError::OlderSchema { .. }
+            | StoreError::OutdatedKeyspace
             | StoreError::MissingTables
             | StoreError::NotFinalised(_)
             | StoreError::Invalid(_) => Self::Invalid,

@@ -13,7 +13,7 @@ use crate::{
     documents::{Record, Records},
     kinds::Kind,
     paging::Pager,
-    updates::{repeat_conversions, require_finalised},
+    updates::repeat_conversions,
 };
 
 /// Users that are read at once.
@@ -61,9 +61,8 @@ pub(crate) fn next_incarnation_offset(before: u64, now: Millis) -> u64 {
 /// Tells clients and backends that the logs may have lost their ends: their positions lead to `reset` and `gap`. No server may run.
 ///
 /// # Errors
-/// [`StoreError::NotFinalised`], and those of the store.
+/// Those of the store.
 pub async fn begin_incarnation(store: &dyn Store, now: Millis) -> Result<(), StoreError> {
-    require_finalised(store, "telling clients of lost messages").await?;
     store.set_incarnation_offset(next_incarnation_offset(store.incarnation_offset(), now)).await
 }
 

@@ -5,7 +5,7 @@
 //! * `data_centres`: the data centre that all requests go to; `risks`: properties of the database with which it can lose
 //!   messages;
 //! * `schema`: the tables, created by [`migrate`] and checked by [`ScyllaStore::open`]; `lease`: which cluster uses
-//!   them; `updates`: raises their version;
+//!   them; `usage`: whether any does; `updates`: raises their version;
 //! * `statements`: all prepared statements; `response`, `errors`: results;
 //! * `log`: room logs with conditional writes; `shared_reads`: equal reads share a query; `limiter`: limits concurrent
 //!   appends; `retention`: deletes old rows;
@@ -62,6 +62,7 @@ mod statements;
 mod threads;
 mod tls;
 mod updates;
+mod usage;
 
 use std::{
     sync::{
@@ -147,7 +148,7 @@ struct Core {
     data_centre: Option<String>,
     has_several_data_centres: bool,
     risks: KnownRisks,
-    /// Whether the update is known to be finalised.
+    /// Whether the update to this release is known to be finalised.
     is_finalised: AtomicBool,
 }
 
@@ -202,7 +203,7 @@ impl ScyllaStore {
     /// Connects, and checks the tables' version.
     ///
     /// # Errors
-    /// * [`StoreError::OlderSchema`] and [`StoreError::NewerSchema`]: the tables have another version;
+    /// * [`StoreError::OlderSchema`], [`StoreError::OutdatedKeyspace`] and [`StoreError::NewerSchema`]: the tables have another version;
     /// * [`StoreError::Invalid`]: conditional writes are not safe on this database or keyspace, or a TLS file is
     ///   invalid;
     /// * [`StoreError::Unavailable`]: no database node responds.
@@ -278,7 +279,9 @@ impl ScyllaStore {
 /// receives a line per step.
 ///
 /// # Errors
-/// * [`StoreError::InUse`]: another migration is running, or servers use the keyspace and its home is to change;
+/// * [`StoreError::InUse`]: another migration is running, or servers use the keyspace, and its home is to change or old releases are
+///   to be locked out;
+/// * [`StoreError::OutdatedKeyspace`]: nothing was changed, because the keyspace needs [`MigrationOptions::lock_out_old_releases`];
 /// * [`StoreError::Invalid`]: the keyspace is new, and the database can lose acknowledged writes;
 /// * [`StoreError::NewerSchema`]: a newer version of the program has migrated the tables;
 /// * those of [`ScyllaStore::open`]. A failed migration can be repeated.

@@ -1,7 +1,7 @@
 //! Pages of messages as they are now, without reading the log around or after them.
 //!
 //! An index says where each entry is shown, and which entries change each message. As the [`log_index`](crate::log_index), it is extended
-//! by its readers and may be lost. It has its own positions, because version 0.2.0 advances those of the other. It holds only sequence
+//! by its readers and may be lost. It has its own positions, because version 0.3.0 advances the two separately. It holds only sequence
 //! numbers: texts, emoji and users come from the log, so deletion, erasure and purge leave nothing in it.
 //!
 //! `window` chooses the entries of a page, `index` looks up their changes, and `items` applies them. `indexing` extends the index.

@@ -2,7 +2,8 @@
 //!
 //! Until an update is *finalised*, servers of the previous release may use the database, so nothing may be written that they would
 //! misread. Code that wants to write such data asks [`Updates::is_finalised`], or calls [`require_finalised`] if it has no
-//! alternative. Afterwards, each [`Conversion`] brings old data up to date, once for each database.
+//! alternative. It names the [`Release`] that has introduced the data, so it does not wait again during a later update. Afterwards,
+//! each [`Conversion`] brings old data up to date, once for each database.
 //!
 //! ```text
 //!   migrate ──▶ both releases run ──finalise──▶ only this release starts ──▶ conversions
@@ -11,6 +12,22 @@
 use async_trait::async_trait;
 
 use crate::{Store, StoreError};
+
+/// A release whose update ends with finalisation, the oldest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Release {
+    /// Version 0.3.0.
+    V0_3,
+    /// Version 0.4.0.
+    V0_4,
+}
+
+impl Release {
+    /// The release that this program runs beside. A store opens only if the update to that release is finalised.
+    pub const PREVIOUS: Self = Self::V0_3;
+    /// The release of this program. A feature never names it, because its meaning changes with each release.
+    pub(crate) const CURRENT: Self = Self::V0_4;
+}
 
 /// A change to the data of earlier releases. It is idempotent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +49,7 @@ pub enum Conversion {
 }
 
 impl Conversion {
-    /// All conversions.
+    /// All conversions, in the order of their releases.
     pub const ALL: &[Self] = &[
         Self::ErasedNames,
         Self::DeletedRooms,
@@ -42,6 +59,19 @@ impl Conversion {
         Self::ReportedFiles,
         Self::AccountStates,
     ];
+
+    /// The release whose finalisation it waits for.
+    pub const fn release(self) -> Release {
+        match self {
+            Self::ErasedNames
+            | Self::DeletedRooms
+            | Self::BotList
+            | Self::KeyChecks
+            | Self::ErasedTraces
+            | Self::ReportedFiles
+            | Self::AccountStates => Release::V0_3,
+        }
+    }
 
     /// The name in the database. It is a stored format.
     pub const fn name(self) -> &'static str {
@@ -60,11 +90,11 @@ impl Conversion {
 /// How far the database has been updated.
 #[async_trait]
 pub trait Updates: Send + Sync {
-    /// Whether the previous release can no longer use the database. Each call reads the database until that is so, and none afterwards.
-    async fn is_finalised(&self) -> Result<bool, StoreError>;
+    /// Whether the releases before this one can no longer use the database. Each call reads the database until that is so, and none
+    /// afterwards.
+    async fn is_finalised(&self, release: Release) -> Result<bool, StoreError>;
 
-    /// Stores the [`incarnation_offset`](crate::RoomLog::incarnation_offset) for stores that are opened from now on. The previous release
-    /// ignores it.
+    /// Stores the [`incarnation_offset`](crate::RoomLog::incarnation_offset) for stores that are opened from now on.
     async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError>;
 
     /// Whether a conversion has finished.
@@ -74,12 +104,16 @@ pub trait Updates: Send + Sync {
     async fn set_converted(&self, conversion: Conversion, is_done: bool) -> Result<(), StoreError>;
 }
 
-/// Refuses an `action`, such as "archiving a room", until the update is finalised.
+/// Refuses an `action`, such as "copying into this database", until the update to `release` is finalised.
 ///
 /// # Errors
 /// [`StoreError::NotFinalised`], which clients get as `conflict`, and those of the store.
-pub async fn require_finalised(store: &dyn Store, action: &'static str) -> Result<(), StoreError> {
-    store.is_finalised().await?.then_some(()).ok_or(StoreError::NotFinalised(action))
+pub async fn require_finalised(
+    store: &dyn Store,
+    release: Release,
+    action: &'static str,
+) -> Result<(), StoreError> {
+    store.is_finalised(release).await?.then_some(()).ok_or(StoreError::NotFinalised(action))
 }
 
 /// Has all conversions run again, for a database that gets its data from a copy or a snapshot.
@@ -88,4 +122,21 @@ pub(crate) async fn repeat_conversions(store: &dyn Store) -> Result<(), StoreErr
         store.set_converted(*conversion, false).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_current_release_is_the_version_of_this_program() {
+        let (major, minor) = (env!("CARGO_PKG_VERSION_MAJOR"), env!("CARGO_PKG_VERSION_MINOR"));
+        assert_eq!(format!("{:?}", Release::CURRENT), format!("V{major}_{minor}"));
+        assert_eq!(Release::PREVIOUS as u8 + 1, Release::CURRENT as u8);
+    }
+
+    #[test]
+    fn conversions_are_in_the_order_of_their_releases() {
+        assert!(Conversion::ALL.is_sorted_by_key(|conversion| conversion.release()));
+    }
 }

@@ -307,6 +307,7 @@ mod scylla {
 async fn scylla_statements_all_pass_the_rules_of_scylladb() {
     scylla::run_remaining().await;
     lease::a_lease_is_kept_from_other_clusters().await;
+    updates::old_releases_are_locked_out_only_while_no_server_runs().await;
     updates::only_finalisation_raises_the_schema_version().await;
     let database = rookery_test_cassandra::Scylla::shared();
     assert_eq!(database.refusals(), [""; 0]);

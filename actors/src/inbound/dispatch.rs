@@ -41,9 +41,6 @@ impl Inbound {
             }
 
             // From the owner of a room.
-            PeerMessage::Latest { call, entries, firsts } => {
-                self.rooms.latest_received(peer, call, &entries, firsts, false);
-            }
             PeerMessage::FullLatest { call, entries, firsts, has_previews } => {
                 self.rooms.latest_received(peer, call, &entries, firsts, has_previews);
             }
@@ -131,7 +128,7 @@ impl Inbound {
                 users.registered(user.0, session.0, refusal.map(Refusal::from));
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
-            PeerMessage::Heads { .. } => {}
+            PeerMessage::Heads { .. } | PeerMessage::Latest { .. } => {}
             PeerMessage::CountedHeads { heads } => users.unread.heads_received(heads, &[]),
             PeerMessage::HeadsWithEntries { heads, entries } => users.unread.heads_received(heads, &entries),
             PeerMessage::Deletions { head, messages, is_incomplete } => {

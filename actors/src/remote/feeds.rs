@@ -24,17 +24,6 @@ const WATCHED_FOR: Duration = Duration::from_secs(60);
 /// For each backend, a number that rises when its feed may have changed.
 pub type FeedVersions = BTreeMap<BackendId, u64>;
 
-/// Which server writes a backend's journal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum JournalPlace {
-    /// This one, as the home of the backend's system user.
-    Here,
-    /// Another one, or none for now.
-    Elsewhere,
-    /// Each server writes for its own rooms, because some run version 0.2.0.
-    WithRooms,
-}
-
 #[derive(Default)]
 pub(crate) struct FeedExchange {
     versions: watch::Sender<FeedVersions>,
@@ -57,14 +46,10 @@ impl FeedExchange {
 }
 
 impl RemoteNodes {
-    fn has_earlier_release(&self) -> bool {
-        !self.others().iter().all(|peer| self.is_updated(*peer))
-    }
-
     /// `false` unless another server writes this backend's journal, and its link has taken the message.
     fn send_to_journal(&self, backend: BackendId, message: &PeerMessage<'_>) -> bool {
         let Location::Remote(home) = self.home_location(backend.system_user()) else { return false };
-        !self.has_earlier_release() && self.send(home, message).is_ok()
+        self.send(home, message).is_ok()
     }
 
     /// See [`Servers::report_to_journal`].
@@ -85,13 +70,10 @@ impl RemoteNodes {
 }
 
 impl Servers {
-    /// Which server writes this backend's journal. While placement changes, it may be none or two.
-    pub fn journal_place(&self, backend: BackendId) -> JournalPlace {
-        match self.0.home_location(backend.system_user()) {
-            _ if self.0.has_earlier_release() => JournalPlace::WithRooms,
-            Location::Local => JournalPlace::Here,
-            Location::Remote(_) | Location::Unknown => JournalPlace::Elsewhere,
-        }
+    /// Whether this server writes a backend's journal, as the home of the backend's system user. While placement changes, no server may do
+    /// so, or two.
+    pub fn writes_journal(&self, backend: BackendId) -> bool {
+        matches!(self.0.home_location(backend.system_user()), Location::Local)
     }
 
     /// Tells the server that writes the journal that a room has changed. `false` if that is this server, or can't be reached.
@@ -122,7 +104,7 @@ impl Servers {
     pub fn feed_changed(&self, backend: BackendId) {
         self.0.feeds.outdate(backend);
         let changed = PeerMessage::FeedChanged { backend: backend.0 };
-        if self.journal_place(backend) != JournalPlace::Here {
+        if !self.writes_journal(backend) {
             return self.tell_others(&changed);
         }
         let Some(watchers) = self.0.feeds.watchers.get(&backend) else { return };

@@ -36,9 +36,9 @@ pub(crate) enum RoomRequest {
     DeleteReported { deletion: NewEntry, reported_at: Millis },
     /// Add an entry for the room's backend.
     PostForBackend(NewEntry),
-    /// About a streamed message; only after finalisation.
+    /// About a streamed message.
     Streamed(StreamedRequest),
-    /// Add imported entries; only after finalisation.
+    /// Add imported entries.
     Import(ImportBatch),
 }
 

@@ -100,7 +100,7 @@ pub(crate) enum PeerMessage<'a> {
     RenewRegistrations { sockets: Vec<WireRegistration> },
     /// To a user's home: the status that the user has chosen on a session.
     SetStatus { user: User, session: Socket, status: PresenceStatus },
-    /// To a user's home, and from there to the user's other nodes: the user has read everything up to `seq`.
+    /// From a user's home to the user's other nodes: the user has read everything up to `seq`.
     Read { user: User, room: Room, seq: Seq, from_home: bool },
     /// From a user's home: whether a session may stay.
     Registered { user: User, session: Socket, refusal: Option<WireRefusal> },
@@ -146,7 +146,7 @@ pub(crate) enum PeerMessage<'a> {
     Overviews { call: u64, answer: &'a [u8] },
     /// To the owner: a [`crate::messages::LatestRequest`].
     RequestLatest { call: u64, room: Room, after: Seq, upto: Seq, users: Vec<User> },
-    /// From the owner: the [`crate::messages::LatestEntries`]. Empty if the room has no actor.
+    /// No longer sent. It keeps the following variants in their positions.
     Latest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>> },
 
     /// To all nodes: the settings of the server, or its administrators, have changed.
@@ -159,9 +159,7 @@ pub(crate) enum PeerMessage<'a> {
     FeedChanged { backend: u16 },
     /// To all nodes: a key of this backend is revoked.
     KeyRevoked { backend: u16 },
-
-    // Version 0.2.0 does not know the following ones.
-    /// As `Latest`, with all fields.
+    /// From the owner: the [`crate::messages::LatestEntries`]. Empty if the room has no actor.
     FullLatest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>>, has_previews: bool },
     /// As `CountedHeads`, with the new entries of the rooms that the receiver follows.
     HeadsWithEntries { heads: Vec<WireHead>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
@@ -173,11 +171,11 @@ pub(crate) enum PeerMessage<'a> {
     FeedRoomChanged { room: Room },
     /// To that node: send `FeedChanged` for each page of the next minute.
     WatchFeed { backend: u16 },
-    /// From the owner, only after finalisation: a [`crate::streamed::StreamedUpdate`] in JSON, which follows the entry `head`.
+    /// From the owner: a [`crate::streamed::StreamedUpdate`] in JSON, which follows the entry `head`.
     Streamed { room: Room, epoch: u64, head: Seq, update: &'a [u8] },
-    /// To all nodes, only after finalisation: this user has switched read receipts on.
+    /// To all nodes: this user has switched read receipts on.
     ReceiptConsent { user: User },
-    /// To the nodes of the user `to`, only after finalisation: `user` has read everything up to `seq`.
+    /// To the nodes of the user `to`: `user` has read everything up to `seq`.
     ReadReceipt { to: User, room: Room, user: User, seq: Seq },
 }
 

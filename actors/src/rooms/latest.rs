@@ -45,18 +45,13 @@ impl Rooms {
 
     /// Answers another node, in a task that has a deadline.
     pub(crate) fn latest_requested(&self, peer: PeerId, call: u64, request: LatestRequest) {
-        if self.context.remote.is_updated(peer) {
-            self.context.unread.followers.add(request.room, peer);
-        }
+        self.context.unread.followers.add(request.room, peer);
         let rooms = self.clone();
         tokio::spawn(async move {
             let LatestEntries { entries, firsts, has_previews } =
                 rooms.latest_here(request).await.unwrap_or_default();
             let entries = entries.iter().map(WireEntry::new).collect();
-            let answer = match rooms.context.remote.is_updated(peer) {
-                true => PeerMessage::FullLatest { call, entries, firsts, has_previews },
-                false => PeerMessage::Latest { call, entries, firsts },
-            };
+            let answer = PeerMessage::FullLatest { call, entries, firsts, has_previews };
             rooms.context.remote.send_best_effort(peer, &answer);
         });
     }

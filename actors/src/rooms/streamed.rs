@@ -10,7 +10,7 @@ use crate::{
 };
 
 impl Rooms {
-    /// Passes a request to the room. The update has to be finalised: version 0.2.0 would not respond.
+    /// Passes a request to the room.
     ///
     /// # Errors
     /// The room's refusal.

@@ -92,7 +92,7 @@ impl Users {
         Ok(all.contains(&user).then(|| all.into_iter().filter(|other| *other != user).collect()))
     }
 
-    /// Tells all nodes that a [`ReceiptConsent`] was stored. Only after finalisation.
+    /// Tells all nodes that a [`ReceiptConsent`] was stored.
     pub fn consented_to_receipts(&self, user: UserId) {
         self.receipts.note_consent(user);
         self.remote.broadcast(Priority::Required, &PeerMessage::ReceiptConsent { user: RawId(user) });

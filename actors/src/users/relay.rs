@@ -22,13 +22,13 @@ impl Users {
         let is_settled = |home: &PeerId| peers.last_home(key).is_none_or(|last| last == *home);
         match peers.home(key).filter(is_settled) {
             Some(home) if home == peers.me() => self.map.relay(user, message.encode().into(), None),
-            Some(home) if self.remote.is_updated(home) => {
+            Some(home) => {
                 self.remote.send_best_effort(
                     home,
                     &PeerMessage::ForUser { user: RawId(user), message: &message.encode() },
                 );
             }
-            Some(_) | None => self.remote.broadcast(Priority::BestEffort, message),
+            None => self.remote.broadcast(Priority::BestEffort, message),
         }
     }
 
@@ -44,10 +44,9 @@ impl Users {
         for mark in marks {
             match self.remote.home_location(mark.user) {
                 Location::Local => self.relay_read(mark, None),
-                Location::Remote(home) if self.remote.is_updated(home) => {
+                Location::Remote(home) => {
                     by_home.entry(home).or_default().push((RawId(mark.user), RawId(mark.room), mark.seq));
                 }
-                Location::Remote(home) => self.remote.send_best_effort(home, &read_message(mark, false)),
                 Location::Unknown => {}
             }
         }
@@ -64,11 +63,8 @@ impl Users {
         self.unread.mark_read(marks);
     }
 
-    fn relay_read(&self, mark: &ReadMark, from: Option<PeerId>) {
-        self.map.relay(mark.user, read_message(mark, true).encode().into(), from);
+    fn relay_read(&self, &ReadMark { user, room, seq }: &ReadMark, from: Option<PeerId>) {
+        let read = PeerMessage::Read { user: RawId(user), room: RawId(room), seq, from_home: true };
+        self.map.relay(user, read.encode().into(), from);
     }
-}
-
-fn read_message(&ReadMark { user, room, seq }: &ReadMark, from_home: bool) -> PeerMessage<'static> {
-    PeerMessage::Read { user: RawId(user), room: RawId(room), seq, from_home }
 }

@@ -359,7 +359,7 @@ impl Attempt<'_> {
     }
 }
 
-/// Whether a start is refused because an update is not finalised, or because a server of version 0.2.0 lacks the route. If the
+/// Whether a start is refused because the update to 0.3.0 is not finalised, or because a server of version 0.2.0 lacks the route. If the
 /// room is missing instead, the ordinary message is refused, too.
 fn is_unsupported(error: &Error) -> bool {
     let refusal = error.downcast_ref::<Refusal>();

@@ -27,10 +27,7 @@ mod timers;
 use std::{
     convert::Infallible,
     ops::Range,
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicUsize},
     time::Duration,
 };
 
@@ -82,8 +79,8 @@ pub struct JobQueue {
     timers: Mutex<Timers>,
     /// Wakes the runner when a timer was set.
     changed: Notify,
-    /// Whether the update is finalised. Until then, conversions get no timer.
-    may_convert: AtomicBool,
+    /// How many of all conversions, from the first, wait for no finalisation. The others get no timer.
+    started_conversions: AtomicUsize,
     /// Attempts on this server that have succeeded.
     pub succeeded: Counter,
     /// Attempts on this server that have failed.
@@ -92,8 +89,8 @@ pub struct JobQueue {
 
 impl JobQueue {
     pub(crate) fn new(store: Arc<dyn Store>, clock: Arc<dyn Clock>, random: Arc<dyn SecureRandom>) -> Self {
-        let (timers, changed, may_convert, succeeded, failed) = Default::default();
-        Self { store, clock, random, timers, changed, may_convert, succeeded, failed }
+        let (timers, changed, started_conversions, succeeded, failed) = Default::default();
+        Self { store, clock, random, timers, changed, started_conversions, succeeded, failed }
     }
 
     /// The number of jobs that this server knows to be overdue, or to wait for another attempt.
@@ -223,9 +220,7 @@ impl JobQueue {
     /// Stores a job under a free key. Each occupied key doubles the range for the next attempt.
     async fn insert_new(&self, job: Job, delay: Duration) -> Result<StoredJob, StoreError> {
         let new = self.new_job(RecordId::from_u128(self.random.bits()), job, delay);
-        // Version 0.2.0 looks for a job under its id.
-        let attempts = if self.store.is_finalised().await? { KEY_ATTEMPTS } else { 0 };
-        for attempt in 0..attempts {
+        for attempt in 0..KEY_ATTEMPTS {
             let key = SHARED_KEYS.start
                 + self.random.bits() as u64 % ((SHARED_KEYS.end - SHARED_KEYS.start) << attempt);
             let stored = StoredJob { shared_key: Some(key), ..new };
@@ -272,8 +267,8 @@ impl JobQueue {
     }
 
     fn set_timer_after(&self, stored: StoredJob, wait: Duration) {
-        if stored.job != Job::Unknown && (stored.job.conversion().is_none() || self.may_convert.load(Relaxed))
-        {
+        let waits = stored.job.conversion().is_some_and(|one| self.waiting_conversions().contains(&one));
+        if stored.job != Job::Unknown && !waits {
             self.timers().set(stored, Instant::now() + wait);
             self.changed.notify_one();
         }

@@ -18,7 +18,7 @@ use protocol::{
     timeline::{TimelinePage, TimelineQuery},
 };
 use serde::Serialize;
-use store::{backends::BackendId, members::RoomRecord, updates::require_finalised};
+use store::{backends::BackendId, members::RoomRecord};
 use telemetry::TraceContext;
 
 use crate::{
@@ -70,7 +70,6 @@ impl Operations {
         DeferredRoom(room): DeferredRoom,
         change: PermissionChange,
     ) -> Result<RoomRecord, Error> {
-        require_finalised(&*self.store, "changing the permissions of a room").await?;
         self.change_room(caller, room, RoomCommand::SetPermissions(change)).await
     }
 

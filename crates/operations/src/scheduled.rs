@@ -15,7 +15,7 @@ use protocol::{
     markup::is_blank,
 };
 use serde::{Deserialize, Serialize};
-use store::{documents::Record, integrations::RecordId, kinds::Kind, updates::require_finalised};
+use store::{documents::Record, integrations::RecordId, kinds::Kind};
 
 use crate::{
     Error, Operations, SignedIn,
@@ -110,7 +110,6 @@ impl Operations {
     /// `invalid`, `too_many`, `encrypted`, the refusals of a user who may not send or read now, and `conflict` if the id is in use.
     pub async fn schedule(&self, caller: SignedIn, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
         let user = caller.user;
-        require_finalised(&*self.store, "scheduling a message or a reminder").await?;
         if self.records::<Scheduled>().get(key_of(user, id)).await?.is_none() {
             if plan.at <= self.clock.now() {
                 return Err(Error::field("at", "must be in the future, in milliseconds since 1970"));

@@ -19,7 +19,6 @@ use store::{
     documents::Record,
     readable::Readable,
     streamed::{UnfinishedMessage, streamed_id},
-    updates::require_finalised,
 };
 use telemetry::TraceContext;
 
@@ -28,8 +27,6 @@ use crate::{
     error::{Error, may_succeed_later},
     jobs::Job,
 };
-
-const ACTION: &str = "streaming a message";
 
 /// A message to start.
 #[derive(Debug)]
@@ -70,9 +67,8 @@ impl Operations {
     /// Starts a message, or takes it over from a silent writer. The caller has checked the author's account.
     ///
     /// # Errors
-    /// The room's refusals for the author, and `conflict` until the update is finalised.
+    /// The room's refusals for the author.
     pub async fn start_stream(&self, new: NewStream) -> Result<StreamState, Error> {
-        require_finalised(&*self.store, ACTION).await?;
         let NewStream { room, access, .. } = new;
         match self.write(room, access, None).await? {
             StreamedReply::Ended(None) => self.create_stream(new).await?,
@@ -92,7 +88,6 @@ impl Operations {
         access: WriteAccess,
         addition: Addition,
     ) -> Result<StreamState, Error> {
-        require_finalised(&*self.store, ACTION).await?;
         let reply = self.write(room, access, Some(addition)).await?;
         let state = state_of(&reply)?;
         if let StreamedReply::Open { author_to_check, checkpoint, .. } = reply {
@@ -111,7 +106,6 @@ impl Operations {
     /// # Errors
     /// `forbidden` unless `by` has asked for the message, has written it, or administers the room.
     pub async fn stop_stream(&self, room: RoomId, id: StreamedId, by: UserId) -> Result<(), Error> {
-        require_finalised(&*self.store, ACTION).await?;
         self.ask_and_settle(room, id, StreamedRequest::Stop(id, by)).await.map(drop)
     }
 

@@ -1,9 +1,9 @@
-//! What version 0.2.0 would ignore or misread waits until the update is finalised.
+//! A feature waits only for the finalisation of the release that has introduced it.
 
 use std::sync::Arc;
 
 use serde_json::json;
-use store::memory::MemoryStore;
+use store::{memory::MemoryStore, updates::Release};
 
 use crate::support::{
     fakes::START,
@@ -11,37 +11,32 @@ use crate::support::{
 };
 
 #[tokio::test]
-async fn new_rules_of_rooms_and_backends_wait() {
+async fn the_features_of_0_3_0_work_during_the_next_update() {
     let store = Arc::new(MemoryStore::default());
     let server = server_on(store.clone(), lenient().0, lenient().1).await;
     let (shop, boss) = (server.backend("shop").await, server.administrator("boss").await);
     let room = server.create_room(&boss, json!({ "name": "News", "visibility": "public" })).await;
     shop.room("item", &["42"]).await;
-    for is_finalised in [false, true] {
-        store.set_finalised(is_finalised);
-        for (request, body) in [
-            ("PUT backend/message-hook", json!({ "url": "http://127.0.0.1:1" })),
-            ("PUT backend/settings", json!({ "read_receipts": true })),
-            ("PUT backend/rooms/item/members/43", json!({ "unread": true })),
-            ("PUT backend/rooms/item/messages/1", json!({ "text": "Away", "from": 42, "mark_read": false })),
-            (&format!("PUT admin/backends/shop/staff/{}", boss.id), json!({})),
-            ("PATCH me/preferences", json!({ "values": { "read-receipts": true } })),
-            (
-                &format!("PUT me/scheduled/{room}"),
-                json!({ "type": "reminder", "room": room, "at": START + 1 }),
-            ),
-            (&format!("PATCH rooms/{room}/permissions"), json!({ "post": "admins" })),
-            (&format!("PUT rooms/{room}/archive"), json!({})),
-        ] {
-            let (method, path) = request.split_once(' ').unwrap();
-            let token = if path.starts_with("backend") { &shop.key } else { &boss.token };
-            let answer = server
-                .request(method.parse().unwrap(), &format!("/v1/{path}"))
-                .token(token)
-                .json(body)
-                .send()
-                .await;
-            assert_eq!(answer.code(), if is_finalised { "" } else { "conflict" }, "{request}");
-        }
+    store.set_pending_update(Some(Release::V0_4));
+    for (request, body) in [
+        ("PUT backend/message-hook", json!({ "url": "http://127.0.0.1:1" })),
+        ("PUT backend/settings", json!({ "read_receipts": true })),
+        ("PUT backend/rooms/item/members/43", json!({ "unread": true })),
+        ("PUT backend/rooms/item/messages/1", json!({ "text": "Away", "from": 42, "mark_read": false })),
+        (&format!("PUT admin/backends/shop/staff/{}", boss.id), json!({})),
+        ("PATCH me/preferences", json!({ "values": { "read-receipts": true } })),
+        (&format!("PUT me/scheduled/{room}"), json!({ "type": "reminder", "room": room, "at": START + 1 })),
+        (&format!("PATCH rooms/{room}/permissions"), json!({ "post": "admins" })),
+        (&format!("PUT rooms/{room}/archive"), json!({})),
+    ] {
+        let (method, path) = request.split_once(' ').unwrap();
+        let token = if path.starts_with("backend") { &shop.key } else { &boss.token };
+        let answer = server
+            .request(method.parse().unwrap(), &format!("/v1/{path}"))
+            .token(token)
+            .json(body)
+            .send()
+            .await;
+        assert_eq!(answer.code(), "", "{request}");
     }
 }

@@ -362,9 +362,9 @@ async fn the_bots_of_a_user_share_their_limits_and_can_not_write_for_each_other(
 }
 
 #[tokio::test]
-async fn a_start_is_refused_in_ephemeral_rooms_for_hidden_questions_and_before_finalisation() {
-    let (store, (auth, settings)) = (Arc::new(MemoryStore::new()), lenient());
-    let server = server_on(store.clone(), auth, settings).await;
+async fn a_start_is_refused_in_ephemeral_rooms_and_for_hidden_questions() {
+    let (auth, settings) = lenient();
+    let server = server_on(Arc::new(MemoryStore::new()), auth, settings).await;
     let (ann, room) = server.ann_and_room().await;
     let live = server
         .create_room(&ann, json!({ "name": "Live", "visibility": "public", "durability": "ephemeral" }))
@@ -375,6 +375,4 @@ async fn a_start_is_refused_in_ephemeral_rooms_for_hidden_questions_and_before_f
     let hidden = server.send_message(&ann, room, "Before the bot").await;
     let writer = Writer::of_bot(&server, &ann, "late", room).await;
     writer.try_start(json!({ "question": hidden })).await.refused("not_found");
-    store.set_finalised(false);
-    writer.try_start(json!({})).await.refused("conflict");
 }

@@ -109,7 +109,6 @@ pub(super) async fn expire_sessions(config: &Config, replaced: &Replaced) -> Res
     let opened = replaced.open(config).await?;
     offline::run(config, true, async |service| {
         service.node.opened.ensure_unused(config).await?;
-        stores::ensure_finalised(&*service.store).await?;
         if let Some(opened) = &opened {
             ensure_distinct(&*opened.store(), &*service.store).await?;
         }

@@ -24,7 +24,7 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
         panic!("expected one block")
     };
     // Readers use the name of their release's copy, too.
-    let rollback = rollback.replace("schema-7", "schema-4");
+    let rollback = rollback.replace("schema-9", "schema-4");
     let restored: Value = serde_json::from_str(&paste(&server.data(), &rollback)).unwrap();
     assert_eq!(restored["missing_files"], 0);
     server.run();

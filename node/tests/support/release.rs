@@ -12,9 +12,10 @@ pub(crate) struct Release {
 
 impl Release {
     /// The one that this build runs beside.
-    pub(crate) const PREVIOUS: Self = Self { commit: "1d93bf12", copy_before_update: "rookery.schema-7.db" };
+    pub(crate) const PREVIOUS: Self = Self { commit: "bf25a94f", copy_before_update: "rookery.schema-9.db" };
     /// Those of which this build only opens the data.
-    pub(crate) const OLDER: [Self; 3] = [
+    pub(crate) const OLDER: [Self; 4] = [
+        Self { commit: "1d93bf12", copy_before_update: "rookery.schema-7.db" },
         Self { commit: "8844b0a6", copy_before_update: "rookery.schema-7.db" },
         Self { commit: "a36f68c", copy_before_update: "rookery.schema-4.db" },
         Self { commit: "d61934f", copy_before_update: "rookery.schema-2.db" },

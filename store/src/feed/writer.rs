@@ -29,8 +29,6 @@ const CONCURRENT: usize = 32;
 /// Drop it if an append fails: the journal may have a page that it does not know of. All methods fail when the store does.
 pub struct JournalWriter<'a> {
     journal: Journal<'a>,
-    /// Whether servers of version 0.2.0 may append, too. They rely on the stored positions.
-    is_shared: bool,
     next: u64,
     end_due: Option<Instant>,
     /// [`FeedRoom::upto`] and [`FeedRoom::checked`] of the rooms in `unstored`.
@@ -49,9 +47,9 @@ struct Unstored {
 impl<'a> JournalWriter<'a> {
     /// Continues where the last writer has stopped.
     pub async fn open(journal: Journal<'a>) -> Result<Self, StoreError> {
-        let (is_shared, next) = (!journal.store.is_finalised().await?, journal.end().await?.page);
+        let next = journal.end().await?.page;
         let (positions, unstored) = Default::default();
-        let mut writer = Self { journal, is_shared, next, end_due: None, positions, unstored };
+        let mut writer = Self { journal, next, end_due: None, positions, unstored };
         let last = journal.pages().get(page_key(journal.backend, next.saturating_sub(1))).await?;
         let mut from = last.and_then(|page| page.replay_from).filter(|from| *from < next);
         while let Some(number) = from {
@@ -60,11 +58,6 @@ impl<'a> JournalWriter<'a> {
             from = pages.last().map(|page| page.number + 1).filter(|from| *from < next);
         }
         Ok(writer)
-    }
-
-    /// Whether it has to be [closed](Self::close) after each append, because the update from version 0.2.0 is not finalised.
-    pub const fn is_shared(&self) -> bool {
-        self.is_shared
     }
 
     /// How far a room is in the journal; `None` if it is no room of a backend.
@@ -87,13 +80,8 @@ impl<'a> JournalWriter<'a> {
                 at: now,
                 items: items.to_vec(),
                 incarnation: NonZeroU64::new(self.journal.store.incarnation_offset()),
-                replay_from: (!self.is_shared)
-                    .then(|| self.unstored.front().map_or(self.next, |oldest| oldest.page)),
-                checked: if parts.peek().is_none() && !self.is_shared {
-                    checked.to_vec()
-                } else {
-                    Vec::new()
-                },
+                replay_from: Some(self.unstored.front().map_or(self.next, |oldest| oldest.page)),
+                checked: if parts.peek().is_none() { checked.to_vec() } else { Vec::new() },
             };
             while !self.journal.pages().create(&page).await? {
                 // Any server adds notices, which change no position.

@@ -5,19 +5,22 @@ use std::sync::atomic::Ordering::Relaxed;
 use async_trait::async_trait;
 
 use super::MemoryStore;
-use crate::{StoreError, Updates, updates::Conversion};
+use crate::{
+    StoreError, Updates,
+    updates::{Conversion, Release},
+};
 
 impl MemoryStore {
-    /// Begins or finalises an update. A new store is finalised.
-    pub fn set_finalised(&self, is_finalised: bool) {
-        self.state().is_updating = !is_finalised;
+    /// Begins the update to a release, or finalises the update with `None`. A new store is finalised.
+    pub fn set_pending_update(&self, to: Option<Release>) {
+        self.state().pending_update = to;
     }
 }
 
 #[async_trait]
 impl Updates for MemoryStore {
-    async fn is_finalised(&self) -> Result<bool, StoreError> {
-        Ok(!self.state().is_updating)
+    async fn is_finalised(&self, release: Release) -> Result<bool, StoreError> {
+        Ok(self.state().pending_update.is_none_or(|pending| release < pending))
     }
 
     async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError> {

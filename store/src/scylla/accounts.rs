@@ -188,10 +188,6 @@ impl Core {
 }
 
 impl ScyllaStore {
-    async fn access_columns(&self, access: Access) -> Result<AccessColumns, StoreError> {
-        Ok(if self.is_finalised().await? { access.columns() } else { access.old_columns() })
-    }
-
     /// `false` if the account does not exist, or `change` returns `None`.
     async fn change_access(
         &self,
@@ -203,7 +199,7 @@ impl ScyllaStore {
             let found: Option<Account> = core.first(&core.statements.account, (id,)).await?;
             let Some(Account { record, access: old, is_ready: true }) = found else { return Ok(false) };
             let Some(changed) = change(Access::of(&record)) else { return Ok(false) };
-            let new = self.access_columns(changed).await?;
+            let new = changed.columns();
             let values = (
                 new.password_hash,
                 new.disabled,
@@ -229,8 +225,7 @@ impl ScyllaStore {
 impl Accounts for ScyllaStore {
     async fn create_user(&self, user: &UserRecord) -> Result<NewUser, StoreError> {
         let id = user.user.to_bytes();
-        let AccessColumns { password_hash, disabled, kind, state, protected } =
-            self.access_columns(Access::of(user)).await?;
+        let AccessColumns { password_hash, disabled, kind, state, protected } = Access::of(user).columns();
         let values = (
             id,
             &user.name,
@@ -394,7 +389,7 @@ impl Accounts for ScyllaStore {
         self.core.erase_preferences(user).await?;
         self.core.drop_display_name(&found, &[]).await?;
         self.core.upsert(&self.core.statements.drop_status_text, (user.to_bytes(),)).await?;
-        let state = self.is_finalised().await?.then_some(AccountState::Erased.name());
+        let state = AccountState::Erased.name();
         self.core.cas(&self.core.statements.erase_profile, (ERASED_NAME, state, user.to_bytes())).await
     }
 

@@ -141,7 +141,7 @@ impl SerializeRow for AppendValues<'_> {
 }
 
 /// The bit in the column `slow_mode_s` with which version 0.2.0 marks an archived room.
-pub(super) const ARCHIVED_BIT: i64 = 1 << 30;
+const ARCHIVED_BIT: i64 = 1 << 30;
 
 #[derive(DeserializeRow)]
 pub(super) struct RoomRow {

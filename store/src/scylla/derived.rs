@@ -3,7 +3,7 @@
 
 use std::{
     collections::{HashMap, hash_map::Entry},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -16,7 +16,7 @@ use tokio::{sync::Notify, time::timeout};
 
 use super::{
     Core, batch,
-    codec::{ARCHIVED_BIT, int, member_values},
+    codec::{int, member_values},
     rooms::{OPENINGS_BUCKET, directory_slot, index_slot},
     write_each,
 };
@@ -263,8 +263,6 @@ impl Core {
         );
         self.upsert(&self.statements.put_directory, directory).await?;
         self.put_topic(record).await?;
-        let is_finalised = self.is_finalised.load(Ordering::Relaxed);
-        let old_mark = if record.archived && !is_finalised { ARCHIVED_BIT } else { 0 };
         // The driver takes tuples of at most 16 values.
         let values: &[&(dyn SerializeValue + Sync)] = &[
             &id,
@@ -273,7 +271,7 @@ impl Core {
             &record.history.name(),
             &record.name,
             &record.topic,
-            &(i64::from(record.slow_mode_s) | old_mark),
+            &i64::from(record.slow_mode_s),
             &int(record.created_at),
             &record.created_by.to_bytes(),
             &int(record.joined),
@@ -281,7 +279,7 @@ impl Core {
             &int(record.applied_seq),
             &record.avatar.map(FileId::to_bytes),
             &record.encryption_column(),
-            &(record.archived && is_finalised),
+            &record.archived,
             &record.permissions_column(),
             &int(record.applied_seq),
         ];

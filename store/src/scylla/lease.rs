@@ -7,12 +7,11 @@
 //! A server whose mark has an alias keeps the lease under the mark that it finds there, so that servers that know
 //! only that mark can still start. It writes the alias into a second row, for servers that know only that.
 
-use std::time::Duration;
-
 use super::{
-    LEASE_DURATION, LEASE_SLOT, ScyllaStore, errors, response, schema::VERSION, updates::UpdateDecision,
+    LEASE_DURATION, LEASE_SLOT, ScyllaStore, errors, response, schema::VERSION, session::Profiles,
+    updates::UpdateDecision, usage,
 };
-use crate::{StoreError, Updates};
+use crate::{StoreError, Updates, updates::Release};
 
 /// The row of the alias.
 const ALIAS_SLOT: i32 = 2;
@@ -72,36 +71,24 @@ impl ScyllaStore {
         Ok(is_acquired)
     }
 
-    /// Whether servers of a cluster run. They renew the lease after a third of its duration, so this waits until either that has happened,
-    /// or half of the duration is over.
+    /// Whether servers of a cluster run. Takes up to half of [`LEASE_DURATION`].
     ///
     /// # Errors
     /// Those of the database.
     pub async fn is_in_use(&self) -> Result<bool, StoreError> {
-        let mut first_seen = None;
-        loop {
-            let lease: Option<(Option<i64>, Option<i32>)> =
-                self.core.first(&self.core.statements.lease_seconds, (LEASE_SLOT,)).await?;
-            let Some((written, _)) = lease.filter(|(_, left)| *left > Some(seconds() / 2)) else {
-                return Ok(false);
-            };
-            if *first_seen.get_or_insert(written) != written {
-                return Ok(true);
-            }
-            tokio::time::sleep(Duration::from_secs(1)).await;
-        }
+        let core = &self.core;
+        let profiles = Profiles::new(&core.options, core.data_centre.as_deref());
+        usage::is_in_use(&core.session(), &profiles, &core.options.keyspace).await
     }
 
-    /// Notes in a pending update that a server of an earlier release has renewed the lease last. Version 0.2.0 writes the holder alone.
+    /// Notes in a pending update that a server of the previous release has renewed the lease last.
     async fn count_old_renewal(&self) -> Result<(), StoreError> {
-        if self.is_finalised().await? {
+        if self.is_finalised(Release::CURRENT).await? {
             return Ok(());
         }
-        let lease: Option<(Option<i64>, Option<i64>, Option<i32>)> =
-            self.core.first(&self.core.statements.lease_written, (LEASE_SLOT,)).await?;
-        if lease.is_some_and(|(holder_at, version_at, version)| {
-            holder_at != version_at || version < Some(VERSION.cast_signed())
-        }) {
+        let lease: Option<(Option<i32>,)> =
+            self.core.first(&self.core.statements.lease_version, (LEASE_SLOT,)).await?;
+        if lease.is_some_and(|(version,)| version < Some(VERSION.cast_signed())) {
             let counted = self.change_update(|update| {
                 update.old_renewals += 1;
                 UpdateDecision::Wait

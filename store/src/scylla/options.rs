@@ -88,6 +88,9 @@ pub struct MigrationOptions {
     pub while_running: bool,
     /// Creates the keyspace although the database can lose acknowledged messages.
     pub accept_risks: bool,
+    /// Locks the releases before the previous one out of a keyspace that they can still use. That can't be undone. The migration looks
+    /// for the lease of a cluster; the caller has looked for servers that hold none.
+    pub lock_out_old_releases: bool,
 }
 
 impl Default for ScyllaOptions {

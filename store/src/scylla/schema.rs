@@ -1,7 +1,10 @@
 //! The tables. Only `rookery migrate` changes them; servers check that they are complete.
 //!
 //! A migration adds tables and columns, which the previous release ignores, and counts these additions in a row of their own. It leaves
-//! the schema version, which only the finalisation of the update raises. A release refuses a higher version than its own.
+//! the schema version, which the finalisation of the update raises. A release refuses a higher version than its own.
+//!
+//! Servers open a keyspace only if it has at least the version of the previous release. A migration raises a lower version to that one
+//! while no server runs, which locks the older releases out.
 
 use std::time::Duration;
 
@@ -19,14 +22,25 @@ use super::{
     names::display_name_slot,
     options::Replication,
     session::{Profiles, has_keyspace, has_table, read_first, uses_tablets},
+    usage::is_in_use,
 };
-use crate::{StoreError, backoff::Backoff, search::display_name_keys};
+use crate::{StoreError, backoff::Backoff, search::display_name_keys, updates::Release};
 
 /// The tables of the first release. They must never change.
 const FIRST_TABLES: &str = include_str!("schema/1.cql");
 
 /// The schema version of a new keyspace, and of one whose update to this release is finalised.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = version_of(Release::CURRENT);
+/// The lowest schema version that servers accept.
+const MIN_VERSION: u32 = version_of(Release::PREVIOUS);
+
+/// The schema version once the update to this release is finalised. The releases before 0.3.0 all have version 1.
+const fn version_of(release: Release) -> u32 {
+    match release {
+        Release::V0_3 => 2,
+        Release::V0_4 => 3,
+    }
+}
 
 /// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
 /// of accounts, by which people are found; 3 to 14: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
@@ -90,6 +104,7 @@ impl Schema<'_> {
         let version = match self.version(VERSION_SLOT).await? {
             found if found > known => return Err(StoreError::NewerSchema { found, known }),
             found @ 0 => return Err(StoreError::OlderSchema { found, known }),
+            found if found < MIN_VERSION => return Err(StoreError::OutdatedKeyspace),
             found => found,
         };
         if self.version(ADDITIONS_SLOT).await? < ADDITIONS {
@@ -122,13 +137,17 @@ impl Schema<'_> {
         if from > VERSION {
             return Err(StoreError::NewerSchema { found: from, known: VERSION });
         }
+        let is_outdated = (1..MIN_VERSION).contains(&from);
+        if is_outdated {
+            self.check_lock_out().await?;
+        }
         if let Some(warning) = self.check_version().await? {
             progress(&format!("warning: {warning}"));
         }
         self.check_risks(placement, from == 0, progress).await?;
         let home = placement.next_home(self.options, from == 0)?;
-        let report = MigrationReport { from, to: if from == 0 { VERSION } else { from } };
-        if from > 0 && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
+        let report = MigrationReport { from, to: if from == 0 { VERSION } else { from.max(MIN_VERSION) } };
+        if from == report.to && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
             return Ok(report);
         }
         // Even with `IF NOT EXISTS`, the statement needs the right to create keyspaces.
@@ -151,11 +170,44 @@ impl Schema<'_> {
             if let Some(home) = home {
                 self.change_home(placement, &home, from == 0, progress).await?;
             }
-            self.steps(nonce, progress).await
+            self.steps(nonce, progress).await?;
+            if is_outdated {
+                self.lock_out(from, progress).await?;
+            }
+            Ok(())
         };
         let done = done.await;
         self.unlock(nonce).await?;
         done.map(|()| report)
+    }
+
+    /// Checks that the releases before the previous one may be locked out now.
+    async fn check_lock_out(&self) -> Result<(), StoreError> {
+        if !self.options.migration.lock_out_old_releases {
+            return Err(StoreError::OutdatedKeyspace);
+        }
+        let keyspace = &self.options.keyspace;
+        if repeat(|| is_in_use(self.session, self.profiles, keyspace)).await? {
+            return Err(StoreError::InUse(format!(
+                "servers renew their lease on keyspace {keyspace}, and {}",
+                StoreError::OutdatedKeyspace
+            )));
+        }
+        Ok(())
+    }
+
+    /// Finalises the update to the previous release, whose tables exist by now. What was recorded about that update goes with it.
+    async fn lock_out(&self, from: u32, progress: &mut (dyn FnMut(&str) + Send)) -> Result<(), StoreError> {
+        // A server may have started while the tables were added.
+        self.check_lock_out().await?;
+        let keyspace = &self.options.keyspace;
+        self.cas(&format!(
+            "UPDATE {keyspace}.schema_version SET version = {MIN_VERSION}, pending_update = null \
+             WHERE slot = {VERSION_SLOT} IF version = {from}"
+        ))
+        .await?;
+        progress("releases before 0.3.0 can no longer start with this keyspace");
+        Ok(())
     }
 
     /// Refuses to create a keyspace on a database that can lose acknowledged writes, unless the operator accepts that.

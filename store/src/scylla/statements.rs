@@ -71,8 +71,7 @@ async fn prepare(
 statements! {
     // Which cluster uses the keyspace.
     lease_holder: Serial = "SELECT holder FROM {ks}.schema_lock WHERE slot = ?";
-    lease_written: Read = "SELECT writetime(holder), writetime(version), version FROM {ks}.schema_lock WHERE slot = ?";
-    lease_seconds: Read = "SELECT writetime(holder), ttl(holder) FROM {ks}.schema_lock WHERE slot = ?";
+    lease_version: Read = "SELECT version FROM {ks}.schema_lock WHERE slot = ?";
     renew_lease: Conditional = "UPDATE {ks}.schema_lock USING TTL ? SET holder = ?, version = ? WHERE slot = ? IF holder = ?";
     create_lease: Conditional =
         "INSERT INTO {ks}.schema_lock (slot, holder, version) VALUES (?, ?, ?) IF NOT EXISTS USING TTL ?";

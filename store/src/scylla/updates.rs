@@ -6,7 +6,11 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::{ScyllaStore, codec::int, errors, schema::VERSION};
-use crate::{StoreError, Updates, backoff::Backoff, updates::Conversion};
+use crate::{
+    StoreError, Updates,
+    backoff::Backoff,
+    updates::{Conversion, Release},
+};
 
 /// How often a change is repeated after that of another server came first.
 const TRIES: u32 = 12;
@@ -102,8 +106,10 @@ impl ScyllaStore {
 
 #[async_trait]
 impl Updates for ScyllaStore {
-    async fn is_finalised(&self) -> Result<bool, StoreError> {
-        Ok(self.change_update(|_| UpdateDecision::Wait).await? == UpdateOutcome::FinalisedBefore)
+    async fn is_finalised(&self, release: Release) -> Result<bool, StoreError> {
+        // The store would not have opened before the update to an earlier release was finalised.
+        Ok(release < Release::CURRENT
+            || self.change_update(|_| UpdateDecision::Wait).await? == UpdateOutcome::FinalisedBefore)
     }
 
     async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError> {

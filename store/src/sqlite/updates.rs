@@ -3,12 +3,15 @@
 use async_trait::async_trait;
 
 use super::{SqliteStore, codec::int};
-use crate::{StoreError, Updates, updates::Conversion};
+use crate::{
+    StoreError, Updates,
+    updates::{Conversion, Release},
+};
 
 #[async_trait]
 impl Updates for SqliteStore {
-    /// Opening the database has raised its schema version.
-    async fn is_finalised(&self) -> Result<bool, StoreError> {
+    /// Opening the database has raised its schema version: each release has a version of its own.
+    async fn is_finalised(&self, _: Release) -> Result<bool, StoreError> {
         Ok(true)
     }
 

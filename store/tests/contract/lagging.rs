@@ -27,7 +27,7 @@ use rookery_store::{
     preferences::{PreferenceChanges, PreferenceValues},
     retention::RetentionPolicy,
     threads::{FollowedThread, ThreadEntry},
-    updates::Conversion,
+    updates::{Conversion, Release},
 };
 
 /// Hides deletions after `upto`.
@@ -171,7 +171,7 @@ pass_on! { Inventory:
 
 pass_on! { Updates:
     fn set_incarnation_offset(offset: u64) -> ();
-    fn is_finalised() -> bool;
+    fn is_finalised(release: Release) -> bool;
     fn is_converted(conversion: Conversion) -> bool;
     fn set_converted(conversion: Conversion, is_done: bool) -> ();
 }

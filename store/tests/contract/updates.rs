@@ -9,8 +9,14 @@ use rookery_store::{
     copy::{Progress, copy},
     memory::MemoryStore,
     restores,
-    scylla::{MigrationReport, PendingUpdate, ScyllaStore, UpdateDecision, UpdateOutcome, migrate},
-    updates::Conversion::{BotList, ErasedNames},
+    scylla::{
+        MigrationOptions, MigrationReport, PendingUpdate, ScyllaOptions, ScyllaStore, UpdateDecision,
+        UpdateOutcome, migrate,
+    },
+    updates::{
+        Conversion::{BotList, ErasedNames},
+        Release::{V0_3, V0_4},
+    },
 };
 
 use crate::support::keyspaces::{Keyspace, session};
@@ -34,24 +40,67 @@ pub(super) async fn copied_and_restored_data_gets_the_conversions_that_it_lacks(
     assert_eq!(converted().await, [false, false]);
 }
 
+async fn set_version(options: &ScyllaOptions, version: u32) {
+    let set = format!(
+        "UPDATE {}.schema_version SET version = {version} WHERE slot = 0 IF EXISTS",
+        options.keyspace
+    );
+    session(options).await.query_unpaged(set, ()).await.unwrap();
+}
+
+pub(super) async fn old_releases_are_locked_out_only_while_no_server_runs() {
+    let keyspace = Keyspace::take().await;
+    let options = keyspace.options();
+    let migration = MigrationOptions { lock_out_old_releases: true, ..MigrationOptions::default() };
+    let locking = ScyllaOptions { migration, ..options.clone() };
+    let (server, session) = (ScyllaStore::open(options).await.unwrap(), session(options).await);
+    let run = async |statement: &str| {
+        session.query_unpaged(statement.replace("{}", &options.keyspace), ()).await.unwrap()
+    };
+    // An update from 0.2.0 that a vanished server blocks.
+    set_version(options, 1).await;
+    run(r#"UPDATE {}.schema_version SET pending_update =
+        '{"is_held":true,"old_servers":{"a":{"generation":1,"has_stopped":false}},"old_renewals":0}' WHERE slot = 0 IF EXISTS"#)
+    .await;
+    assert_eq!(migrate(options, 1, &mut |_| {}).await, Err(StoreError::OutdatedKeyspace));
+
+    let renew = async || assert_eq!(server.acquire_lease(1, None).await, Ok(true));
+    renew().await;
+    let refused = tokio::select! {
+        refused = async { migrate(&locking, 1, &mut |_| {}).await } => refused,
+        never = async { loop { renew().await } } => never,
+    };
+    assert!(matches!(refused, Err(StoreError::InUse(_))), "{refused:?}");
+    assert_eq!(ScyllaStore::open(options).await.err(), Some(StoreError::OutdatedKeyspace));
+
+    run("DELETE FROM {}.schema_lock WHERE slot = 1 IF EXISTS").await;
+    assert_eq!(migrate(&locking, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 2 }));
+    let store = ScyllaStore::open(options).await.unwrap();
+    let next_update = store.change_update(|_| UpdateDecision::Wait).await;
+    assert_eq!(next_update, Ok(UpdateOutcome::Pending(PendingUpdate::default())));
+    store.change_update(|_| UpdateDecision::Finalise).await.unwrap();
+}
+
 pub(super) async fn only_finalisation_raises_the_schema_version() {
     let keyspace = Keyspace::take().await;
     let (options, open) = (keyspace.options(), async || ScyllaStore::open(keyspace.options()).await.unwrap());
-    assert_eq!(open().await.is_finalised().await, Ok(true), "a new keyspace");
-    let age = format!("UPDATE {}.schema_version SET version = 1 WHERE slot = 0 IF EXISTS", options.keyspace);
-    session(options).await.query_unpaged(age, ()).await.unwrap();
-    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 1 }));
+    assert_eq!(open().await.is_finalised(V0_4).await, Ok(true), "a new keyspace");
+    set_version(options, 2).await;
+    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 2, to: 2 }));
 
     let (one, other) = (open().await, open().await);
+    let reads = one.stats().reads;
+    assert_eq!((one.is_finalised(V0_3).await, one.stats().reads), (Ok(true), reads));
+    assert_eq!(one.is_finalised(V0_4).await, Ok(false));
     let held = PendingUpdate { is_held: true, old_renewals: 1, ..PendingUpdate::default() };
     let hold = |update: &mut PendingUpdate| {
         update.is_held = true;
         UpdateDecision::Wait
     };
     one.change_update(hold).await.unwrap();
-    // Only the renewal in the manner of 0.2.0 counts.
+    // Only the renewal in the manner of 0.3.0 counts.
     let renew = format!(
-        "UPDATE {}.schema_lock USING TTL 60 SET holder = 0x{:032x} WHERE slot = 1 IF EXISTS",
+        "UPDATE {}.schema_lock USING TTL 60 SET holder = 0x{:032x}, version = 2 WHERE slot = 1 IF EXISTS",
         options.keyspace, 1
     );
     assert_eq!(one.acquire_lease(1, None).await, Ok(true));
@@ -68,6 +117,6 @@ pub(super) async fn only_finalisation_raises_the_schema_version() {
     assert_eq!(one.change_update(|_| UpdateDecision::Finalise).await, Ok(UpdateOutcome::FinalisedNow));
     assert_eq!(other.change_update(hold).await, Ok(UpdateOutcome::FinalisedBefore), "it is too late to hold");
     let reads = other.stats().reads;
-    assert_eq!((other.is_finalised().await, other.stats().reads), (Ok(true), reads));
-    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 2, to: 2 }));
+    assert_eq!((other.is_finalised(V0_4).await, other.stats().reads), (Ok(true), reads));
+    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 3, to: 3 }));
 }

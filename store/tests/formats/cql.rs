@@ -8,7 +8,7 @@ use std::{
 
 use rookery_store::{
     Accounts,
-    scylla::{MigrationReport, Replication, ScyllaOptions, ScyllaStore, migrate},
+    scylla::{MigrationOptions, Replication, ScyllaOptions, ScyllaStore, migrate},
 };
 use scylla::{
     client::session::Session,
@@ -196,7 +196,9 @@ async fn assert_written_alike(release: Release, session: &Session, released: &Sc
 }
 
 async fn migrated(options: &ScyllaOptions) -> ScyllaStore {
-    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 1 }));
+    let migration = MigrationOptions { lock_out_old_releases: true, ..MigrationOptions::default() };
+    let done = migrate(&ScyllaOptions { migration, ..options.clone() }, 1, &mut |_| {}).await;
+    assert_eq!(done.map(|report| report.to), Ok(2), "the version of a finalised 0.3.0");
     ScyllaStore::open(options).await.unwrap()
 }
 
@@ -236,4 +238,9 @@ async fn rows_with_9_additions_are_read_and_written_as_in_their_release() {
 #[tokio::test]
 async fn rows_with_12_additions_are_read_and_written_as_in_their_release() {
     assert_read_and_written_alike(Release::R8844b0a6).await;
+}
+
+#[tokio::test]
+async fn rows_with_14_additions_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::Bf25a94f).await;
 }

@@ -111,7 +111,7 @@ pub async fn run(plan: Plan) -> Result<Report> {
     let Plan { seed, schedule, faults, size, has_backend, folder, cluster: options, left_out } = plan;
     let mut random = Random(seed);
     let mut schedule = Schedule::draw(&faults, usize::from(options.servers), schedule, &mut random);
-    // Answers are streamed only after the update is finalised, and the last release runs only before that.
+    // The last release runs only before the update is finalised.
     let finalise_after = has_backend.then(|| schedule.begin_with(Fault::Versions));
     say(&format!("seed {seed}\n{schedule}"));
     left_out.iter().for_each(|missing| say(&format!("left out: {missing}")));

@@ -83,8 +83,8 @@ fn a_node_from_before_the_previous_release_is_reported_once_and_is_no_member() {
             ..observed(text, 9, state)
         }
     };
-    // What the releases before 0.2.0 announce.
-    for messages in [0, 4, 11] {
+    // What the releases before 0.3.0 announce.
+    for messages in [0, 4, 11, 13] {
         let mut node = Node::new();
         node.heartbeats("a.1 b.1 c.1");
         let mut observe = |other| {

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use actors::{ChangedRooms, JournalPlace};
+use actors::ChangedRooms;
 use protocol::RoomId;
 use store::{
     StoreError,
@@ -27,7 +27,7 @@ const SECOND_SCAN: Duration = Duration::from_secs(2 * 60);
 const SCAN_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The backends that this server has scanned since it writes their journals, each with the time of its next scan.
-type Schedule = BTreeMap<BackendId, (JournalPlace, Instant)>;
+type Schedule = BTreeMap<BackendId, Instant>;
 
 /// Never returns.
 pub(super) async fn run(writers: &Writers<'_>, grown: &ChangedRooms, overflow: &Notify) {
@@ -36,9 +36,7 @@ pub(super) async fn run(writers: &Writers<'_>, grown: &ChangedRooms, overflow: &
     let mut losses = *changes.borrow_and_update();
     loop {
         let next = match scan_due(writers, grown, &mut schedule).await {
-            Ok(()) => {
-                schedule.values().map(|(_, due)| *due).fold(Instant::now() + SCAN_INTERVAL, Instant::min)
-            }
+            Ok(()) => schedule.values().copied().fold(Instant::now() + SCAN_INTERVAL, Instant::min),
             Err(error) => {
                 tracing::warn!(%error, "the feeds of backends wait for the database");
                 sleep(OWN_PAUSE).await;
@@ -48,7 +46,9 @@ pub(super) async fn run(writers: &Writers<'_>, grown: &ChangedRooms, overflow: &
         tokio::select! {
             Ok(()) = changes.changed() => {
                 let before = std::mem::replace(&mut losses, *changes.borrow_and_update());
-                schedule.retain(|_, (place, _)| losses == before && *place == JournalPlace::Here);
+                if losses != before {
+                    schedule.clear();
+                }
             }
             () = overflow.notified() => schedule.clear(),
             () = sleep_until(next) => {}
@@ -62,37 +62,30 @@ async fn scan_due(
     schedule: &mut Schedule,
 ) -> Result<(), StoreError> {
     let servers = writers.parts.rooms.servers();
-    schedule.retain(|backend, (place, _)| servers.journal_place(*backend) == *place);
+    schedule.retain(|backend, _| servers.writes_journal(*backend));
     for Backend { id, .. } in Records::new(&*writers.parts.store).list_all(0).await? {
-        let place = servers.journal_place(id);
         let pause = match schedule.get(&id) {
-            _ if place == JournalPlace::Elsewhere => continue,
+            _ if !servers.writes_journal(id) => continue,
             None => SECOND_SCAN,
-            Some((_, due)) if *due <= Instant::now() => SCAN_INTERVAL,
+            Some(due) if *due <= Instant::now() => SCAN_INTERVAL,
             Some(_) => continue,
         };
         // Its webhook may be this server's now.
         servers.feed_changed(id);
-        scan(writers, id, place, grown).await?;
-        schedule.insert(id, (place, Instant::now() + pause));
+        scan(writers, id, grown).await?;
+        schedule.insert(id, Instant::now() + pause);
     }
     Ok(())
 }
 
-async fn scan(
-    writers: &Writers<'_>,
-    backend: BackendId,
-    place: JournalPlace,
-    grown: &ChangedRooms,
-) -> Result<(), StoreError> {
-    let (store, all_rooms) = (&*writers.parts.store, &writers.parts.rooms);
+async fn scan(writers: &Writers<'_>, backend: BackendId, grown: &ChangedRooms) -> Result<(), StoreError> {
+    let store = &*writers.parts.store;
     for slot in 0..SLOTS {
         let mut next = Some(backend.first_room().as_u128());
         while let Some(first) = next {
             let mut rooms = Records::<FeedRoom>::new(store).list_from(slot, first).await?;
             rooms.retain(|feed| BackendId::of_room(feed.room) == Some(backend));
             next = rooms.get(MAX_DOCUMENTS - 1).map(|last| last.room.as_u128() + 1);
-            rooms.retain(|feed| place == JournalPlace::Here || all_rooms.is_local(feed.room));
             for rooms in rooms.chunks(BATCH) {
                 let ids: Vec<RoomId> = rooms.iter().map(|feed| feed.room).collect();
                 let heads = store.heads(&ids).await?;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
-use actors::JournalPlace;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, Seq};
 use store::{
@@ -46,7 +45,7 @@ impl<'a> Writers<'a> {
     }
 
     pub(super) fn is_elsewhere(&self, backend: BackendId) -> bool {
-        self.parts.rooms.servers().journal_place(backend) == JournalPlace::Elsewhere
+        !self.parts.rooms.servers().writes_journal(backend)
     }
 
     /// How far these rooms are in the journal.
@@ -83,12 +82,8 @@ impl<'a> Writers<'a> {
         if !items.is_empty() {
             self.parts.rooms.servers().feed_changed(backend);
         }
-        if writer.is_shared() {
-            writer.close().await?;
-        } else {
-            open.insert(backend, writer);
-            self.used.notify_one();
-        }
+        open.insert(backend, writer);
+        self.used.notify_one();
         Ok(true)
     }
 

@@ -9,7 +9,6 @@ use store::{
     documents::Record,
     kinds::Kind,
     members::{InviteRecord, MAX_INVITES},
-    updates::require_finalised,
 };
 
 use crate::{
@@ -212,9 +211,6 @@ impl Operations {
         let email = wish.email.map(|email| rules.email(&email, self.mailer.as_ref()));
         rules.require(!wish.guest || !wish.rooms.is_empty(), "rooms", "a guest needs at least one room");
         rules.finish()?;
-        if wish.guest {
-            require_finalised(&*self.store, "inviting guests").await?;
-        }
         let max_uses = if email.is_some() { Some(1) } else { wish.max_uses };
         Ok(InviteWish {
             max_uses,

@@ -8,7 +8,6 @@ use store::{
     accounts::{AccountState, UserRecord},
     integrations::{HookState, RecordId},
     strangers::rooms_ever_of,
-    updates::require_finalised,
 };
 
 use crate::{
@@ -41,7 +40,6 @@ impl Operations {
 
     /// Suspends an account if it is active. `reason` is for the activity log.
     pub(crate) async fn suspend(&self, by: Principal, user: UserId, reason: &str) -> Result<(), Error> {
-        require_finalised(&*self.store, "suspending an account").await?;
         let audit = self.audit(by.action(Action::AccountSuspended, user).with_detail(reason));
         self.change_state_and(user, &[AccountState::Active], AccountState::Suspended, audit).await.map(drop)
     }

@@ -42,7 +42,7 @@ pub struct Evidence {
     keys: BTreeMap<Seq, MessageKey>,
 }
 
-/// The keys of the reported versions of a message that have files. Version 0.2.0 knows only these, and opens the log with them.
+/// The keys of the reported versions of a message that have files. Reports of version 0.2.0 have only these.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ReportedKeys {
     room: RoomId,

@@ -12,7 +12,6 @@ use store::{
     integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
     kinds::SLOTS,
     paging::Pager,
-    updates::require_finalised,
 };
 
 use super::rooms::CONCURRENT;
@@ -133,7 +132,6 @@ impl Operations {
         is_exempt: bool,
     ) -> Result<(), Error> {
         self.require_administrator(by).await?;
-        require_finalised(&*self.store, "exempting an integration").await?;
         let found = self.find_integration(id.as_u128()).await?.ok_or_else(no_such_integration)?;
         let issued = found
             .issued()

@@ -15,7 +15,6 @@ use store::{
     members::{MemberRecord, MemberState, RoomRecord, revoke_invites_of},
     paging::{Pager, visible_page},
     retention::RetentionPolicy,
-    updates::require_finalised,
 };
 
 use super::accounts::require_active;
@@ -112,7 +111,6 @@ impl Operations {
         self.require_administrator(by).await?;
         self.named_room(room).await?;
         self.existing_user(user).await?;
-        require_finalised(&*self.store, "removing a member as an administrator of the server").await?;
         self.rooms.administer(room, by.author(), AdminCommand::Remove(user)).await?;
         revoke_invites_of(&*self.store, room, user, self.clock.now()).await?;
         self.try_audit(by.action(Action::MemberKicked, user).with_detail(room)).await
@@ -161,10 +159,10 @@ impl Operations {
         self.require_administrator(by).await?;
         self.named_room(room).await?;
         let lock = ArchiveLock { room };
-        if !archived {
-            self.records::<ArchiveLock>().delete(lock.key()).await?;
-        } else if self.store.is_finalised().await? {
+        if archived {
             self.records().create(&lock).await?;
+        } else {
+            self.records::<ArchiveLock>().delete(lock.key()).await?;
         }
         self.rooms.administer(room, by.author(), AdminCommand::SetArchived(archived)).await?;
         self.try_audit(by.action(if archived { Action::RoomArchived } else { Action::RoomUnarchived }, room))

@@ -1,7 +1,6 @@
 //! Changes the settings of the server.
 
 use protocol::{ErrorCode, FileId, Millis, RoomId, limits};
-use store::updates::require_finalised;
 
 use crate::{
     audit::Action,
@@ -68,9 +67,6 @@ impl Operations {
         let mut change = self.checked_change(change)?;
         if let Some(rooms) = change.default_rooms.take() {
             change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
-        }
-        if change.require_sso == Some(true) {
-            require_finalised(&*self.store, "requiring single sign-on").await?;
         }
         let mut changed = Vec::new();
         self.change_administration(|document| {

@@ -21,7 +21,7 @@ use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::UserId;
 use serde::Serialize;
-use store::{backends::Backend, updates::require_finalised};
+use store::backends::Backend;
 use tokio::sync::watch;
 
 use self::people::People;
@@ -139,7 +139,6 @@ impl Operations {
         files: &FileAccess,
         progress: watch::Sender<ImportProgress>,
     ) -> Result<(Vec<Note>, ImportTotals), Error> {
-        require_finalised(&*self.store, "an import").await?;
         let files = reachable(files)?;
         self.on_own_thread(async move |operations, stop| {
             let goes_on = || {

@@ -5,7 +5,6 @@ use protocol::{RoomId, UserId, entry::Role};
 use store::{
     backends::{Backend, ExternalId},
     members::MemberState,
-    updates::require_finalised,
 };
 
 use super::{BackendCaller, users::erased};
@@ -76,9 +75,6 @@ impl Operations {
         user: UserId,
         unread: bool,
     ) -> Result<(), Error> {
-        if unread {
-            require_finalised(&*self.store, "adding a member with unread messages").await?;
-        }
         let command = if unread { AdminCommand::Assign(user) } else { AdminCommand::Add(user) };
         Ok(self.rooms.administer(room, by, command).await.map(drop)?)
     }

@@ -19,7 +19,6 @@ use store::{
     bots::ANSWER_PREFIX,
     files::FileRecord,
     readable::Readable,
-    updates::require_finalised,
 };
 use telemetry::TraceContext;
 
@@ -130,7 +129,6 @@ impl Operations {
             fields.insert("mentions".to_owned(), json!(Mentions { users, room: false }));
         }
         if message.from.is_some() && !message.mark_read {
-            require_finalised(&*self.store, "sending without marking as read").await?;
             fields.insert(MARK_READ.to_owned(), false.into());
         }
         if message.from.is_some() && id.starts_with(ANSWER_PREFIX) {

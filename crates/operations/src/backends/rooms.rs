@@ -97,7 +97,7 @@ impl Operations {
             (name.filter(|name| *name != record.name), topic.filter(|topic| *topic != record.topic));
         if name.is_some() || topic.is_some() || (has_new_data && !record.archived) {
             record = self.announce_change(room, system, name, topic).await?;
-        } else if has_new_data && self.store.is_finalised().await? {
+        } else if has_new_data {
             record = self.rooms.administer(room, system, AdminCommand::Announce).await?;
         }
         for member in &change.members {

@@ -1,9 +1,6 @@
 //! What a backend sets for all its rooms.
 
-use store::{
-    backends::{Backend, MessageHook},
-    updates::require_finalised,
-};
+use store::backends::{Backend, MessageHook};
 
 use super::BackendCaller;
 use crate::{Error, Operations, audit::Action};
@@ -26,9 +23,6 @@ impl Operations {
 
     /// Switches read receipts on or off.
     pub async fn set_read_receipts(&self, caller: &BackendCaller, are_on: bool) -> Result<(), Error> {
-        if are_on {
-            require_finalised(&*self.store, "switching read receipts on").await?;
-        }
         let set = |backend: &mut Backend| {
             backend.read_receipts = are_on;
             Ok(())
@@ -44,7 +38,6 @@ impl Operations {
         caller: &BackendCaller,
         change: impl Fn(Option<&MessageHook>) -> Option<MessageHook> + Send + Sync,
     ) -> Result<Option<MessageHook>, Error> {
-        require_finalised(&*self.store, "changing a message hook").await?;
         let set = |backend: &mut Backend| {
             let new = change(backend.message_hook.as_ref());
             Ok((std::mem::replace(&mut backend.message_hook, new.clone()), new))

@@ -11,7 +11,6 @@ use store::{
     members::revoke_invites_of,
     paging::joined_rooms,
     staff::Staff,
-    updates::require_finalised,
 };
 
 use crate::{
@@ -44,7 +43,6 @@ impl Operations {
         let backend = self.administered_backend(by, name).await?;
         self.person(user).await?;
         refuse_backend_user(user)?;
-        require_finalised(&*self.store, "removing staff").await?;
         let remove = |stored: Option<Staff>| {
             let mut staff = stored?;
             staff.backends.remove(&backend).then_some(staff)
@@ -191,7 +189,6 @@ impl Operations {
 
     async fn administered_backend(&self, by: Principal, name: &str) -> Result<BackendId, Error> {
         self.require_administrator(by).await?;
-        require_finalised(&*self.store, "changing the staff of a backend").await?;
         let backend = self.auth.backend_named(name).await?;
         Ok(backend.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such backend"))?.id)
     }

@@ -48,7 +48,6 @@ impl Operations {
 
     async fn schedule_clean_up(&self, room: RoomId, delay: Duration) -> Result<(), Error> {
         self.store.put_file_checks(&[room.as_u128()], self.clock.now() + delay.as_millis() as Millis).await?;
-        // A job of its own, because a server of version 0.2.0 may run the other one.
         self.jobs.enqueue(Job::PurgeRoom { room }, delay).await?;
         Ok(self.jobs.enqueue(Job::CleanUpRoom { room }, delay).await?)
     }

@@ -12,7 +12,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::{DeviceId, FileId, Millis, UserId};
 
 use super::{
-    grants::{Basis, Grant, Recipient},
+    grants::{Basis, Grant},
     transfers::part_of,
 };
 
@@ -51,7 +51,7 @@ pub struct Target {
     pub user: u32,
     /// When the address ends.
     pub expires_at: Millis,
-    /// `None` in an address from before the update from version 0.2.0 was finalised.
+    /// `None` in an address of version 0.2.0 or earlier.
     pub grant: Option<Grant>,
 }
 
@@ -66,17 +66,15 @@ impl Addresses {
     }
 
     /// The path of a file for somebody who may read it now, and when it ends.
-    pub fn path(&self, file: FileId, size: Size, name: &str, to: Recipient, now: Millis) -> (String, Millis) {
+    pub fn path(&self, file: FileId, size: Size, name: &str, to: Grant, now: Millis) -> (String, Millis) {
         let end = now / PERIOD + 2;
         let mut token = vec![size as u8];
         token.extend(file.to_bytes());
         token.extend(part_of(to.user).to_be_bytes());
         token.extend(u32::try_from(end).unwrap_or(u32::MAX).to_be_bytes());
-        if let Some(Grant { user, device, basis }) = to.grant {
-            token.extend(user.to_bytes());
-            token.extend(device.to_bytes());
-            token.push(basis as u8);
-        }
+        token.extend(to.user.to_bytes());
+        token.extend(to.device.to_bytes());
+        token.push(to.basis as u8);
         let signature = self.sign(&token);
         token.extend(signature);
         let name = &name[..name.floor_char_boundary(NAME_BYTES)];
@@ -129,12 +127,11 @@ mod tests {
     use super::*;
 
     const FILE: FileId = FileId::from_u128(7 << 100);
-    const ADA: Recipient = recipient(9 << 96);
+    const ADA: Grant = grant(9 << 96);
     const NOW: Millis = 1_800_000_000_000;
 
-    const fn recipient(id: u128) -> Recipient {
-        let (user, device) = (UserId::from_u128(id), DeviceId::from_u128(3));
-        Recipient { user, grant: Some(Grant { user, device, basis: Basis::Report }) }
+    const fn grant(id: u128) -> Grant {
+        Grant { user: UserId::from_u128(id), device: DeviceId::from_u128(3), basis: Basis::Report }
     }
 
     fn token(path: &str) -> &str {
@@ -147,7 +144,7 @@ mod tests {
         let (path, expires_at) = addresses.path(FILE, Size::Preview, "plän 1/2.pdf", ADA, NOW);
         assert!(path.ends_with("/pl%C3%A4n%201%2F2.pdf"), "{path}");
         assert!((NOW + PERIOD..=NOW + 2 * PERIOD).contains(&expires_at));
-        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at, grant: ADA.grant };
+        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at, grant: Some(ADA) };
         assert_eq!(addresses.target(token(&path), expires_at - 1), Some(target));
         assert_eq!(addresses.target(token(&path), expires_at), None);
     }
@@ -163,20 +160,26 @@ mod tests {
             path(FILE, Size::Original, ADA, begin + PERIOD),
             path(FILE, Size::Thumbnail, ADA, begin),
             path(FileId::from_u128(1), Size::Original, ADA, begin),
-            path(FILE, Size::Original, recipient(1), begin),
+            path(FILE, Size::Original, grant(1), begin),
         ] {
             assert_ne!(other, first);
         }
     }
 
+    #[test]
+    fn an_address_of_release_a36f68c_leads_to_its_file() {
+        let addresses = Addresses::new([1; 32]);
+        let paths = include_str!("../../fixtures/file-addresses.txt").lines();
+        let targets = paths.map(|path| addresses.target(token(path), NOW).unwrap());
+        assert!(targets.map(|target| (target.file, target.size)).eq(Size::ALL.map(|size| (FILE, size))));
+    }
+
     /// During an update, one server makes an address and a server of another version gets the request.
     #[test]
-    fn an_address_is_the_same_as_in_release_a36f68c() {
+    fn an_address_is_the_same_as_in_0_3_0() {
         let addresses = Addresses::new([1; 32]);
-        let paths =
-            Size::ALL.map(|size| addresses.path(FILE, size, "a", Recipient { grant: None, ..ADA }, NOW).0);
-        assert!(paths.iter().all(|path| addresses.target(token(path), NOW).is_some()));
-        assert!(include_str!("../../fixtures/file-addresses.txt").lines().eq(&paths), "{paths:?}");
+        let paths = Size::ALL.map(|size| addresses.path(FILE, size, "a", ADA, NOW).0);
+        assert!(include_str!("../../fixtures/file-addresses-with-grant.txt").lines().eq(&paths), "{paths:?}");
     }
 
     #[test]

@@ -22,24 +22,14 @@ pub struct Grant {
     pub(super) basis: Basis,
 }
 
-/// Whom an address is for.
-#[derive(Debug, Clone, Copy)]
-pub struct Recipient {
-    pub(super) user: UserId,
-    /// `None` while servers of version 0.2.0 may get the request. They refuse an address with a grant.
-    pub(super) grant: Option<Grant>,
+impl Grant {
+    /// The rights of the caller's device.
+    pub const fn of(SignedIn { user, device, .. }: SignedIn, basis: Basis) -> Self {
+        Self { user, device, basis }
+    }
 }
 
 impl Operations {
-    /// The caller as the recipient of download URLs.
-    pub async fn url_recipient(&self, caller: SignedIn, basis: Basis) -> Result<Recipient, Error> {
-        let SignedIn { user, device, .. } = caller;
-        Ok(Recipient {
-            user,
-            grant: self.store.is_finalised().await?.then_some(Grant { user, device, basis }),
-        })
-    }
-
     /// Whether a grant for a file of this room still holds.
     ///
     /// # Errors

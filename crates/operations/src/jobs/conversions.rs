@@ -1,4 +1,4 @@
-//! Runs each [`Conversion`] of old data once for each database, after the update is finalised.
+//! Runs each [`Conversion`] of old data once for each database, after the update to its release is finalised.
 
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -18,19 +18,24 @@ use crate::error::Error;
 const FIRST_ID: u128 = 1_000;
 
 impl JobQueue {
-    /// Stores a job for each conversion that the database lacks, unless the update is pending or this server has done so before.
+    /// The conversions that this server has not started yet.
+    pub(super) fn waiting_conversions(&self) -> &'static [Conversion] {
+        &Conversion::ALL[self.started_conversions.load(Relaxed)..]
+    }
+
+    /// Stores a job for each waiting conversion that the database lacks, unless the update to its release is pending.
     pub(super) async fn start_conversions(&self) -> Result<(), StoreError> {
-        if self.may_convert.load(Relaxed) || !self.store.is_finalised().await? {
-            return Ok(());
-        }
-        for (id, conversion) in (FIRST_ID..).zip(Conversion::ALL.iter().copied()) {
-            if !self.store.is_converted(conversion).await? {
-                self.records()
-                    .create(&self.new_job(RecordId::from_u128(id), conversion.into(), Duration::ZERO))
-                    .await?;
+        let started = self.started_conversions.load(Relaxed);
+        for (place, conversion) in Conversion::ALL.iter().copied().enumerate().skip(started) {
+            if !self.store.is_finalised(conversion.release()).await? {
+                break;
             }
+            if !self.store.is_converted(conversion).await? {
+                let id = RecordId::from_u128(FIRST_ID + place as u128);
+                self.records().create(&self.new_job(id, conversion.into(), Duration::ZERO)).await?;
+            }
+            self.started_conversions.store(place + 1, Relaxed);
         }
-        self.may_convert.store(true, Relaxed);
         Ok(())
     }
 

@@ -73,7 +73,7 @@ pub(crate) enum Job {
     Unknown,
 }
 
-/// The jobs that repeat, with their ids and intervals. Version 0.2.0 also uses the ids 2 and 4.
+/// The jobs that repeat, with their ids and intervals. Version 0.2.0 may have left jobs with the ids 2 and 4.
 pub(super) const RECURRING: [(u128, Job, Duration); 4] = [
     (0, Job::CheckAllKeys, Duration::from_secs(HOUR)),
     (1, Job::ApplyRetention, Duration::from_secs(24 * HOUR)),

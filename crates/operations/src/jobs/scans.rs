@@ -1,6 +1,6 @@
 //! Finds the jobs that other processes have stored: after a crash, nobody else has a timer for them.
 
-use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+use std::time::Duration;
 
 use actors::{PeerId, Rooms};
 use store::{StoreError, integrations::RecordId, kinds::SLOTS};
@@ -42,8 +42,8 @@ impl JobQueue {
                 Some(rooms.servers().settings_version()),
             );
             // Finalisation is announced as a change of the settings.
-            let is_due =
-                Instant::now() >= next_scan || known_settings != settings && !self.may_convert.load(Relaxed);
+            let is_due = Instant::now() >= next_scan
+                || known_settings != settings && !self.waiting_conversions().is_empty();
             let slots = if is_due { view.slots.clone() } else { view.slots_since(&scanned) };
             if (is_due || !slots.is_empty())
                 && let Err(error) = self.scan(slots).await

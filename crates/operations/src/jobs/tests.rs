@@ -10,7 +10,7 @@ use store::{
     encryption::{CheckSubject, KeyCheck},
     kinds::{Kind, SLOTS},
     memory::MemoryStore,
-    updates::Conversion,
+    updates::{Conversion, Release},
 };
 use tokio::task::JoinHandle;
 
@@ -57,7 +57,7 @@ impl Cluster {
         let clock = Arc::new(PausedClock { started: Instant::now(), trusted_after });
         let store = Arc::new(MemoryStore::new());
         // So that no conversions run.
-        store.set_finalised(false);
+        store.set_pending_update(Some(Release::V0_3));
         Self { store, clock, random, attempts, failures }
     }
 
@@ -155,13 +155,14 @@ async fn key_checks_of_release_8844b0a6_are_carried_out_and_jobs_of_later_ones_a
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_conversion_runs_once_for_all_servers_and_starts_and_only_after_finalisation() {
+async fn each_conversion_runs_once_for_all_servers_and_starts_and_only_after_its_own_finalisation() {
     let cluster = Cluster::new(Duration::ZERO);
-    // Version 0.2.0 repeats this one every week.
+    // Version 0.2.0 has left this one, which it repeated every week.
     cluster.queue().enqueue(Job::ListAllBots, 7 * DAY).await.unwrap();
     let servers = [cluster.start(SECOND).await, cluster.start(SECOND).await];
     sleep(DAY).await;
-    cluster.store.set_finalised(true);
+    // The next update holds back no conversion of an earlier release.
+    cluster.store.set_pending_update(Some(Release::V0_4));
     for (queue, _) in &servers {
         queue.scan((0..SLOTS).collect()).await.unwrap();
     }
@@ -177,8 +178,6 @@ async fn each_conversion_runs_once_for_all_servers_and_starts_and_only_after_fin
 async fn finished_jobs_leave_a_bounded_number_of_keys_and_waiting_ones_all_find_a_key() {
     let cluster = Cluster::new(Duration::ZERO);
     let queue = cluster.queue();
-    assert_eq!(queue.insert_new(ERASE, DAY).await.unwrap().shared_key, None, "0.2.0 may have to run it");
-    cluster.store.set_finalised(true);
     let mut keys = std::collections::HashSet::new();
     for _ in 0..10_000 {
         let stored = queue.insert_new(ERASE, DAY).await.unwrap();
@@ -189,13 +188,12 @@ async fn finished_jobs_leave_a_bounded_number_of_keys_and_waiting_ones_all_find_
     for _ in 0..5_000 {
         queue.enqueue(ERASE, DAY).await.unwrap();
     }
-    assert_eq!(queue.store.row_counts().await.unwrap().documents, 5_001);
+    assert_eq!(queue.store.row_counts().await.unwrap().documents, 5_000);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_server_that_has_lost_its_lease_spares_the_next_job_with_that_key() {
     let cluster = Cluster::new(Duration::ZERO);
-    cluster.store.set_finalised(true);
     let queue = cluster.queue();
     let next = queue.insert_new(ERASE, DAY).await.unwrap();
     for result in [Ok(()), Err(Error::new(ErrorCode::Unavailable, "as asked"))] {

@@ -3,7 +3,7 @@
 use actors::rooms::{AdminCommand, is_group};
 use protocol::{ErrorCode, RoomId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::{backends::BackendId, documents::Record, kinds::Kind, updates::require_finalised};
+use store::{backends::BackendId, documents::Record, kinds::Kind};
 
 use crate::{Error, Operations, SignedIn, access::RoomAccess, audit::Action};
 
@@ -42,7 +42,6 @@ impl Operations {
                 "direct rooms and group conversations can't be archived",
             ));
         }
-        require_finalised(&*self.store, "archiving a room").await?;
         if access.room.archived == archived {
             return Ok(());
         }

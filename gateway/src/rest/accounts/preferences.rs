@@ -12,7 +12,6 @@ use store::{
     documents::Record,
     preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
     receipts::{self, ReceiptConsent},
-    updates::require_finalised,
 };
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -79,10 +78,8 @@ async fn change_preferences(
     // The consent goes first and comes last, so that a failure never leaves receipts on while the preference says otherwise.
     let consent = ReceiptConsent { user: caller.user };
     let wants_receipts = changes.get(receipts::PREFERENCE).map(|value| value.as_deref() == Some("true"));
-    match wants_receipts {
-        Some(true) => require_finalised(&*rest.store, "switching read receipts on").await?,
-        Some(false) => _ = rest.records::<ReceiptConsent>().delete(consent.key()).await?,
-        None => {}
+    if wants_receipts == Some(false) {
+        rest.records::<ReceiptConsent>().delete(consent.key()).await?;
     }
     let Some(values) = rest.store.change_preferences(caller.user, &changes).await? else {
         return Err(Problem::new(ErrorCode::TooMany, format!("you can have {MAX_PREFERENCES} preferences")));

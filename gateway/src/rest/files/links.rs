@@ -8,7 +8,12 @@ use http::StatusCode;
 use operations::{
     SignedIn,
     access::RoomAccess,
-    file_service::{FileService, addresses::Size, grants::Basis, key_of},
+    file_service::{
+        FileService,
+        addresses::Size,
+        grants::{Basis, Grant},
+        key_of,
+    },
 };
 use protocol::{
     Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
@@ -123,7 +128,7 @@ async fn links(
     }
     let files = rest.file_service()?;
     let found = rest.readable_files(files, caller.user, room, &wanted).await?;
-    let recipient = rest.url_recipient(caller, Basis::Room).await?;
+    let grant = Grant::of(caller, Basis::Room);
     let prefix = rest.settings.files_prefix();
     let now = rest.clock.now();
     let found = stream::iter(found)
@@ -131,7 +136,7 @@ async fn links(
     let found: Vec<_> = found.buffered(CONCURRENT).collect().await;
     let link = |(animated, shown, file): (bool, MessageFile, FileRecord)| {
         let FileState::Ready(content) = &file.state else { return None };
-        let address = |size| files.addresses.path(file.file, size, &file.name, recipient, now);
+        let address = |size| files.addresses.path(file.file, size, &file.name, grant, now);
         let (path, expires_at) = address(Size::Original);
         let picture = |size| content.picture.is_some().then(|| format!("{prefix}{}", address(size).0));
         Some(FileLink {

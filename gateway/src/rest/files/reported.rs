@@ -3,7 +3,10 @@
 use axum::{Json as Answer, extract::State};
 use operations::{
     SignedIn,
-    file_service::{addresses::Size, grants::Basis},
+    file_service::{
+        addresses::Size,
+        grants::{Basis, Grant},
+    },
 };
 use protocol::{Millis, RoomId, Seq};
 use serde::Serialize;
@@ -56,12 +59,12 @@ async fn list(
     };
     let files = rest.file_service()?;
     let records = files.store.files(&Vec::from_iter(kept.files.iter().map(|(id, _)| *id))).await?;
-    let recipient = rest.url_recipient(caller, Basis::Report).await?;
+    let grant = Grant::of(caller, Basis::Report);
     let items = kept.files.iter().cloned().zip(records).filter_map(|((_, file), record)| {
         let record = record.filter(|record| kept.includes(record))?;
         let FileState::Ready(_) = record.state else { return None };
         let (path, expires_at) =
-            files.addresses.path(record.file, Size::Original, &record.name, recipient, rest.clock.now());
+            files.addresses.path(record.file, Size::Original, &record.name, grant, rest.clock.now());
         Some(ReportedFile { file, url: format!("{}{path}", rest.settings.files_prefix()), expires_at })
     });
     Ok(Answer(ReportedFileList { items: items.collect() }))

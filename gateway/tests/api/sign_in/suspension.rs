@@ -31,7 +31,6 @@ const STEP: Duration = Duration::from_secs(5);
 
 struct Company {
     provider: TestProvider,
-    store: Arc<MemoryStore>,
     server: RestServer,
     boss: SignedInUser,
     ann: SignedInUser,
@@ -41,10 +40,10 @@ impl Company {
     async fn start() -> Self {
         let (provider, store) = (TestProvider::start("staff").await, Arc::new(MemoryStore::new()));
         let policy = Policy { provider_grace: 7 * STEP.as_millis() as u64, ..Policy::default() };
-        let server = nth_server(0, store.clone(), vec![provider.with(staff_and_leads)], policy).await;
+        let server = nth_server(0, store, vec![provider.with(staff_and_leads)], policy).await;
         let boss = server.administrator("boss").await;
         let ann = provider.new_user(&server, "ann", &["staff"]).await;
-        Self { provider, store, server, boss, ann }
+        Self { provider, server, boss, ann }
     }
 
     /// Lets time pass, and returns whether it has counted.
@@ -142,21 +141,12 @@ async fn the_grace_period_runs_however_the_last_session_has_ended_and_warns_once
 }
 
 #[tokio::test]
-async fn neither_an_unfinished_update_nor_an_outage_nor_a_clock_jump_counts() {
+async fn neither_an_outage_nor_a_clock_jump_counts() {
     let company = Company::start().await;
-    let Company { provider, store, server, ann, .. } = &company;
-    store.set_finalised(false);
+    let Company { provider, server, ann, .. } = &company;
     server.delete("/v1/sessions/current").by(ann).send().await.expect(204);
-    let leaver = provider.new_user(server, "leaver", &["staff"]).await;
-    provider.account("leaver", claims("leaver", &["alumni"])).await;
     check(server).await;
-    assert!(!company.count(8).await);
-    company.act_on(ann, "suspend").await.refused("conflict");
-    assert_eq!(server.state_of(&leaver).await, "expired");
-    assert_eq!(server.account_state(&leaver).await, Active);
-    store.set_finalised(true);
     company.pass(1).await;
-    assert_eq!(server.account_state(&leaver).await, Suspended);
 
     provider.control("down", json!({ "is_down": true })).await;
     assert!(!company.count(8).await);

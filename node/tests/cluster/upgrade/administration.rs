@@ -1,8 +1,9 @@
-//! What administrators and backends do on this build holds on the previous release, without any preparation for going back. What
-//! that release can't read is refused until the update is finalised.
+//! The features of the previous release work on this build while the update is pending. What administrators and backends do meanwhile
+//! holds on the previous release, without any preparation for going back.
+
+use std::time::UNIX_EPOCH;
 
 use client::Rest;
-use protocol::RoomId;
 use serde_json::{Value, json};
 
 use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
@@ -41,20 +42,24 @@ pub(super) async fn restrict_during_the_update_and_go_back() {
         server.admin(&["disable", name], "");
     }
     let lobby = boss.create_room("lobby").await.unwrap();
-    let requests = new_requests(&provider.sign_in("sue", server, server).await, lobby);
-    for (request, body) in &requests {
-        let refusal = ask(&boss, request, body.clone()).await;
-        assert!(refusal.status == 409 && refusal.body.to_string().contains("finalis"), "{}", refusal.body);
-    }
-    let mut accounts = server.admin(&["list-users"], "");
-    for account in &mut accounts {
-        account.as_object_mut().unwrap().retain(|field, _| field != "kind" && field != "state");
-    }
+    let sue = provider.sign_in("sue", server, server).await.session().user.id;
+    done(&boss, &format!("POST /v1/admin/users/{sue}/suspend"), Value::Null).await;
+    done(&boss, "POST /v1/invites", json!({ "guest": true, "rooms": [lobby] })).await;
+    let reminder = json!({ "type": "reminder", "room": lobby, "at": UNIX_EPOCH.elapsed().unwrap().as_millis() + 3_600_000 });
+    done(&boss, &format!("PUT /v1/me/scheduled/{lobby}"), reminder).await;
+    let scheduled = get(&boss, "/v1/me/scheduled").await;
+    let (stream, lease) = ("PUT /v1/backend/rooms/order/streams/answer", json!({ "lease": "2".repeat(32) }));
+    ask_until_done(server, &key, stream, &lease).await;
+    server.write_archive(&[]);
+    assert_eq!(server.import(&["own.jsonl"])["rooms"], 1);
+    let accounts = server.admin(&["list-users"], "");
+    assert_eq!(server.admin(&["nodes"], "")[0]["update"]["state"], "blocked");
 
     stop(server).await;
     start(server, &released);
     assert_eq!(server.admin(&["list-users"], ""), accounts);
     assert_eq!(ask_until_done(server, &key, send, &message).await, sent);
+    assert_eq!(get(&boss, "/v1/me/scheduled").await, scheduled);
     let (_, rooms) = ask_with(server, &customer, "GET /v1/rooms", &Value::Null).await;
     assert_eq!(rooms["items"][0]["name"], "order", "{rooms}");
     assert_eq!(get(&ann, &format!("/v1/rooms/{room}")).await["archived"], true);
@@ -65,25 +70,13 @@ pub(super) async fn restrict_during_the_update_and_go_back() {
     careful["code"] = recovery_code.into();
     done(&server.rest(), "POST /v1/sessions", careful).await;
     assert_eq!(ask(&server.rest(), "POST /v1/sessions", json!({ "name": "leaver" })).await.status, 403);
-    // The release changes only its own columns.
     server.admin(&["enable", "returner"], "");
     server.admin(&["make-guest", "careful"], "");
 
     finalise(&mut nodes.servers).await;
-    for (request, body) in requests {
-        done(&boss, &request, body).await;
-    }
     assert_kinds_and_states(&boss).await;
     assert_eq!(get(&ann, &format!("/v1/rooms/{room}")).await["archived"], true);
     nodes.servers.iter().for_each(assert_no_errors);
-}
-
-/// An administrator's requests that need a finalised update.
-fn new_requests(linked: &Rest, room: RoomId) -> [(String, Value); 2] {
-    [
-        (format!("POST /v1/admin/users/{}/suspend", linked.session().user.id), Value::Null),
-        ("POST /v1/invites".to_owned(), json!({ "guest": true, "rooms": [room] })),
-    ]
 }
 
 /// Only the first server runs afterwards.

@@ -5,16 +5,10 @@ use serde_json::{Value, json};
 use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     nodes::Nodes,
-    support::{
-        POLL, Release, Server, TestRandom,
-        browser::get,
-        programs::{create_key, say},
-        until, within,
-    },
+    support::{Release, Server, TestRandom, browser::get, programs::say, until},
 };
 
 const DELAY: &str = "ROOKERY__CLUSTER__FINALISE_AFTER_S";
-const SUCCEEDED_JOBS: &str = r#"rookery_job_attempts_total{outcome="succeeded"}"#;
 
 fn status(server: &Server) -> Value {
     server.admin(&["nodes"], "")[0]["update"].take()
@@ -44,10 +38,6 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
     await_status(first, "vanished_servers", json!(["node-2"])).await;
     assert!(first.admin_error(&["finalise-update"], "").contains("update these servers first: node-1"));
     assert!(first.admin_error(&["confirm-stopped", "node-1"], "").contains("is running"));
-    first.write_archive(&[]);
-    assert!(first.admin_error(&["import", "own.jsonl"], "").contains("finalis"));
-    create_key(first);
-    assert!(first.admin_error(&["remove-staff", "shop", "boss"], "").contains("finalis"));
     let problems = get(&boss, "/v1/admin/health").await["problems"].to_string();
     for code in ["outdated_server", "old_server_vanished", "update_pending"] {
         assert!(problems.contains(code), "{problems}");
@@ -60,17 +50,10 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
     assert!(first.admin_error(&["finalise-update"], "").contains("may still run: node-2."));
     let waiting = first.admin(&["confirm-stopped", "node-2"], "").remove(0);
     assert!((3_500..=3_600).contains(&waiting["finalises_in_s"].as_u64().unwrap()), "{waiting}");
-    let jobs = first.metric(SUCCEEDED_JOBS).await;
     assert_eq!(first.admin(&["finalise-update"], "")[0]["state"], "finalised");
     assert_eq!(get(&boss, "/v1/admin/health").await["update"]["state"], "finalised");
     assert!(first.admin_error(&["hold-update"], "").contains("already finalised"));
     assert!(third.error(&["serve"], "").contains("use a newer program"));
-    within("the conversions", async {
-        while first.metric(SUCCEEDED_JOBS).await < jobs + store::updates::Conversion::ALL.len() as u64 {
-            tokio::time::sleep(POLL).await;
-        }
-    })
-    .await;
     assert_eq!(say(&boss, room, &mut TestRandom(1)).await, 3);
 }
 

@@ -1,4 +1,4 @@
-//! This build does not start beside servers that are older than the previous release.
+//! This build does not start beside servers that are older than the previous release, or on a keyspace that they can use.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -15,8 +15,10 @@ use cluster::{
     },
 };
 use protocol::Millis;
+use rookery_test_cassandra::shared;
+use scylla::client::session_builder::SessionBuilder;
 
-use super::{present, start, stop};
+use super::{NO_STOP_DELAY, present, start, stop};
 use crate::{
     nodes::{Nodes, secret},
     support::{Release, Server, TestRandom, free_port, on, programs::say, within},
@@ -28,30 +30,38 @@ async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
     let log = server.log();
     assert_eq!(status.code(), Some(1), "{log}");
     assert!(log.contains(&format!("the server {beside}")), "{log}");
-    assert!(log.contains("to 0.2.0 first, or stop all servers"), "{log}");
+    assert!(log.contains("is older than 0.3.0"), "{log}");
     assert_eq!(printed.iter().next(), None, "it was never ready");
 }
 
 pub(super) async fn update_after_a_full_stop(release: Release) {
-    let mut nodes = Nodes::three_of(&release.program(), &[]).await;
+    let released = release.program();
+    let mut nodes = Nodes::three_of(&released, &[NO_STOP_DELAY]).await;
     let alice = nodes.servers[0].user("alice").await;
     let (room, mut random) = (alice.create_room("kept").await.unwrap(), TestRandom(1));
-    stop(&mut nodes.servers[2]).await;
-    nodes.servers[2].set_program(present());
-    assert!(tokio::task::block_in_place(|| nodes.servers[2].output(&["migrate"], "")).status.success());
-    assert_refuses_to_start(&mut nodes.servers[2], "node-").await;
+    let last = &mut nodes.servers[2];
+    stop(last).await;
+    last.set_program(present());
+    for (command, reason) in [("serve", "run `rookery migrate`"), ("migrate", "servers use the keyspace")] {
+        let refusal = tokio::task::block_in_place(|| last.error(&[command], ""));
+        assert!(refusal.contains(reason), "{refusal}");
+    }
+    // The refusals have locked nobody out.
+    start(last, &released);
     say(&alice, room, &mut random).await;
     let written = alice.log(room).await.unwrap();
 
-    for server in &mut nodes.servers[..2] {
+    for server in &mut nodes.servers {
         stop(server).await;
     }
-    nodes.servers.iter_mut().for_each(|server| start(server, present()));
-    assert_eq!(on(&nodes.servers[2], &alice).log(room).await.unwrap(), written);
+    nodes.servers[..2].iter_mut().for_each(|server| start(server, present()));
+    assert_eq!(on(&nodes.servers[1], &alice).log(room).await.unwrap(), written);
     assert_eq!(say(&alice, room, &mut random).await, written.last().unwrap().seq + 1);
+    let refusal = nodes.servers[2].error(&["serve"], "");
+    assert!(refusal.contains("use a newer program"), "{refusal}");
 }
 
-/// The clock and the random numbers of [`gossip_like_8844b0a6`].
+/// The clock and the random numbers of [`gossip_like_0_2_0`].
 struct System;
 
 impl Clock for System {
@@ -71,17 +81,17 @@ impl SecureRandom for System {
 }
 
 /// Announces what a server of that release announces, without the minutes that it takes to build one.
-fn gossip_like_8844b0a6(secret: &[u8]) -> Gossip {
+fn gossip_like_0_2_0(secret: &[u8]) -> Gossip {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let meta = NodeMetadata {
         protocol: PROTOCOL,
-        build: "0.1.0".to_owned(),
+        build: "0.2.0".to_owned(),
         roles: vec![NodeRole::Rooms],
         link: (Ipv4Addr::LOCALHOST, free_port()).into(),
         public: None,
         socket: None,
         zone: None,
-        messages: 11,
+        messages: 13,
     };
     let settings = GossipSettings {
         name: NodeName::new("old", 1).unwrap(),
@@ -105,9 +115,27 @@ fn gossip_like_8844b0a6(secret: &[u8]) -> Gossip {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_refuses_to_start_until_an_outdated_one_has_stopped() {
     let nodes = Nodes::none().await;
-    let old = gossip_like_8844b0a6(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let old = gossip_like_0_2_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
     let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
     assert_refuses_to_start(&mut server, "old").await;
     within("the end of its gossip", old.stop()).await;
     tokio::task::block_in_place(|| server.run());
+}
+
+/// Servers of release `d61934f` hold no lease on the keyspace.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_releases_are_locked_out_only_when_none_of_their_servers_gossips() {
+    let nodes = Nodes::none().await;
+    let old = gossip_like_0_2_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
+    let session =
+        SessionBuilder::new().known_node_addr(shared().unwrap().contact_points()[0]).build().await.unwrap();
+    let age = format!("UPDATE {}.schema_version SET version = 1 WHERE slot = 0 IF EXISTS", nodes.keyspace);
+    session.query_unpaged(age, ()).await.unwrap();
+    for command in ["migrate", "serve"] {
+        let refusal = tokio::task::block_in_place(|| server.error(&[command], ""));
+        assert!(refusal.contains("Stop all its servers and run `rookery migrate`"), "{refusal}");
+    }
+    within("the end of its gossip", old.stop()).await;
+    start(&mut server, present());
 }

@@ -188,10 +188,9 @@ impl Assistant {
             self.state().rooms[room].check_texts(&log, &mut total).with_context(place)?;
             patiently(|| async { self.state().rooms[room].check_readers(&log) }).await.with_context(place)?;
         }
-        let (Exercised { answers, streamed, interrupted, additions, takeovers }, kills) =
-            (total, self.state().kills);
+        let (Exercised { answers, interrupted, additions, takeovers }, kills) = (total, self.state().kills);
         Ok(format!(
-            "streamed-answers: {answers} questions got one answer each, {streamed} of them streamed and {interrupted} interrupted; \
+            "streamed-answers: {answers} questions got one answer each, {interrupted} of them interrupted; \
              backends were killed {kills} times; readers saw {additions} additions and {takeovers} takeovers"
         ))
     }

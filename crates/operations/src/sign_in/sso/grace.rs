@@ -93,9 +93,6 @@ enum GraceStep {
 impl Operations {
     /// Adds the `elapsed` time to the uptime of the providers that work, and returns whether any does.
     pub async fn count_provider_uptime(&self, elapsed: Duration) -> Result<bool, Error> {
-        if !self.store.is_finalised().await? {
-            return Ok(false);
-        }
         let mut down = Vec::new();
         for provider in &self.providers {
             down.extend(
@@ -161,7 +158,7 @@ impl Operations {
         } else {
             self.grant(user, issuer, None).await?;
         }
-        if !self.is_admitted_by_provider(user).await? && self.store.is_finalised().await? {
+        if !self.is_admitted_by_provider(user).await? {
             self.suspend(Operator, user, reason).await?;
         }
         // Last, so that the next check repeats the other steps after a failure.
@@ -176,9 +173,6 @@ impl Operations {
     ) -> Result<(), Error> {
         let is_due = |access: &ProviderAccess| access.next_step(uptime, self.policy.provider_grace).is_some();
         let due: Vec<UserId> = users.into_iter().filter(is_due).map(|access| access.user).collect();
-        if due.is_empty() || !self.store.is_finalised().await? {
-            return Ok(());
-        }
         for page in due.chunks(PAGE) {
             for account in self.store.users(page).await? {
                 if account.may_act()

@@ -42,7 +42,6 @@ pub(super) struct RoomHistory {
 #[derive(Default)]
 pub(super) struct Exercised {
     pub(super) answers: usize,
-    pub(super) streamed: usize,
     pub(super) interrupted: usize,
     pub(super) additions: usize,
     pub(super) takeovers: usize,
@@ -89,14 +88,12 @@ impl RoomHistory {
             let (fields, end) = (body.parse::<Value>()?, StreamedMark::of(body).map(|mark| mark.end));
             let text = fields["text"].as_str().context("an answer has no text")?;
             let is_right = match end {
-                // Before the update is finalised, answers are ordinary messages.
-                None | Some(EndReason::Finished) => attempts.iter().any(|attempt| attempt == text),
+                Some(EndReason::Finished) => attempts.iter().any(|attempt| attempt == text),
                 Some(EndReason::Interrupted) => text == "…" || self.is_written(*question, text),
-                Some(EndReason::Stopped | EndReason::Continued) => false,
+                Some(EndReason::Stopped | EndReason::Continued) | None => false,
             };
             ensure!(is_right, "question {question} has a wrong answer: {fields}");
             total.answers += 1;
-            total.streamed += usize::from(end.is_some());
             total.interrupted += usize::from(end == Some(EndReason::Interrupted));
         }
         total.additions += self.additions;
@@ -162,7 +159,7 @@ mod tests {
         for stored in [answer("xyz", "finished"), answer("x", "interrupted"), answer("…", "interrupted")] {
             let mut total = Exercised::default();
             history(&[(1, "a"), (1, "ab"), (2, "xy")]).check_texts(&[stored], &mut total).unwrap();
-            assert_eq!((total.streamed, total.additions, total.takeovers), (1, 1, 1));
+            assert_eq!((total.answers, total.additions, total.takeovers), (1, 1, 1));
         }
     }
 

@@ -1,0 +1,1 @@
+-- Changes no table. The higher version keeps 0.3.0 from opening a database that a later release has used.
