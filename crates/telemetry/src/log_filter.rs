@@ -46,8 +46,10 @@ impl LogFilter {
             known.retain(|part| !is_level(part));
             known.push("info".to_owned());
         }
-        // Messages of the actor library are for its own developers, and its spans would appear in every line.
-        let directives = format!("ractor=warn,ractor_cluster=warn,{}", known.join(","));
+        // Messages of the actor library below warnings are for its own developers, and its spans would appear in every line.
+        let level = known.iter().rev().find_map(|part| part.parse().ok()).unwrap_or(LevelFilter::OFF);
+        let actors = level.min(LevelFilter::WARN);
+        let directives = format!("ractor={actors},ractor_cluster={actors},{}", known.join(","));
         Ok(Self { directives: EnvFilter::builder().parse(directives)?, unknown_words })
     }
 }
@@ -70,11 +72,15 @@ fn names_module(part: &str) -> bool {
 mod tests {
     use super::*;
 
+    /// The directives of a filter: those for the actor library, and the others.
+    fn parts(filter: &EnvFilter) -> (Vec<String>, Vec<String>) {
+        filter.to_string().split(',').map(str::to_owned).partition(|part| part.starts_with("ractor"))
+    }
+
     /// Asserts that the text means the same as a filter in the syntax of `tracing`; gives its unknown words.
     fn means(text: &str, expected: &str) -> Vec<String> {
         let filter = LogFilter::parse(text).unwrap();
-        let expected = EnvFilter::new(format!("ractor=warn,ractor_cluster=warn,{expected}"));
-        assert_eq!(filter.directives.to_string(), expected.to_string(), "{text}");
+        assert_eq!(parts(&filter.directives).1, parts(&EnvFilter::new(expected)).1, "{text}");
         filter.unknown_words
     }
 
@@ -92,6 +98,21 @@ mod tests {
             ("", "info"),
         ] {
             assert!(means(text, expected).is_empty(), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_actor_library_logs_at_most_warnings_and_no_more_than_the_level_allows() {
+        for (text, level) in [
+            ("debug", "warn"),
+            ("error", "error"),
+            ("off", "off"),
+            ("debug,error,scylla=info", "error"),
+            ("rookery_gateway", "off"),
+            ("error,ractor=debug,ractor_cluster=debug", "debug"),
+        ] {
+            let (actors, _) = parts(&LogFilter::parse(text).unwrap().directives);
+            assert_eq!(actors, [format!("ractor_cluster={level}"), format!("ractor={level}")], "{text}");
         }
     }
 
