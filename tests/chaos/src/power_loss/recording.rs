@@ -3,7 +3,7 @@
 //! The server is started by a shell that `strace` watches, so that later servers and commands of operators are in the same order.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     io::{BufRead, BufReader, Write},
     path::{Path, PathBuf},
@@ -387,18 +387,26 @@ impl Users {
     }
 }
 
-/// Turns a database into one of schema 4, that of release `a36f68c`.
+/// Turns a database into one of schema 4, by dropping whatever the fixture of release `a36f68c` lacks.
 fn make_older(file: &Path) -> Result<()> {
-    Ok(Connection::open(file)?.execute_batch(
-        "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index; DROP TABLE document;
-         DROP TABLE conversion; ALTER TABLE room DROP COLUMN encryption; ALTER TABLE schema_version DROP COLUMN incarnation_offset;
-         ALTER TABLE account DROP COLUMN kind;
-         ALTER TABLE account DROP COLUMN state;
-         ALTER TABLE account DROP COLUMN protected;
-         ALTER TABLE room DROP COLUMN archived;
-         DROP TABLE timeline_bucket; DROP TABLE timeline_change;
-         UPDATE schema_version SET version = 4",
-    )?)
+    /// Each returns the statements that drop all indexes, tables or columns.
+    const DROPS: [&str; 3] = [
+        "SELECT 'DROP INDEX ' || name FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
+        "SELECT 'DROP TABLE ' || name FROM sqlite_schema WHERE type = 'table'",
+        "SELECT 'ALTER TABLE ' || tables.name || ' DROP COLUMN ' || columns.name
+         FROM sqlite_schema AS tables JOIN pragma_table_info(tables.name) AS columns WHERE tables.type = 'table'",
+    ];
+    let (db, released) = (Connection::open(file)?, Connection::open_in_memory()?);
+    released.execute_batch(include_str!("../../../../store/fixtures/a36f68c/sqlite.sql"))?;
+    for query in DROPS {
+        let statements = |db: &Connection| -> rusqlite::Result<BTreeSet<String>> {
+            db.prepare(query)?.query_map([], |row| row.get(0))?.collect()
+        };
+        for statement in statements(&db)?.difference(&statements(&released)?) {
+            db.execute_batch(statement)?;
+        }
+    }
+    Ok(db.execute_batch("UPDATE schema_version SET version = 4")?)
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {
