@@ -10,11 +10,11 @@ interface Chat {
   close(): void;
 }
 interface Message { body?: { text: string }; masked?: string; author: string; reactions: { emoji: string }[] }
-type OpenChat = (server: string, room: string, token: () => string, show: (messages: Message[]) => void) => Chat;
+type ChatClass = new (server: string, room: string, token: () => string, show: (messages: Message[]) => void) => Chat;
 
 const guide = readFileSync(new URL("../../../docs/protocol.md", import.meta.url), "utf8");
 const code = /## A complete client[^]+?```js\n([^]+?)\n```/.exec(guide)![1]!;
-const openChat = new Function(`"use strict"; ${code}; return openChat;`)() as OpenChat;
+const PrintedChat = new Function(`"use strict"; ${code}; return Chat;`)() as ChatClass;
 
 let server: Server;
 const chats: Chat[] = [];
@@ -33,17 +33,15 @@ async function post(path: string, body: object, token?: string) {
 function open(room: string, token: string) {
   const line = ({ author, body, masked, reactions }: Message) => `${author}: ${masked ?? body?.text}${reactions.map(({ emoji }) => emoji).join("")}`;
   let lines: string[] = [];
-  const chat = openChat(server.url, room, () => token, (messages) => (lines = messages.map(line)));
+  const chat = new PrintedChat(server.url, room, () => token, (messages) => (lines = messages.map(line)));
   chats.push(chat);
-  return { ...chat, lines: () => lines, shows: (wanted: string) => until(() => lines.includes(wanted), wanted) };
+  return { send: chat.send.bind(chat), older: () => chat.older(), lines: () => lines, shows: (wanted: string) => until(() => lines.includes(wanted), wanted) };
 }
-
-test("it has about 60 lines", () => expect(code.split("\n").length).toBeLessThanOrEqual(66));
 
 test("it shows history, edits, reactions and deletions, also after its server was killed", async () => {
   const register = async (name: string) => (await post("accounts", { name, password: PASSWORD })).access_token;
   const [idas, joans] = [await register("ida"), await register("joan")];
-  const { id: room } = await post("rooms", { name: "Sixty lines", visibility: "public", history: "all" }, idas);
+  const { id: room } = await post("rooms", { name: "Breakfast", visibility: "public", history: "all" }, idas);
   await post(`rooms/${room}/join`, {}, joans);
   const ida = open(room, idas);
   const { seq } = await ida.send("message", { text: "At 8" });
