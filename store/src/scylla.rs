@@ -79,7 +79,7 @@ use scylla::{
     deserialize::row::DeserializeRow,
     errors::ExecutionError,
     response::{PagingState, PagingStateResponse, query_result::QueryResult},
-    serialize::{batch::BatchValues, row::SerializeRow},
+    serialize::row::SerializeRow,
     statement::{
         batch::{Batch, BatchStatement, BatchType},
         prepared::PreparedStatement,
@@ -88,7 +88,7 @@ use scylla::{
 
 use self::{
     codec::Id,
-    connection::Connection,
+    connection::{Connection, Values},
     count_limiter::CountLimiter,
     data_centres::Placement,
     decode::Decode,
@@ -355,6 +355,11 @@ fn batch(statements: &[&PreparedStatement]) -> Batch {
     batch
 }
 
+/// The values of a batch whose statements all have values of one type.
+fn batch_values<V: SerializeRow + Sync>(values: &[V]) -> Vec<Values<'_>> {
+    values.iter().map(|values| values as Values<'_>).collect()
+}
+
 impl Core {
     fn session(&self) -> Arc<Session> {
         self.connection.session()
@@ -381,10 +386,10 @@ impl Core {
     async fn cas(
         &self,
         statement: &PreparedStatement,
-        values: impl SerializeRow,
+        values: impl SerializeRow + Sync,
     ) -> Result<bool, StoreError> {
         let began = Instant::now();
-        let done = self.session().execute_unpaged(statement, values).await;
+        let done = self.connection.execute(statement, &values).await;
         self.counts.metrics.write(began, self.record_cas(done))
     }
 
@@ -392,11 +397,11 @@ impl Core {
     async fn cas_batch(
         &self,
         statements: &[&PreparedStatement],
-        values: impl BatchValues,
+        values: &[Values<'_>],
     ) -> Result<bool, StoreError> {
         let batch = batch(statements);
         let began = Instant::now();
-        let done = self.session().batch(&batch, values).await;
+        let done = self.connection.execute_batch(&batch, values).await;
         self.counts.metrics.write(began, self.record_cas(done))
     }
 
@@ -413,10 +418,10 @@ impl Core {
     async fn upsert(
         &self,
         statement: &PreparedStatement,
-        values: impl SerializeRow,
+        values: impl SerializeRow + Sync,
     ) -> Result<(), StoreError> {
         let began = Instant::now();
-        let done = self.session().execute_unpaged(statement, values).await;
+        let done = self.connection.execute(statement, &values).await;
         self.counts.metrics.write(began, self.record_upsert(done))
     }
 
@@ -431,13 +436,13 @@ impl Core {
     async fn rows<R>(
         &self,
         statement: &PreparedStatement,
-        values: impl SerializeRow,
+        values: impl SerializeRow + Sync,
     ) -> Result<Vec<R>, StoreError>
     where
         R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
     {
         let began = Instant::now();
-        let found = self.session().execute_unpaged(statement, values).await;
+        let found = self.connection.execute(statement, &values).await;
         self.record_read(began, found)
     }
 
@@ -458,7 +463,7 @@ impl Core {
     async fn paged_rows<R>(
         &self,
         statement: &PreparedStatement,
-        values: impl SerializeRow,
+        values: impl SerializeRow + Sync,
     ) -> Result<Vec<R>, StoreError>
     where
         R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
@@ -466,7 +471,7 @@ impl Core {
         let (mut rows, mut position) = (Vec::new(), PagingState::start());
         loop {
             let began = Instant::now();
-            let page = self.session().execute_single_page(statement, &values, position).await;
+            let page = self.connection.execute_page(statement, &values, position).await;
             let (found, next) = match page {
                 Ok((found, next)) => (Ok(found), next),
                 Err(error) => (Err(error), PagingStateResponse::NoMorePages),
@@ -500,7 +505,7 @@ impl Core {
     async fn first<R>(
         &self,
         statement: &PreparedStatement,
-        values: impl SerializeRow,
+        values: impl SerializeRow + Sync,
     ) -> Result<Option<R>, StoreError>
     where
         R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,

@@ -17,7 +17,7 @@ use scylla::{DeserializeRow, statement::prepared::PreparedStatement};
 
 use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot};
 use crate::{
-    Accounts, Listing, StoreError, Updates,
+    Accounts, Listing, StoreError,
     account_columns::{Access, AccessColumns},
     accounts::{
         AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,

@@ -1,5 +1,8 @@
 //! The current session, and a new one when the database returns: the driver waits up to 10 s between its attempts to reach a
 //! node, and has no setting for that.
+//!
+//! Requests take their values as trait objects, and return boxed futures. Otherwise the compiler would generate the driver's request loop
+//! for each type of values, and prove in each method of the store that the loop is `Send`.
 
 use std::{
     net::SocketAddr,
@@ -7,7 +10,15 @@ use std::{
     time::Duration,
 };
 
-use scylla::{client::session::Session, cluster::Node};
+use futures_util::future::BoxFuture;
+use scylla::{
+    client::{pager::QueryPager, session::Session},
+    cluster::Node,
+    errors::{ExecutionError, PagerExecutionError},
+    response::{PagingState, PagingStateResponse, query_result::QueryResult},
+    serialize::row::SerializeRow,
+    statement::{batch::Batch, prepared::PreparedStatement},
+};
 use tokio::{
     net::TcpStream,
     time::{sleep, timeout},
@@ -22,6 +33,9 @@ const ACCEPT: Duration = Duration::from_secs(1);
 /// After a node has accepted a connection and then not answered.
 const NOT_READY: Duration = Duration::from_secs(1);
 
+/// The values of one statement.
+pub(super) type Values<'a> = &'a (dyn SerializeRow + Sync);
+
 /// Holds the current session.
 pub(super) struct Connection(RwLock<Arc<Session>>);
 
@@ -32,6 +46,39 @@ impl Connection {
 
     pub(super) fn session(&self) -> Arc<Session> {
         Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(super) fn execute<'a>(
+        &'a self,
+        statement: &'a PreparedStatement,
+        values: Values<'a>,
+    ) -> BoxFuture<'a, Result<QueryResult, ExecutionError>> {
+        Box::pin(async move { self.session().execute_unpaged(statement, values).await })
+    }
+
+    pub(super) fn execute_page<'a>(
+        &'a self,
+        statement: &'a PreparedStatement,
+        values: Values<'a>,
+        position: PagingState,
+    ) -> BoxFuture<'a, Result<(QueryResult, PagingStateResponse), ExecutionError>> {
+        Box::pin(async move { self.session().execute_single_page(statement, values, position).await })
+    }
+
+    pub(super) fn execute_pages<'a>(
+        &'a self,
+        statement: &'a PreparedStatement,
+        values: Values<'a>,
+    ) -> BoxFuture<'a, Result<QueryPager, PagerExecutionError>> {
+        Box::pin(async move { self.session().execute_iter(statement.clone(), values).await })
+    }
+
+    pub(super) fn execute_batch<'a>(
+        &'a self,
+        batch: &'a Batch,
+        values: &'a [Values<'a>],
+    ) -> BoxFuture<'a, Result<QueryResult, ExecutionError>> {
+        Box::pin(async move { self.session().batch(batch, values).await })
     }
 
     fn replace(&self, session: Session) {

@@ -15,7 +15,7 @@ use scylla::{
 use tokio::{sync::Notify, time::timeout};
 
 use super::{
-    Core, batch,
+    Core, batch, batch_values,
     codec::{int, member_values},
     rooms::{OPENINGS_BUCKET, directory_slot, index_slot},
     write_each,
@@ -330,7 +330,7 @@ impl Core {
     }
 
     /// Upserts rows of one partition in batches.
-    async fn upsert_partition<V: SerializeRow>(
+    async fn upsert_partition<V: SerializeRow + Sync>(
         &self,
         statement: &PreparedStatement,
         values: &[V],
@@ -343,7 +343,7 @@ impl Core {
             let mut batch = batch(&vec![statement; values.len()]);
             batch.set_is_idempotent(true);
             let began = Instant::now();
-            let done = self.session().batch(&batch, values).await;
+            let done = self.connection.execute_batch(&batch, &batch_values(values)).await;
             self.counts.metrics.write(began, self.record_upsert(done))?;
         }
         Ok(())

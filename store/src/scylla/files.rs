@@ -11,6 +11,7 @@ use super::{
     Core, ScyllaStore,
     accounts::TRIES,
     codec::{int, limit, position},
+    connection::Values,
     read_each, write_each,
 };
 use crate::{
@@ -229,7 +230,7 @@ impl Files for ScyllaStore {
             let content = core.content(hash).await?;
             let key = content.key.unwrap_or(key);
             let change = (key.to_bytes(), content.next_version(), hash, content.version);
-            let values = (change, (hash, file.to_bytes()));
+            let values: &[Values<'_>] = &[&change, &(hash, file.to_bytes())];
             let (condition, user) = (&core.statements.change_content, &core.statements.put_content_user);
             if core.cas_batch(&[condition, user], values).await? {
                 let mut others = content.users;
@@ -256,10 +257,10 @@ impl Files for ScyllaStore {
             let drop_user = &core.statements.drop_content_user;
             let done = if was_last {
                 let change = (content.next_version(), hash, content.version);
-                core.cas_batch(&[&core.statements.drop_content, drop_user], (change, user)).await?
+                core.cas_batch(&[&core.statements.drop_content, drop_user], &[&change, &user]).await?
             } else {
                 let change = (kept.to_bytes(), content.next_version(), hash, content.version);
-                core.cas_batch(&[&core.statements.change_content, drop_user], (change, user)).await?
+                core.cas_batch(&[&core.statements.change_content, drop_user], &[&change, &user]).await?
             };
             if done {
                 return Ok(unused_keys(kept, was_last, key));

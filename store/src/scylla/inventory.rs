@@ -39,7 +39,7 @@ impl Core {
             .map_or_else(PagingState::start, PagingState::new_from_raw_bytes);
         let (mut statement, began) = (statement.clone(), Instant::now());
         statement.set_page_size(limit(listing::clamp_limit(most)));
-        let page = self.session().execute_single_page(&statement, (), position).await;
+        let page = self.connection.execute_page(&statement, &(), position).await;
         let next = match &page {
             Ok((_, PagingStateResponse::HasMorePages { state })) => {
                 state.as_bytes_slice().map(|bytes| BASE64URL_NOPAD.encode(bytes))

@@ -125,13 +125,13 @@ impl ScyllaStore {
 
     async fn replace_mark(&self, slot: i32, mark: u128, held: u128) -> Result<bool, StoreError> {
         let values = (seconds(), mark.to_be_bytes(), VERSION.cast_signed(), slot, held.to_be_bytes());
-        let done = self.core.session().execute_unpaged(&self.core.statements.renew_lease, values).await;
+        let done = self.core.connection.execute(&self.core.statements.renew_lease, &values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }
 
     async fn create_mark(&self, slot: i32, mark: u128) -> Result<bool, StoreError> {
         let values = (slot, mark.to_be_bytes(), VERSION.cast_signed(), seconds());
-        let done = self.core.session().execute_unpaged(&self.core.statements.create_lease, values).await;
+        let done = self.core.connection.execute(&self.core.statements.create_lease, &values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }
 }

@@ -8,7 +8,7 @@ use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use scylla::statement::prepared::PreparedStatement;
 
 use super::{
-    Core, FAN_OUT, MAX_LISTED, ScyllaStore,
+    Core, FAN_OUT, MAX_LISTED, ScyllaStore, batch_values,
     codec::{AppendValues, header, int, limit, log_rows, position},
     read_each,
     shared_reads::RowRange,
@@ -47,7 +47,7 @@ impl Core {
             statements.push(&self.statements.log_row);
             values.push(AppendValues::Row(append.room, append.bucket(), row));
         }
-        self.cas_batch(&statements, values).await
+        self.cas_batch(&statements, &batch_values(&values)).await
     }
 
     /// Rows of one bucket in rising order, and the bucket's last entry.
@@ -411,7 +411,7 @@ impl RoomLog for ScyllaStore {
             (after, room.to_bytes(), int(bucket_of(row.seq)), int(row.seq), before)
         };
         let values: Vec<_> = rows.iter().map(change).collect();
-        self.core.cas_batch(&vec![&self.core.statements.log_erase; rows.len()], values).await
+        self.core.cas_batch(&vec![&self.core.statements.log_erase; rows.len()], &batch_values(&values)).await
     }
 
     async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {

@@ -27,7 +27,7 @@ fn unavailable(error: impl std::fmt::Display) -> StoreError {
 
 impl Core {
     async fn all_reports(&self) -> Result<TypedRowStream<ReportHead>, StoreError> {
-        let pages = self.session().execute_iter(self.statements.all_reports.clone(), ()).await;
+        let pages = self.connection.execute_pages(&self.statements.all_reports, &()).await;
         pages.map_err(unavailable)?.rows_stream().map_err(super::errors::corrupt)
     }
 

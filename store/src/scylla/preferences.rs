@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use protocol::UserId;
 use scylla::serialize::row::SerializeRow;
 
-use super::{Core, ScyllaStore};
+use super::{Core, ScyllaStore, batch_values};
 use crate::{
     Preferences, StoreError,
     backoff::Backoff,
@@ -46,7 +46,7 @@ impl Core {
                 values.push(Box::new((user, name.clone())));
             }
         }
-        self.cas_batch(&batch, values).await
+        self.cas_batch(&batch, &batch_values(&values)).await
     }
 
     async fn change_preferences(

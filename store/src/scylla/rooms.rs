@@ -118,7 +118,7 @@ impl Core {
         &self,
         slot: i32,
     ) -> Result<TypedRowStream<(Vec<u8>, String, bool, i64)>, StoreError> {
-        let pages = self.session().execute_iter(self.statements.directory.clone(), (slot,)).await;
+        let pages = self.connection.execute_pages(&self.statements.directory, &(slot,)).await;
         let pages = pages.map_err(|error| StoreError::Unavailable(error.to_string()))?;
         pages.rows_stream().map_err(super::errors::corrupt)
     }
