@@ -2,6 +2,8 @@
 //! route, so none lacks an access rule. A test calls every route as every kind of user.
 
 use actors::session::Refusal;
+use axum::{extract::Request, handler::Handler, response::Response};
+use futures_util::future::BoxFuture;
 use http::Method;
 use operations::auth::Rights;
 use protocol::{
@@ -224,6 +226,37 @@ pub(crate) fn find<'a>(routes: &'a [Route], method: &Method, path: &str) -> Opti
     with(method).or_else(|| with(&Method::GET).filter(|_| method == Method::HEAD))
 }
 
+/// Declares a handler for [`RouteSet::add`].
+macro_rules! route {
+    ($handler:ident) => {{
+        let $handler = $crate::rest::routes::ErasedHandler(|request, state| {
+            axum::handler::Handler::call($handler, request, state)
+        });
+        utoipa_axum::routes!($handler)
+    }};
+}
+pub(crate) use route;
+
+/// A handler without its own type. With that type, the compiler would prove for each of axum's wrappers again that the handler's future
+/// is `Send`, which took a third of this crate's build time.
+pub(crate) struct ErasedHandler<S>(pub(crate) fn(Request, S) -> BoxFuture<'static, Response>);
+
+impl<S> Clone for ErasedHandler<S> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<S> Copy for ErasedHandler<S> {}
+
+impl<S: 'static> Handler<(), S> for ErasedHandler<S> {
+    type Future = BoxFuture<'static, Response>;
+
+    fn call(self, request: Request, state: S) -> Self::Future {
+        self.0(request, state)
+    }
+}
+
 /// Handlers with their access rules. `S` is the state of the handlers.
 pub(crate) struct RouteSet<S> {
     pub(crate) router: OpenApiRouter<S>,
@@ -237,7 +270,7 @@ impl<S: Clone + Send + Sync + 'static> Default for RouteSet<S> {
 }
 
 impl<S: Clone + Send + Sync + 'static> RouteSet<S> {
-    /// Adds a handler, as in `add(routes!(handler), …)`. Its method and path are those of its `#[utoipa::path]`.
+    /// Adds a handler, as in `add(route!(handler), …)`. Its method and path are those of its `#[utoipa::path]`.
     pub(crate) fn add(mut self, handler: UtoipaMethodRouter<S>, access: Access) -> Self {
         for (path, item) in &handler.1.paths {
             let operations = [

@@ -4,19 +4,18 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(preview), Access::of(Permission::Proof))
-        .add(routes!(claim), Access::of(Permission::Proof))
+        .add(route!(preview), Access::of(Permission::Proof))
+        .add(route!(claim), Access::of(Permission::Proof))
 }
 
 /// The secret of a link from `rookery admin claim-links`.

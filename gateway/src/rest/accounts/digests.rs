@@ -7,21 +7,20 @@ use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
 use store::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(choose), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(show_end), Access::of(Permission::Proof))
-        .add(routes!(end), Access::of(Permission::Proof))
+        .add(route!(choose), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(show_end), Access::of(Permission::Proof))
+        .add(route!(end), Access::of(Permission::Proof))
 }
 
 /// Whether you get mails about unread messages.

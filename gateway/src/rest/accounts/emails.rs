@@ -8,21 +8,20 @@ use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use store::emails::{DigestChoice, confirmed_email};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(email), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(change_email), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(confirm), Access::of(Permission::Proof))
+        .add(route!(email), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(change_email), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(confirm), Access::of(Permission::Proof))
 }
 
 /// Your e-mail address.

@@ -10,20 +10,19 @@ use http::header;
 use operations::SignedIn;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{AnonymousClient, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(download), Access::of(Permission::Proof).transfer())
+        .add(route!(create), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(download), Access::of(Permission::Proof).transfer())
 }
 
 /// Where your archive is.

@@ -16,14 +16,13 @@ use store::{
     paging::Pager,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path, unless_empty},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// The maximum length of a push service's URL.
@@ -33,13 +32,13 @@ const UTC_OFFSETS: std::ops::RangeInclusive<i16> = -12 * 60..=14 * 60;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(change), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(show_room), Access::of(Permission::Member))
-        .add(routes!(change_room), Access::of(Permission::Member))
-        .add(routes!(subscriptions), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(subscribe), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(unsubscribe), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(show), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(change), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(show_room), Access::of(Permission::Member))
+        .add(route!(change_room), Access::of(Permission::Member))
+        .add(route!(subscriptions), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(subscribe), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(unsubscribe), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// Hours without notifications, every day.

@@ -4,19 +4,18 @@ use axum::extract::State;
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(request_reset), Access::of(Permission::Proof))
-        .add(routes!(reset), Access::of(Permission::Proof))
+        .add(route!(request_reset), Access::of(Permission::Proof))
+        .add(route!(reset), Access::of(Permission::Proof))
 }
 
 /// Whose password to reset.

@@ -14,13 +14,12 @@ use store::{
     receipts::{self, ReceiptConsent},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// The maximum length of a name, in bytes.
@@ -30,8 +29,8 @@ const VALUE_BYTES: usize = 1_024;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show_preferences), Access::of(Permission::SignedIn).for_restricted())
-        .add(routes!(change_preferences), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(show_preferences), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(change_preferences), Access::of(Permission::SignedIn).for_restricted())
 }
 
 /// Your preferences.

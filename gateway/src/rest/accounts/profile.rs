@@ -7,7 +7,6 @@ use protocol::input;
 use serde::Deserialize;
 use store::{accounts::ProfileChange, bots::Scope, people::StatusText};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::new_session::{SignInResponse, sign_in_response, wants_cookie},
@@ -15,18 +14,18 @@ use crate::rest::{
     extract::{AnonymousClient, Json, unless_empty},
     problem::Problem,
     rooms::invites::InviteLink,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{OwnProfile, StatusView},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create), Access::of(Permission::Proof))
-        .add(routes!(me), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
-        .add(routes!(change), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(change_password), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(create), Access::of(Permission::Proof))
+        .add(route!(me), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
+        .add(route!(change), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(change_password), Access::of(Permission::SignedIn).for_guests())
         .add(
-            routes!(set_status),
+            route!(set_status),
             Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Write]).in_all_rooms(),
         )
 }

@@ -6,14 +6,13 @@ use operations::{Registration, accounts::joining::Invitation};
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
     rooms::invites::InviteLink,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     server_views::ServerInfo,
 };
@@ -103,9 +102,9 @@ struct CheckedInvite {
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(registration), Access::of(Permission::Anyone))
-        .add(routes!(check_setup_link), Access::of(Permission::Proof))
-        .add(routes!(check_invite), Access::of(Permission::Proof))
+        .add(route!(registration), Access::of(Permission::Anyone))
+        .add(route!(check_setup_link), Access::of(Permission::Proof))
+        .add(route!(check_invite), Access::of(Permission::Proof))
 }
 
 /// Get who may create an account on this server, and whether it sends mail.

@@ -13,7 +13,6 @@ use operations::{
 use protocol::{DeviceId, ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::{
@@ -24,22 +23,22 @@ use crate::rest::{
     context::{Rest, Routes},
     extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     server_views::ServerInfo,
     views::{All, DeviceView},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(sign_in), Access::of(Permission::Proof))
-        .add(routes!(exchange), Access::of(Permission::Proof))
-        .add(routes!(list), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(sign_out_everywhere), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(refresh), Access::of(Permission::Proof))
-        .add(routes!(sign_out_current), Access::of(Permission::Proof))
-        .add(routes!(sign_out_device), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(state), Access::of(Permission::Anyone))
-        .add(routes!(ticket), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(sign_in), Access::of(Permission::Proof))
+        .add(route!(exchange), Access::of(Permission::Proof))
+        .add(route!(list), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(sign_out_everywhere), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(refresh), Access::of(Permission::Proof))
+        .add(route!(sign_out_current), Access::of(Permission::Proof))
+        .add(route!(sign_out_device), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(state), Access::of(Permission::Anyone))
+        .add(route!(ticket), Access::of(Permission::SignedIn).for_guests())
 }
 
 sign_in_request! {

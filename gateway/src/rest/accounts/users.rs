@@ -15,13 +15,12 @@ use store::{
     paging::{first_joined_rooms, joined_rooms},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, Items, Profile, RoomView, page_size},
 };
 
@@ -32,16 +31,16 @@ const THEIR_ROOMS: usize = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
-        .add(routes!(query), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]).compressed())
-        .add(routes!(show), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
+        .add(route!(find), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
+        .add(route!(query), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]).compressed())
+        .add(route!(show), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
         .add(
-            routes!(shared),
+            route!(shared),
             Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]).in_all_rooms(),
         )
-        .add(routes!(blocks), Access::of(Permission::SignedIn).for_restricted())
-        .add(routes!(block), Access::of(Permission::SignedIn).for_restricted())
-        .add(routes!(unblock), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(blocks), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(block), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(unblock), Access::of(Permission::SignedIn).for_restricted())
 }
 
 /// Which users to list.

@@ -6,18 +6,17 @@ use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::audit::{AuditQuery, AuditRecord};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{Items, page_size},
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::LimitedAdministrator))
+    Routes::default().add(route!(list), Access::of(Permission::LimitedAdministrator))
 }
 
 /// Which entries of the activity log to list.

@@ -14,24 +14,23 @@ use store::{
     feed::FeedWebhook,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{All, Profile},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Administrator))
-        .add(routes!(create_key), Access::of(Permission::Administrator))
-        .add(routes!(revoke_key), Access::of(Permission::Administrator))
-        .add(routes!(add_staff), Access::of(Permission::Administrator))
-        .add(routes!(remove_staff), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
+        .add(route!(create_key), Access::of(Permission::Administrator))
+        .add(route!(revoke_key), Access::of(Permission::Administrator))
+        .add(route!(add_staff), Access::of(Permission::Administrator))
+        .add(route!(remove_staff), Access::of(Permission::Administrator))
 }
 
 /// Another product that has its own users and rooms here.

@@ -9,20 +9,19 @@ use operations::{
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::integrations::{self, IntegrationView};
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::Administrator).unqueued())
-        .add(routes!(test_mail), Access::of(Permission::Administrator))
+        .add(route!(show), Access::of(Permission::Administrator).unqueued())
+        .add(route!(test_mail), Access::of(Permission::Administrator))
 }
 
 /// The state of the installation.

@@ -13,23 +13,22 @@ use store::{
     integrations::{HookState, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::{Referenced, RoomName};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{Items, PageQuery, Profile, page_size},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Administrator))
-        .add(routes!(exempt), Access::of(Permission::Administrator))
-        .add(routes!(switch), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
+        .add(route!(exempt), Access::of(Permission::Administrator))
+        .add(route!(switch), Access::of(Permission::Administrator))
 }
 
 /// A bot, webhook or command, without its secrets.

@@ -14,14 +14,13 @@ use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
 use store::{accounts::SERVER_INVITES, members::InviteRecord};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::{Referenced, RoomName};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, MaybeJson, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{All, Items, PageQuery, Profile, page_size},
 };
@@ -31,12 +30,12 @@ const DEFAULT_S: u64 = 7 * 24 * 60 * 60;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create), Access::of(Permission::SignedIn))
-        .add(routes!(invite_list), Access::of(Permission::Administrator))
-        .add(routes!(list), Access::of(Permission::Administrator))
-        .add(routes!(revoke), Access::of(Permission::Administrator))
-        .add(routes!(list_of_rooms), Access::of(Permission::Administrator))
-        .add(routes!(revoke_of_room), Access::of(Permission::Administrator))
+        .add(route!(create), Access::of(Permission::SignedIn))
+        .add(route!(invite_list), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
+        .add(route!(revoke), Access::of(Permission::Administrator))
+        .add(route!(list_of_rooms), Access::of(Permission::Administrator))
+        .add(route!(revoke_of_room), Access::of(Permission::Administrator))
 }
 
 /// A new invitation link to the server.

@@ -24,7 +24,6 @@ use store::{
     reader::ReadAs,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::report_text::{text_of, text_of_versions, versions_in};
 use crate::rest::{
@@ -32,7 +31,7 @@ use crate::rest::{
     extract::{MaybeJson, Path, Query},
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{Items, Profile},
 };
 
@@ -43,12 +42,12 @@ const PER_REPORTER: usize = 50;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(report), Access::of(Permission::Read))
-        .add(routes!(of_room), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(close_in_room), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(of_server), Access::of(Permission::LimitedAdministrator))
-        .add(routes!(close_on_server), Access::of(Permission::LimitedAdministrator))
-        .add(routes!(delete_message), Access::of(Permission::Administrator))
+        .add(route!(report), Access::of(Permission::Read))
+        .add(route!(of_room), Access::of(Permission::Admin).for_restricted())
+        .add(route!(close_in_room), Access::of(Permission::Admin).for_restricted())
+        .add(route!(of_server), Access::of(Permission::LimitedAdministrator))
+        .add(route!(close_on_server), Access::of(Permission::LimitedAdministrator))
+        .add(route!(delete_message), Access::of(Permission::Administrator))
 }
 
 /// Why a message is reported.

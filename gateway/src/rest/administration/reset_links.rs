@@ -6,22 +6,21 @@ use operations::{SignedIn, administration::ResetLink};
 use protocol::{Millis, UserId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::Referenced;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Confirmation, Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, Profile},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create), Access::of(Permission::Administrator))
-        .add(routes!(revoke), Access::of(Permission::Administrator))
-        .add(routes!(list), Access::of(Permission::Administrator))
+        .add(route!(create), Access::of(Permission::Administrator))
+        .add(route!(revoke), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
 }
 
 /// A new link to reset a password.

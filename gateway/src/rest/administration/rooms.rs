@@ -7,29 +7,28 @@ use protocol::{Millis, RoomId, UserId, entry::Role, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
 use store::retention::RetentionPolicy;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::{Referenced, Retention, SearchQuery};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Confirmation, Json, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{Items, PageQuery, Profile, RoomView, page_size},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Administrator))
-        .add(routes!(show), Access::of(Permission::Administrator))
-        .add(routes!(list_members), Access::of(Permission::Administrator))
-        .add(routes!(remove_member), Access::of(Permission::Administrator))
-        .add(routes!(add_member), Access::of(Permission::Administrator))
-        .add(routes!(set_owner), Access::of(Permission::Administrator))
-        .add(routes!(set_archived), Access::of(Permission::Administrator))
-        .add(routes!(set_retention), Access::of(Permission::Administrator))
-        .add(routes!(delete), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
+        .add(route!(show), Access::of(Permission::Administrator))
+        .add(route!(list_members), Access::of(Permission::Administrator))
+        .add(route!(remove_member), Access::of(Permission::Administrator))
+        .add(route!(add_member), Access::of(Permission::Administrator))
+        .add(route!(set_owner), Access::of(Permission::Administrator))
+        .add(route!(set_archived), Access::of(Permission::Administrator))
+        .add(route!(set_retention), Access::of(Permission::Administrator))
+        .add(route!(delete), Access::of(Permission::Administrator))
 }
 
 /// A room, as administrators of the server see it.

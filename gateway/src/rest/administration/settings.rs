@@ -8,22 +8,21 @@ use protocol::{RoomId, input};
 use serde::{Deserialize, Serialize};
 use store::log::BUCKET_ROWS;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::{Referenced, Retention, RoomName};
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     server_views::ServerInfo,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::Administrator))
-        .add(routes!(change), Access::of(Permission::Administrator))
+        .add(route!(show), Access::of(Permission::Administrator))
+        .add(route!(change), Access::of(Permission::Administrator))
 }
 
 /// The settings of the server.

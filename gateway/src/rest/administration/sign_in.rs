@@ -6,24 +6,23 @@ use operations::SignedIn;
 use protocol::UserId;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Confirmation, Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     sign_in::{methods::MethodsView, providers::ProviderChecks},
     views::All,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list_providers), Access::of(Permission::Administrator))
-        .add(routes!(test_provider), Access::of(Permission::Administrator))
-        .add(routes!(methods), Access::of(Permission::Administrator))
-        .add(routes!(reset_second_factor), Access::of(Permission::Administrator))
-        .add(routes!(unlink), Access::of(Permission::Administrator))
+        .add(route!(list_providers), Access::of(Permission::Administrator))
+        .add(route!(test_provider), Access::of(Permission::Administrator))
+        .add(route!(methods), Access::of(Permission::Administrator))
+        .add(route!(reset_second_factor), Access::of(Permission::Administrator))
+        .add(route!(unlink), Access::of(Permission::Administrator))
 }
 
 /// An identity provider, as the configuration has it.

@@ -8,21 +8,20 @@ use operations::{
 use protocol::Millis;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::Referenced;
 use crate::rest::{
     context::{Rest, Routes},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, Profile},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(days), Access::of(Permission::Administrator))
-        .add(routes!(storage), Access::of(Permission::Administrator))
-        .add(routes!(measure_storage), Access::of(Permission::Administrator))
+        .add(route!(days), Access::of(Permission::Administrator))
+        .add(route!(storage), Access::of(Permission::Administrator))
+        .add(route!(measure_storage), Access::of(Permission::Administrator))
 }
 
 /// The counts of one day in UTC.

@@ -6,27 +6,26 @@ use operations::{SignedIn, administration::HandOver};
 use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::views::RoomName;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Confirmation, Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(disable), Access::of(Permission::Administrator))
-        .add(routes!(suspend), Access::of(Permission::Administrator))
-        .add(routes!(enable), Access::of(Permission::Administrator))
-        .add(routes!(sign_out), Access::of(Permission::Administrator))
-        .add(routes!(erase), Access::of(Permission::Administrator))
-        .add(routes!(set_role), Access::of(Permission::Administrator))
-        .add(routes!(restrict), Access::of(Permission::Administrator))
-        .add(routes!(unrestrict), Access::of(Permission::Administrator))
-        .add(routes!(hand_over), Access::of(Permission::Administrator))
+        .add(route!(disable), Access::of(Permission::Administrator))
+        .add(route!(suspend), Access::of(Permission::Administrator))
+        .add(route!(enable), Access::of(Permission::Administrator))
+        .add(route!(sign_out), Access::of(Permission::Administrator))
+        .add(route!(erase), Access::of(Permission::Administrator))
+        .add(route!(set_role), Access::of(Permission::Administrator))
+        .add(route!(restrict), Access::of(Permission::Administrator))
+        .add(route!(unrestrict), Access::of(Permission::Administrator))
+        .add(route!(hand_over), Access::of(Permission::Administrator))
 }
 
 /// Whether a user administers the server.

@@ -12,25 +12,24 @@ use store::{
     members::UserRoom,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::views::{RoomName, SearchQuery};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{All, DeviceView, Items, Profile, page_size},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Administrator))
-        .add(routes!(count), Access::of(Permission::Administrator))
-        .add(routes!(show), Access::of(Permission::Administrator))
-        .add(routes!(rename), Access::of(Permission::Administrator))
-        .add(routes!(list_administrators), Access::of(Permission::Administrator))
+        .add(route!(list), Access::of(Permission::Administrator))
+        .add(route!(count), Access::of(Permission::Administrator))
+        .add(route!(show), Access::of(Permission::Administrator))
+        .add(route!(rename), Access::of(Permission::Administrator))
+        .add(route!(list_administrators), Access::of(Permission::Administrator))
 }
 
 /// An account, as administrators see it.

@@ -14,7 +14,6 @@ use store::{
 };
 use tokio::time::{Instant, sleep_until};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::ids::PathId;
 use crate::rest::{
@@ -22,7 +21,7 @@ use crate::rest::{
     extract::{Json, Path, Query},
     guard::wait_to_read,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
@@ -34,11 +33,11 @@ const MAX_CURSORS: usize = 20;
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Read));
     Routes::default()
-        .add(routes!(read), access.compressed().unqueued())
-        .add(routes!(show_cursor), access)
-        .add(routes!(advance_cursor), access)
-        .add(routes!(put_settings), access)
-        .add(routes!(show_settings), access)
+        .add(route!(read), access.compressed().unqueued())
+        .add(route!(show_cursor), access)
+        .add(route!(advance_cursor), access)
+        .add(route!(put_settings), access)
+        .add(route!(show_settings), access)
 }
 
 /// Where the feed continues.

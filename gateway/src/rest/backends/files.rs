@@ -23,7 +23,6 @@ use store::{
     files::{FilePurpose, FileState},
 };
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use super::ids::PathId;
 use crate::{
@@ -34,7 +33,7 @@ use crate::{
         file_descriptor::FileDescriptor,
         files::{downloads::disposition, uploads::number},
         problem::Problem,
-        routes::{Access, Permission},
+        routes::{Access, Permission, route},
         schema,
     },
 };
@@ -44,8 +43,8 @@ const PROCESSING_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(upload), Access::of(Permission::Backend(KeyScope::Write)).transfer())
-        .add(routes!(download), Access::of(Permission::Backend(KeyScope::Read)).transfer())
+        .add(route!(upload), Access::of(Permission::Backend(KeyScope::Write)).transfer())
+        .add(route!(download), Access::of(Permission::Backend(KeyScope::Read)).transfer())
 }
 
 /// A new file.

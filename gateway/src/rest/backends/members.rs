@@ -12,14 +12,13 @@ use store::{
     staff::Staff,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::{ids::PathId, users::CursorQuery};
 use crate::rest::{
     context::{Rest, Routes},
     extract::{MaybeJson, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::Items,
 };
@@ -30,11 +29,11 @@ const PAGE: usize = 100;
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Rooms));
     Routes::default()
-        .add(routes!(list), access)
-        .add(routes!(put), access)
-        .add(routes!(remove), access)
-        .add(routes!(ban), access)
-        .add(routes!(unban), access)
+        .add(route!(list), access)
+        .add(route!(put), access)
+        .add(route!(remove), access)
+        .add(route!(ban), access)
+        .add(route!(unban), access)
 }
 
 /// A membership.

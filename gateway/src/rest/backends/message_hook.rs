@@ -11,14 +11,13 @@ use store::{
     integrations::Receiver,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::webhook::checked_url;
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 const DEFAULT_TIMEOUT_MS: u32 = 1_500;
@@ -26,7 +25,7 @@ const DEFAULT_TIMEOUT_MS: u32 = 1_500;
 pub(super) fn routes() -> Routes {
     // A hook reads all messages, and can rewrite them.
     let access = Access::of(Permission::Backend(KeyScope::Write)).and_scope(KeyScope::Read);
-    Routes::default().add(routes!(put), access).add(routes!(show), access).add(routes!(delete), access)
+    Routes::default().add(route!(put), access).add(route!(show), access).add(route!(delete), access)
 }
 
 /// What becomes of a message if the hook fails or is too slow.

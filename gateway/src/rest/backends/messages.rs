@@ -13,7 +13,6 @@ use store::{
     readable::Readable,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::{
     files::attachments,
@@ -27,7 +26,7 @@ use crate::rest::{
         timeline::{Timeline, TimelineParams, members_in},
     },
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema, timeline_schema,
     views::Profile,
 };
@@ -38,11 +37,11 @@ const PAGE: usize = 100;
 pub(super) fn routes() -> Routes {
     let write = Access::of(Permission::Backend(KeyScope::Write));
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Backend(KeyScope::Read)).compressed())
-        .add(routes!(timeline), Access::of(Permission::Backend(KeyScope::Read)).compressed())
-        .add(routes!(send), write)
-        .add(routes!(edit), write)
-        .add(routes!(delete), write)
+        .add(route!(list), Access::of(Permission::Backend(KeyScope::Read)).compressed())
+        .add(route!(timeline), Access::of(Permission::Backend(KeyScope::Read)).compressed())
+        .add(route!(send), write)
+        .add(route!(edit), write)
+        .add(route!(delete), write)
 }
 
 /// A new message. Its body has at most 16 KiB.

@@ -7,7 +7,6 @@ use protocol::RoomId;
 use serde::Deserialize;
 use store::backends::DataObject;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
@@ -15,15 +14,15 @@ use crate::rest::{
     guard::Checked,
     problem::Problem,
     rooms::management::room_view,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     views::MyRoom,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(find_room), Access::of(Permission::Own(Owned::ExternalRoom)).for_restricted())
-        .add(routes!(set_of_user), Access::of(Permission::SignedIn).for_restricted())
-        .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted())
+        .add(route!(find_room), Access::of(Permission::Own(Owned::ExternalRoom)).for_restricted())
+        .add(route!(set_of_user), Access::of(Permission::SignedIn).for_restricted())
+        .add(route!(set_of_room), Access::of(Permission::Admin).for_restricted())
 }
 
 /// The product's data.

@@ -7,7 +7,6 @@ use protocol::{Millis, RoomId, input};
 use serde::{Deserialize, Serialize};
 use store::backends::{DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::{
     ids::{self, JsonId, PathId},
@@ -17,17 +16,17 @@ use crate::rest::{
     context::{Rest, Routes},
     extract::{MaybeJson, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::Items,
 };
 
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Rooms));
     Routes::default()
-        .add(routes!(list), access.compressed())
-        .add(routes!(put), access)
-        .add(routes!(show), access)
-        .add(routes!(delete), access)
+        .add(route!(list), access.compressed())
+        .add(route!(put), access)
+        .add(route!(show), access)
+        .add(route!(delete), access)
 }
 
 /// What a backend says about a room. A field that is left out keeps its value.

@@ -10,7 +10,6 @@ use store::{
     backends::{BackendId, KeyScope},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::ids::PathId;
 use crate::rest::{
@@ -18,7 +17,7 @@ use crate::rest::{
     extract::{MaybeJson, Path},
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, Profile},
 };
 
@@ -26,11 +25,11 @@ pub(super) fn routes() -> Routes {
     let (key, staff) =
         (Access::of(Permission::Backend(KeyScope::Rooms)), Access::of(Permission::Staff).for_guests());
     Routes::default()
-        .add(routes!(list), key)
-        .add(routes!(put), key)
-        .add(routes!(remove), key)
-        .add(routes!(colleagues), staff)
-        .add(routes!(bring_in), staff)
+        .add(route!(list), key)
+        .add(route!(put), key)
+        .add(route!(remove), key)
+        .add(route!(colleagues), staff)
+        .add(route!(bring_in), staff)
 }
 
 /// An account that you may add to your rooms.

@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use store::backends::{BackendId, DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::{
     files::attachments,
@@ -18,13 +17,13 @@ use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     streams::{self, StartedStream, StreamAdditions, StreamResults},
 };
 
 pub(super) fn routes() -> Routes {
     let write = Access::of(Permission::Backend(KeyScope::Write));
-    Routes::default().add(routes!(start), write).add(routes!(add), write)
+    Routes::default().add(route!(start), write).add(route!(add), write)
 }
 
 /// A streamed message, without its text.

@@ -7,24 +7,23 @@ use protocol::{UserId, input};
 use serde::{Deserialize, Serialize};
 use store::backends::{DataObject, KeyScope, OwnData};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::ids::PathId;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{MaybeJson, Path, Query},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::Items,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Backend(KeyScope::Users)).compressed())
-        .add(routes!(put), Access::of(Permission::Backend(KeyScope::Users)))
-        .add(routes!(show), Access::of(Permission::Backend(KeyScope::Users)))
-        .add(routes!(erase), Access::of(Permission::Backend(KeyScope::Erase)))
-        .add(routes!(unread), Access::of(Permission::Backend(KeyScope::Read)))
+        .add(route!(list), Access::of(Permission::Backend(KeyScope::Users)).compressed())
+        .add(route!(put), Access::of(Permission::Backend(KeyScope::Users)))
+        .add(route!(show), Access::of(Permission::Backend(KeyScope::Users)))
+        .add(route!(erase), Access::of(Permission::Backend(KeyScope::Erase)))
+        .add(route!(unread), Access::of(Permission::Backend(KeyScope::Read)))
 }
 
 /// What a backend says about a user. A field that is left out keeps its value.

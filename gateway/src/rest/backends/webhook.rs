@@ -12,19 +12,18 @@ use store::{
     integrations::Receiver,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::feed::parse_cursor;
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Read));
-    Routes::default().add(routes!(put), access).add(routes!(show), access).add(routes!(delete), access)
+    Routes::default().add(route!(put), access).add(route!(show), access).add(route!(delete), access)
 }
 
 /// Where your feed is delivered.

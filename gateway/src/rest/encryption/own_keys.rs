@@ -7,14 +7,13 @@ use encryption::api::{
 use http::StatusCode;
 use operations::SignedIn;
 use store::bots::Scope;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     encryption::schema,
     extract::{Json, LargeJson},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// More bytes than a usable key package has as JSON.
@@ -22,11 +21,11 @@ const PACKAGE_BYTES: usize = 4 << 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
-        .add(routes!(replace), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
-        .add(routes!(put_approval), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
-        .add(routes!(add_packages), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
-        .add(routes!(encrypted_rooms), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(route!(show), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(route!(replace), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(route!(put_approval), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(route!(add_packages), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(route!(encrypted_rooms), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
 }
 
 /// Get your key box, and which of your devices ask for its keys.

@@ -10,7 +10,6 @@ use operations::{SignedIn, access::DeferredRoom};
 use serde::Deserialize;
 use store::bots::Scope;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
@@ -18,21 +17,21 @@ use crate::rest::{
     extract::{Json, LargeJson, Query},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// A bot that only reads has to commit, too.
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(state), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(commits), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(commit), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(info), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(devices), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(recovery_keys), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(claim_packages), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
-        .add(routes!(replace_backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(state), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(commits), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(commit), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(info), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(devices), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(recovery_keys), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(claim_packages), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(replace_backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
 }
 
 /// Which commits.

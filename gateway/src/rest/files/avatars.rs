@@ -23,14 +23,13 @@ use store::{
 use tokio::time::timeout;
 use tracing::Instrument;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Path, Query},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     schema,
 };
 
@@ -45,15 +44,15 @@ const SMALL: u16 = 64;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(set_own), Access::of(Permission::SignedIn).for_guests().transfer())
-        .add(routes!(remove_own), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(set_of_bot), Access::of(Permission::Own(Owned::Bot)).transfer())
-        .add(routes!(remove_of_bot), Access::of(Permission::Own(Owned::Bot)))
-        .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted().transfer())
-        .add(routes!(remove_of_room), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(set_logo), Access::of(Permission::Administrator).transfer())
-        .add(routes!(remove_logo), Access::of(Permission::Administrator))
-        .add(routes!(show), Access::of(Permission::Proof))
+        .add(route!(set_own), Access::of(Permission::SignedIn).for_guests().transfer())
+        .add(route!(remove_own), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(set_of_bot), Access::of(Permission::Own(Owned::Bot)).transfer())
+        .add(route!(remove_of_bot), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(set_of_room), Access::of(Permission::Admin).for_restricted().transfer())
+        .add(route!(remove_of_room), Access::of(Permission::Admin).for_restricted())
+        .add(route!(set_logo), Access::of(Permission::Administrator).transfer())
+        .add(route!(remove_logo), Access::of(Permission::Administrator))
+        .add(route!(show), Access::of(Permission::Proof))
 }
 
 /// A new picture.

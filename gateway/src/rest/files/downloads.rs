@@ -14,7 +14,6 @@ use operations::file_service::{addresses::Size, key_of};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::ErrorCode;
 use store::files::FileState;
-use utoipa_axum::routes;
 
 use crate::{
     request::ConnectionAbort,
@@ -22,7 +21,7 @@ use crate::{
         context::{Rest, Routes},
         extract::Path,
         problem::Problem,
-        routes::{Access, Permission},
+        routes::{Access, Permission, route},
         schema,
     },
     web,
@@ -40,7 +39,7 @@ const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'se
     frame-ancestors 'none'";
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(download), Access::of(Permission::Proof).transfer())
+    Routes::default().add(route!(download), Access::of(Permission::Proof).transfer())
 }
 
 /// Open a file by its address, from `POST /v1/rooms/{room}/links`. Supports ranges.

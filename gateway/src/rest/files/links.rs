@@ -24,7 +24,6 @@ use store::{
     files::{FileContent, FileRecord, FileState},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
@@ -32,7 +31,7 @@ use crate::rest::{
     file_descriptor::FileDescriptor,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// Most files whose addresses are asked for at once.
@@ -43,10 +42,10 @@ const CONCURRENT: usize = 8;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(
-            routes!(forward),
+            route!(forward),
             Access::of(Permission::Send).for_bots(&[Scope::Read, Scope::Files]).in_all_rooms(),
         )
-        .add(routes!(links), Access::of(Permission::Read).for_bots(&[Scope::Files]))
+        .add(route!(links), Access::of(Permission::Read).for_bots(&[Scope::Files]))
 }
 
 /// A file in a message.

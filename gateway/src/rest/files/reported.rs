@@ -13,17 +13,16 @@ use serde::Serialize;
 use serde_json::Value;
 use store::files::FileState;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Path,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::Administrator))
+    Routes::default().add(route!(list), Access::of(Permission::Administrator))
 }
 
 /// The files of a report.

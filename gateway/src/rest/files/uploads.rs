@@ -19,7 +19,6 @@ use store::{
     files::{FilePurpose, FileRecord, FileState},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
@@ -27,7 +26,7 @@ use crate::rest::{
     file_descriptor::FileDescriptor,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     schema,
 };
 
@@ -52,22 +51,22 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
-        .add(routes!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
+        .add(route!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
+        .add(route!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
         .add(
-            routes!(show),
+            route!(show),
             Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]).unqueued(),
         )
         .add(
-            routes!(offset),
+            route!(offset),
             Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]),
         )
         .add(
-            routes!(append),
+            route!(append),
             Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]).transfer(),
         )
         .add(
-            routes!(cancel),
+            route!(cancel),
             Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]),
         )
 }

@@ -18,7 +18,6 @@ use store::{
 };
 use telemetry::TraceContext;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
@@ -26,15 +25,15 @@ use crate::rest::{
     guard::{Checked, Item},
     messages::entries::sendable_body,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(position), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(advance), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(answer), Access::of(Permission::Send).for_bots(&[Scope::Write]))
+        .add(route!(position), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(route!(advance), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(route!(answer), Access::of(Permission::Send).for_bots(&[Scope::Write]))
 }
 
 /// How far you have handled a room.

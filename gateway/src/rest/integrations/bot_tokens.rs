@@ -7,23 +7,22 @@ use protocol::{DeviceId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
 use store::bots::{Bot, BotToken, Scope};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     schema,
     views::All,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Own(Owned::Bot)))
-        .add(routes!(create), Access::of(Permission::Own(Owned::Bot)))
-        .add(routes!(revoke), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(list), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(create), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(revoke), Access::of(Permission::Own(Owned::Bot)))
 }
 
 /// A new token.

@@ -8,24 +8,23 @@ use protocol::{Millis, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
 use store::{accounts::UserRecord, bots::Bot};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     views::{All, Profile},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::SignedIn))
-        .add(routes!(create), Access::of(Permission::SignedIn))
-        .add(routes!(update), Access::of(Permission::Own(Owned::Bot)))
-        .add(routes!(delete), Access::of(Permission::Own(Owned::Bot)))
-        .add(routes!(add_to_room), Access::of(Permission::Own(Owned::BotInRoom)))
+        .add(route!(list), Access::of(Permission::SignedIn))
+        .add(route!(create), Access::of(Permission::SignedIn))
+        .add(route!(update), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(delete), Access::of(Permission::Own(Owned::Bot)))
+        .add(route!(add_to_room), Access::of(Permission::Own(Owned::BotInRoom)))
 }
 
 /// A new bot.

@@ -17,7 +17,6 @@ use store::{
     integrations::{CommandRun, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
@@ -25,7 +24,7 @@ use crate::rest::{
     guard::{Checked, Item},
     integrations::hooks::switched_off,
     problem::Problem,
-    routes::{Access, Owned, Permission},
+    routes::{Access, Owned, Permission, route},
     schema,
     senders::{OK, SenderError, payload},
 };
@@ -36,9 +35,9 @@ const LIFETIME: Millis = 30 * 60_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(run), Access::of(Permission::Send))
-        .add(routes!(show), Access::of(Permission::Own(Owned::CommandRun)).for_restricted())
-        .add(routes!(respond), Access::of(Permission::Proof))
+        .add(route!(run), Access::of(Permission::Send))
+        .add(route!(show), Access::of(Permission::Own(Owned::CommandRun)).for_restricted())
+        .add(route!(respond), Access::of(Permission::Proof))
 }
 
 /// A use of a command.

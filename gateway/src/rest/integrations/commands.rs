@@ -9,14 +9,13 @@ use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::integrations::Command;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::All,
 };
@@ -27,10 +26,10 @@ const HELP_CHARS: usize = 100;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Member))
-        .add(routes!(create), Access::of(Permission::Admin))
-        .add(routes!(restore), Access::of(Permission::Admin))
-        .add(routes!(delete), Access::of(Permission::Admin))
+        .add(route!(list), Access::of(Permission::Member))
+        .add(route!(create), Access::of(Permission::Admin))
+        .add(route!(restore), Access::of(Permission::Admin))
+        .add(route!(delete), Access::of(Permission::Admin))
 }
 
 /// A new command.

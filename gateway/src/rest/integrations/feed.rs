@@ -8,13 +8,12 @@ use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{bots::Scope, log::DURABLE_INCARNATION, paging::first_joined_rooms};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::MaybeJson,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
@@ -26,7 +25,7 @@ const MAX_JOINED: usize = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
-        routes!(feed),
+        route!(feed),
         Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Read]).compressed(),
     )
 }

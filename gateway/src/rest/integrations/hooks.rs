@@ -19,14 +19,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use store::integrations::IncomingHook;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     senders::{OK, SenderError, header_text, payload},
     views::All,
@@ -34,14 +33,14 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Admin))
-        .add(routes!(create), Access::of(Permission::Admin))
-        .add(routes!(delete), Access::of(Permission::Admin))
-        .add(routes!(renew), Access::of(Permission::Admin))
-        .add(routes!(restore), Access::of(Permission::Admin))
-        .add(routes!(from_discord_sender), Access::of(Permission::Proof))
-        .add(routes!(from_slack_sender), Access::of(Permission::Proof))
-        .add(routes!(from_github), Access::of(Permission::Proof))
+        .add(route!(list), Access::of(Permission::Admin))
+        .add(route!(create), Access::of(Permission::Admin))
+        .add(route!(delete), Access::of(Permission::Admin))
+        .add(route!(renew), Access::of(Permission::Admin))
+        .add(route!(restore), Access::of(Permission::Admin))
+        .add(route!(from_discord_sender), Access::of(Permission::Proof))
+        .add(route!(from_slack_sender), Access::of(Permission::Proof))
+        .add(route!(from_github), Access::of(Permission::Proof))
 }
 
 /// A new incoming webhook.

@@ -11,7 +11,6 @@ use store::{
     integrations::{Delivery, EventFormat, HookState, ListedHook, OutgoingHook, Receiver, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
@@ -19,7 +18,7 @@ use crate::rest::{
     guard::{Checked, Item},
     integrations::hooks::switched_off,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::All,
 };
@@ -30,10 +29,10 @@ const PER_SERVER: usize = MAX_DOCUMENTS - 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Admin))
-        .add(routes!(create), Access::of(Permission::Admin))
-        .add(routes!(delete), Access::of(Permission::Admin))
-        .add(routes!(resume), Access::of(Permission::Admin))
+        .add(route!(list), Access::of(Permission::Admin))
+        .add(route!(create), Access::of(Permission::Admin))
+        .add(route!(delete), Access::of(Permission::Admin))
+        .add(route!(resume), Access::of(Permission::Admin))
 }
 
 /// A new outgoing webhook.

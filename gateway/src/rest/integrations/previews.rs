@@ -20,14 +20,13 @@ use store::{
     integrations::{PagePreview, PreviewSetting, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::All,
 };
@@ -41,10 +40,10 @@ const TEXT_CHARS: usize = 400;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Read))
-        .add(routes!(settings), Access::of(Permission::Read))
-        .add(routes!(set_settings), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(picture), Access::of(Permission::Proof))
+        .add(route!(list), Access::of(Permission::Read))
+        .add(route!(settings), Access::of(Permission::Read))
+        .add(route!(set_settings), Access::of(Permission::Admin).for_restricted())
+        .add(route!(picture), Access::of(Permission::Proof))
 }
 
 /// The messages whose previews are wanted.

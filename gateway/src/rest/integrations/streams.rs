@@ -13,7 +13,6 @@ use store::{
     bots::Scope,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::answers::{at_least, root_of};
 use crate::rest::{
@@ -22,15 +21,15 @@ use crate::rest::{
     guard::{Checked, Item},
     messages::{current::no_such_message, entries::sendable_body},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     streams::{self, StartedStream, StreamAdditions, StreamResults},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(start), Access::of(Permission::Send).for_guests().for_bots(&[Scope::Write]))
-        .add(routes!(add), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Write]))
-        .add(routes!(stop), Access::of(Permission::Member).for_bots(&[Scope::Write]))
+        .add(route!(start), Access::of(Permission::Send).for_guests().for_bots(&[Scope::Write]))
+        .add(route!(add), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Write]))
+        .add(route!(stop), Access::of(Permission::Member).for_bots(&[Scope::Write]))
 }
 
 /// A streamed message, without its text.

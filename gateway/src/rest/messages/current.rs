@@ -9,21 +9,20 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{bots::Scope, readable::Readable, reader::ReadAs, timeline};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::Query,
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(versions), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(versions), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
 }
 
 /// Which messages to read.

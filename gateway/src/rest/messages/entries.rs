@@ -11,22 +11,21 @@ use serde::{Deserialize, Serialize};
 use store::bots::Scope;
 use telemetry::TraceContext;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Query},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
-        .add(routes!(post), Access::of(Permission::Send).deferred().for_bots(&[Scope::Write]))
-        .add(routes!(read), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(route!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
+        .add(route!(post), Access::of(Permission::Send).deferred().for_bots(&[Scope::Write]))
+        .add(route!(read), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
 }
 
 /// Which page of the log. Without `before`, `after` and `around`: the newest entries.

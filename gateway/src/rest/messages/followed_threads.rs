@@ -22,13 +22,12 @@ use store::{
     unread::erased,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
@@ -41,7 +40,7 @@ const NEIGHBOURS: Seq = 256;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
-        routes!(mine),
+        route!(mine),
         Access::of(Permission::SignedIn)
             .for_restricted()
             .for_bots(&[Scope::Read])

@@ -6,19 +6,18 @@ use protocol::{RoomId, current::CurrentMessage};
 use serde::Serialize;
 use store::inbox::{self, InboxItem, Reason};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{Items, PageQuery, page_size},
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::SignedIn).for_restricted().compressed())
+    Routes::default().add(route!(list), Access::of(Permission::SignedIn).for_restricted().compressed())
 }
 
 /// Why an entry is in your inbox. A reply that also mentions you is a `reply`.

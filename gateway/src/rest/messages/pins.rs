@@ -12,13 +12,12 @@ use protocol::{
 use serde::Serialize;
 use store::{bots::Scope, pins, readable::Readable, reader::ReadAs};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
@@ -29,9 +28,9 @@ const ATTEMPTS: usize = 5;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(pin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
-        .add(routes!(unpin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
+        .add(route!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(pin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
+        .add(route!(unpin), Access::of(Permission::Admin).or_members(|room| room.pin).for_restricted())
 }
 
 /// The pinned messages of a room.

@@ -6,17 +6,16 @@ use operations::SignedIn;
 use protocol::{RoomId, Seq, UserId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::Member))
+    Routes::default().add(route!(list), Access::of(Permission::Member))
 }
 
 /// The read receipts of a room.

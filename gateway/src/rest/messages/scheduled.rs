@@ -10,13 +10,12 @@ use protocol::{Body, ErrorCode, Millis, RoomId, Seq, input};
 use serde::{Deserialize, Serialize};
 use store::integrations::RecordId;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::All,
 };
 
@@ -24,10 +23,10 @@ pub(super) fn routes() -> Routes {
     // Not for the users of backends: the text would be stored before their hook has seen it.
     let access = Access::of(Permission::SignedIn).for_guests();
     Routes::default()
-        .add(routes!(list), access)
-        .add(routes!(create), access)
-        .add(routes!(update), access)
-        .add(routes!(cancel), access)
+        .add(route!(list), access)
+        .add(route!(create), access)
+        .add(route!(update), access)
+        .add(route!(cancel), access)
 }
 
 /// `message`: it is sent to the room in your name. `reminder`: you get a notice from the server.

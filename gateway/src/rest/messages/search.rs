@@ -14,13 +14,12 @@ use search::{
 use serde::{Deserialize, Serialize};
 use store::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::page_size,
 };
 
@@ -29,7 +28,7 @@ const RETRY_MS: u64 = 5_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
-        routes!(find),
+        route!(find),
         Access::of(Permission::SignedIn)
             .for_restricted()
             .for_bots(&[Scope::Read])

@@ -13,14 +13,13 @@ use store::{
     timeline::thread_replies,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Query},
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{All, page_size},
 };
@@ -30,9 +29,9 @@ const RANGE: Seq = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(in_range), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(show), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(change), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(route!(in_range), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(show), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(change), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// How many replies the thread of a message has.

@@ -12,7 +12,6 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{backends::BackendId, bots::Scope};
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use super::{current::no_such_message, entries::position};
 use crate::rest::{
@@ -20,7 +19,7 @@ use crate::rest::{
     extract::Query,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     timeline_schema,
     views::{Profile, page_size},
 };
@@ -30,7 +29,7 @@ const NAMED_REACTORS: usize = 3;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
+        .add(route!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
 }
 
 /// Which page. Without `before`, `after` and `around`: the newest messages.

@@ -6,18 +6,17 @@ use protocol::{RoomId, Seq, limits};
 use serde::{Deserialize, Serialize};
 use store::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(count_unread), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+    Routes::default().add(route!(count_unread), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// Where to begin.

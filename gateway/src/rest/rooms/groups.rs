@@ -17,14 +17,13 @@ use store::{
     members::MemberState,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::Json,
     problem::Problem,
     rooms::{management::show_room, strangers::Admission},
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::MyRoom,
 };
 
@@ -40,7 +39,7 @@ const MOST_LISTED: usize = 1_000;
 const CONCURRENT: usize = 8;
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(open), Access::of(Permission::SignedIn))
+    Routes::default().add(route!(open), Access::of(Permission::SignedIn))
 }
 
 /// The people of a group conversation.

@@ -14,23 +14,22 @@ use store::{
     members::{MemberState, UserRoom},
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, MaybeJson},
     guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, InviteView, Profile},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Admin))
-        .add(routes!(create), Access::of(Permission::Admin))
-        .add(routes!(revoke), Access::of(Permission::Admin))
-        .add(routes!(preview), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
+        .add(route!(list), Access::of(Permission::Admin))
+        .add(route!(create), Access::of(Permission::Admin))
+        .add(route!(revoke), Access::of(Permission::Admin))
+        .add(route!(preview), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
 }
 
 /// A new invitation link.

@@ -22,14 +22,13 @@ use store::{
     members::{MemberState, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
     guard::{Checked, visible_room},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{Items, MyRoom, PageQuery, RoomView, page_size},
 };
@@ -37,21 +36,21 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(
-            routes!(list),
+            route!(list),
             Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Read]).compressed(),
         )
-        .add(routes!(create), Access::of(Permission::SignedIn))
+        .add(route!(create), Access::of(Permission::SignedIn))
         .add(
-            routes!(public),
+            route!(public),
             Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms().compressed(),
         )
         .add(
-            routes!(direct),
+            route!(direct),
             Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Write]).in_all_rooms(),
         )
-        .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
-        .add(routes!(update), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(delete), Access::of(Permission::Owner).deferred().for_guests())
+        .add(route!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
+        .add(route!(update), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(delete), Access::of(Permission::Owner).deferred().for_guests())
 }
 
 /// A new room.

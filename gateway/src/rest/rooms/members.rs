@@ -20,7 +20,6 @@ use store::{
     members::{MemberRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
@@ -28,23 +27,23 @@ use crate::rest::{
     guard::{Checked, Item},
     problem::Problem,
     rooms::{bans::BanRequest, management::show_room},
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(join), Access::of(Permission::Enter).deferred().for_bots(&[Scope::Join]))
-        .add(routes!(leave), Access::of(Permission::Leave).deferred().for_bots(&[Scope::Join]))
-        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(invite), Access::of(Permission::Admin).or_members(|room| room.invite))
-        .add(routes!(kick), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(ban), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(unban), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(mute), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(unmute), Access::of(Permission::Admin).deferred().for_restricted())
-        .add(routes!(set_role), Access::of(Permission::Owner).deferred().for_guests())
+        .add(route!(join), Access::of(Permission::Enter).deferred().for_bots(&[Scope::Join]))
+        .add(route!(leave), Access::of(Permission::Leave).deferred().for_bots(&[Scope::Join]))
+        .add(route!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(route!(invite), Access::of(Permission::Admin).or_members(|room| room.invite))
+        .add(route!(kick), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(ban), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(unban), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(mute), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(unmute), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(route!(set_role), Access::of(Permission::Owner).deferred().for_guests())
 }
 
 /// How to join a room.

@@ -9,13 +9,12 @@ use protocol::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{bots::is_bot, members::MemberState};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{All, Profile},
 };
 
@@ -30,7 +29,7 @@ const READ_MEMBERS: usize = 20;
 const CONCURRENT: usize = 8;
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::SignedIn).for_restricted().compressed())
+    Routes::default().add(route!(list), Access::of(Permission::SignedIn).for_restricted().compressed())
 }
 
 /// The rooms whose people are wanted.

@@ -7,14 +7,13 @@ use operations::{
     SignedIn,
     access::{DeferredRoom, RoomAccess},
 };
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::Json,
     guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
     views::RoomView,
 };
@@ -22,9 +21,9 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     let owner = Access::of(Permission::OwnerOrStaff).for_guests();
     Routes::default()
-        .add(routes!(update), Access::of(Permission::Admin).deferred().for_guests())
-        .add(routes!(archive), owner)
-        .add(routes!(unarchive), owner)
+        .add(route!(update), Access::of(Permission::Admin).deferred().for_guests())
+        .add(route!(archive), owner)
+        .add(route!(unarchive), owner)
 }
 
 /// Change who may post, pin, invite and mention everybody. A field that is left out keeps its value.

@@ -18,14 +18,13 @@ use protocol::{Millis, RoomId, UserId, entry::Visibility, server::Totals};
 use serde::{Deserialize, Serialize};
 use store::{bots::Scope, fold, members::UserRoom, paging::Pager};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::routes;
 
 use super::listed::others;
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     views::{MyRoom, Profile, page_size},
 };
 
@@ -34,7 +33,7 @@ const MAX_IDS: usize = 100;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
-        routes!(list),
+        route!(list),
         Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Read]).compressed(),
     )
 }

@@ -13,22 +13,21 @@ use utoipa::{
         security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
     },
 };
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::cookies,
     context::{Rest, Routes},
     problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 const ASYNCAPI: &str = include_str!("../../../../docs/asyncapi.yaml");
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(openapi_json), Access::of(Permission::Anyone).compressed())
-        .add(routes!(asyncapi), Access::of(Permission::Anyone))
-        .add(routes!(jwks), Access::of(Permission::Anyone))
+        .add(route!(openapi_json), Access::of(Permission::Anyone).compressed())
+        .add(route!(asyncapi), Access::of(Permission::Anyone))
+        .add(route!(jwks), Access::of(Permission::Anyone))
 }
 
 /// The document without its paths, which the routes add.

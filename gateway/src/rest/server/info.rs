@@ -1,17 +1,16 @@
 //! The name, logo and colour of the server.
 
 use axum::{Json, extract::State};
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     server_views::ServerInfo,
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(show), Access::of(Permission::Anyone))
+    Routes::default().add(route!(show), Access::of(Permission::Anyone))
 }
 
 /// Get the name, logo and colour of this server.

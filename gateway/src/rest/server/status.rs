@@ -6,23 +6,22 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::StatusCode;
-use utoipa_axum::routes;
 
 use crate::{
     request::SOCKET_PATH,
     rest::{
         advice::Advice,
         context::{Rest, Routes},
-        routes::{Access, Permission},
+        routes::{Access, Permission, route},
     },
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(live), Access::of(Permission::Anyone))
-        .add(routes!(ready), Access::of(Permission::Anyone))
-        .add(routes!(started), Access::of(Permission::Anyone))
-        .add(routes!(gateway), Access::of(Permission::Anyone))
+        .add(route!(live), Access::of(Permission::Anyone))
+        .add(route!(ready), Access::of(Permission::Anyone))
+        .add(route!(started), Access::of(Permission::Anyone))
+        .add(route!(gateway), Access::of(Permission::Anyone))
 }
 
 /// Check that the process is alive.

@@ -14,14 +14,13 @@ use operations::{
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
     context::{Rest, Routes},
     extract::{Address, AnonymousClient, Confirmation, Json, MaybeJson, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 /// How long a program waits between two attempts.
@@ -29,11 +28,11 @@ const INTERVAL_MS: Millis = 2_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create), Access::of(Permission::Anyone))
-        .add(routes!(sign_in_with_device_code), Access::of(Permission::Proof))
-        .add(routes!(show), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(approve), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(deny), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(create), Access::of(Permission::Anyone))
+        .add(route!(sign_in_with_device_code), Access::of(Permission::Proof))
+        .add(route!(show), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(approve), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(deny), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// The program that asks for a device code.

@@ -7,22 +7,21 @@ use protocol::Millis;
 use serde::Serialize;
 use store::{backends::ExternalIdentity, integrations::RecordId};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Confirmation, MaybeJson, Path},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(remove_totp), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(remove_passkey), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(renew_recovery_codes), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(unlink), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(show), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(remove_totp), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(remove_passkey), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(renew_recovery_codes), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(unlink), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// The ways in which a user can sign in.

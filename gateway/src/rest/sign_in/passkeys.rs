@@ -6,21 +6,20 @@ use operations::SignedIn;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
     context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(create_passkey_challenge), Access::of(Permission::Anyone))
-        .add(routes!(sign_in_with_passkey), Access::of(Permission::Proof))
-        .add(routes!(confirm_with_passkey), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(create_passkey_challenge), Access::of(Permission::Anyone))
+        .add(route!(sign_in_with_passkey), Access::of(Permission::Proof))
+        .add(route!(confirm_with_passkey), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// A challenge that any passkey can answer, once and within 10 minutes.

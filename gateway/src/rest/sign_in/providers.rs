@@ -13,7 +13,6 @@ use operations::{
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
@@ -21,18 +20,18 @@ use crate::rest::{
     extract::{AnonymousClient, Json, MaybeJson, Path, unless_empty, unreadable},
     problem::Problem,
     rooms::invites::InviteLink,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
     schema,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(authorize), Access::of(Permission::Anyone))
-        .add(routes!(callback), Access::of(Permission::Anyone))
-        .add(routes!(sign_in_with_provider), Access::of(Permission::Proof))
-        .add(routes!(log_out), Access::of(Permission::Proof))
-        .add(routes!(authorize_for), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(finish), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(authorize), Access::of(Permission::Anyone))
+        .add(route!(callback), Access::of(Permission::Anyone))
+        .add(route!(sign_in_with_provider), Access::of(Permission::Proof))
+        .add(route!(log_out), Access::of(Permission::Proof))
+        .add(route!(authorize_for), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(finish), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// The beginning of a sign-in at a provider. It can be completed once, within 10 minutes.

@@ -6,24 +6,23 @@ use operations::{SignedIn, sign_in::second_factor::AddedFactor};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
     context::{Rest, Routes},
     extract::{AnonymousClient, Confirmation, Json, MaybeJson},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Permission, route},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(begin_factor_setup), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(begin_totp), Access::of(Permission::Proof))
-        .add(routes!(add_totp), Access::of(Permission::Proof))
-        .add(routes!(begin_passkey), Access::of(Permission::Proof))
-        .add(routes!(add_passkey), Access::of(Permission::Proof))
-        .add(routes!(sign_in_with_token), Access::of(Permission::Proof))
+        .add(route!(begin_factor_setup), Access::of(Permission::SignedIn).for_guests())
+        .add(route!(begin_totp), Access::of(Permission::Proof))
+        .add(route!(add_totp), Access::of(Permission::Proof))
+        .add(route!(begin_passkey), Access::of(Permission::Proof))
+        .add(route!(add_passkey), Access::of(Permission::Proof))
+        .add(route!(sign_in_with_token), Access::of(Permission::Proof))
 }
 
 /// Allows adding one second factor to an account.
