@@ -57,3 +57,4 @@ pub use gateway::{Gateway, GatewayParts, GatewayStartError};
 pub use request::ClientAddress;
 pub use session::Meter;
 pub use settings::{ProxyHeader, SocketSettings, TlsFiles};
+pub use web::Asset;

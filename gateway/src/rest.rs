@@ -40,7 +40,7 @@ use self::{
 use crate::{
     admission::AdmissionQueue,
     origins::is_listed,
-    web::{self, Sources},
+    web::{self, Sources, WebClient},
 };
 
 mod accounts;
@@ -91,6 +91,7 @@ pub fn router(parts: RestParts) -> Router {
             Arc::clone(&parts.read_counters),
         ),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
+        web_client: WebClient::new(parts.web_assets),
         parts,
         pins: tokio::sync::RwLock::default(),
         reporting: tokio::sync::Mutex::default(),
@@ -190,7 +191,7 @@ async fn web_client(
         return Redirect::temporary(&format!("{path}/")).into_response();
     }
     let files = rest.settings.files_url.as_deref().map(|url| split_url(url).0);
-    web::serve(path, &headers, Sources { sockets: &(rest.sockets)(), files })
+    web::serve(&rest.web_client, path, &headers, Sources { sockets: &(rest.sockets)(), files })
         .unwrap_or_else(|| Problem::new(ErrorCode::NotFound, "no such page").into_response())
 }
 

@@ -1,9 +1,6 @@
-//! Serves the built web client, which is part of the binary.
-//!
-//! The build script lists the files of `client-web/dist`. Without them it lists one page that says how to get them,
-//! so that a build without Node works.
+//! Serves the built web client. The program that starts the gateway contains its files, so a change to them does not compile this crate.
 
-use std::{collections::HashMap, io::Write, sync::LazyLock};
+use std::{collections::HashMap, io::Write, sync::OnceLock};
 
 use axum::{
     body::Body,
@@ -31,14 +28,16 @@ const FOREVER: &str = "public, max-age=31536000, immutable";
 /// For other files: browsers ask each time, and mostly get 304.
 const REVALIDATE: &str = "no-cache";
 
-/// A file: its path from `/`, its content type and its bytes.
-struct Asset {
-    path: &'static str,
-    kind: &'static str,
-    bytes: &'static [u8],
+/// A file of the web client.
+#[derive(Debug)]
+pub struct Asset {
+    /// Its path, which begins with `/`.
+    pub path: &'static str,
+    /// Its content type.
+    pub kind: &'static str,
+    /// Its content.
+    pub bytes: &'static [u8],
 }
-
-include!(concat!(env!("OUT_DIR"), "/assets.rs"));
 
 /// A file, and what is sent of it.
 struct Served {
@@ -62,13 +61,25 @@ impl Content {
     }
 }
 
-static SERVED: LazyLock<HashMap<&'static str, Served>> = LazyLock::new(|| {
-    let served = ASSETS.iter().map(|asset| {
-        let plain = Content::new(Bytes::from_static(asset.bytes));
-        (asset.path, Served { asset, plain, compressed: compress(asset.bytes).map(Content::new) })
-    });
-    served.collect()
-});
+/// The files of the web client. They are compressed at the first request.
+pub(crate) struct WebClient {
+    assets: &'static [Asset],
+    served: OnceLock<HashMap<&'static str, Served>>,
+}
+
+impl WebClient {
+    pub(crate) const fn new(assets: &'static [Asset]) -> Self {
+        Self { assets, served: OnceLock::new() }
+    }
+
+    fn get(&self, path: &str) -> Option<&Served> {
+        let serve = |asset: &'static Asset| {
+            let plain = Content::new(Bytes::from_static(asset.bytes));
+            (asset.path, Served { asset, plain, compressed: compress(asset.bytes).map(Content::new) })
+        };
+        self.served.get_or_init(|| self.assets.iter().map(serve).collect()).get(path)
+    }
+}
 
 fn compress(bytes: &[u8]) -> Option<Bytes> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
@@ -87,9 +98,14 @@ pub(crate) struct Sources<'a> {
 }
 
 /// Serves the file at this path; `/` is the application.
-pub(crate) fn serve(path: &str, headers: &HeaderMap, sources: Sources<'_>) -> Option<Response> {
+pub(crate) fn serve(
+    client: &WebClient,
+    path: &str,
+    headers: &HeaderMap,
+    sources: Sources<'_>,
+) -> Option<Response> {
     let path = if path == "/" { "/index.html" } else { path };
-    let served = SERVED.get(path)?;
+    let served = client.get(path)?;
     let compressed = served.compressed.as_ref().filter(|_| takes_gzip(headers));
     let content = compressed.unwrap_or(&served.plain);
     let (status, body) = match is_known(headers, content.tag.to_str().unwrap_or_default()) {
@@ -154,22 +170,29 @@ fn is_hashed(path: &str) -> bool {
 mod tests {
     use super::*;
 
+    static CLIENT: WebClient = WebClient::new(&[Asset {
+        path: "/index.html",
+        kind: "text/html; charset=utf-8",
+        bytes: &[b' '; 1_000],
+    }]);
+
     #[test]
-    fn the_web_client_is_served_with_or_without_a_build() {
-        let response = serve("/", &HeaderMap::new(), Sources::default()).unwrap();
+    fn only_the_files_of_the_web_client_are_served() {
+        let response = serve(&CLIENT, "/", &HeaderMap::new(), Sources::default()).unwrap();
         assert_eq!(response.headers()[header::CONTENT_TYPE], "text/html; charset=utf-8");
         assert_eq!(response.headers()[header::CACHE_CONTROL], REVALIDATE);
-        assert!(serve("/no/such/file", &HeaderMap::new(), Sources::default()).is_none());
-        assert!(serve("/../Cargo.toml", &HeaderMap::new(), Sources::default()).is_none());
+        assert!(serve(&CLIENT, "/no/such/file", &HeaderMap::new(), Sources::default()).is_none());
+        assert!(serve(&CLIENT, "/../Cargo.toml", &HeaderMap::new(), Sources::default()).is_none());
     }
 
     #[test]
     fn a_page_that_the_browser_has_is_not_sent_again() {
-        let tag = serve("/", &HeaderMap::new(), Sources::default()).unwrap().headers()[header::ETAG].clone();
+        let tag = serve(&CLIENT, "/", &HeaderMap::new(), Sources::default()).unwrap().headers()[header::ETAG]
+            .clone();
         let tag = tag.to_str().unwrap();
         let status = |known: &str| {
             let headers = HeaderMap::from_iter([(header::IF_NONE_MATCH, known.parse().unwrap())]);
-            serve("/", &headers, Sources::default()).unwrap().status()
+            serve(&CLIENT, "/", &headers, Sources::default()).unwrap().status()
         };
         for known in [tag, &format!("W/{tag}"), &format!("\"older\", W/{tag}"), "*"] {
             assert_eq!(status(known), StatusCode::NOT_MODIFIED, "{known}");
@@ -181,7 +204,8 @@ mod tests {
     fn the_application_may_connect_to_the_sockets_that_it_may_be_sent_to_and_no_others() {
         let policy = |sockets: &[&str]| {
             let sockets: Vec<_> = sockets.iter().map(|url| (*url).to_owned()).collect();
-            let answer = serve("/", &HeaderMap::new(), Sources { sockets: &sockets, files: None }).unwrap();
+            let answer =
+                serve(&CLIENT, "/", &HeaderMap::new(), Sources { sockets: &sockets, files: None }).unwrap();
             answer.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().to_owned()
         };
         assert_eq!(policy(&[]), POLICY);
@@ -196,7 +220,7 @@ mod tests {
     fn browsers_that_can_unpack_files_get_fewer_bytes() {
         let served = |coding: &str| {
             let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, coding.parse().unwrap())]);
-            serve("/", &headers, Sources::default()).unwrap()
+            serve(&CLIENT, "/", &headers, Sources::default()).unwrap()
         };
         for coding in ["gzip", "br, GZIP;q=0.5", "deflate, gzip, zstd"] {
             assert_eq!(served(coding).headers()[header::CONTENT_ENCODING], "gzip", "{coding}");

@@ -20,7 +20,7 @@ use crate::{
     console::{say, warn},
     migration::{self, MigrationChoices},
     preflight::{self, MissingFiles},
-    serve, settings, stores,
+    serve, settings,
 };
 
 /// A thread for each core.

@@ -10,6 +10,7 @@
 //!   operators and metrics, and `cluster_recovery`: continues without servers that are gone;
 //! * `advice`: which server clients should use; `rebalancing`: moves clients to emptier servers;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
+//!   `web_client`: the files of the web client;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
 //! * `cleanup`: deletes old records; `migration`: updates the tables; `finalisation`: ends an update from the previous release;
 //! * `admin`: commands and HTTP endpoints for operators;
@@ -48,6 +49,7 @@ mod service_manager;
 mod settings;
 mod signals;
 mod stores;
+mod web_client;
 
 use std::process::ExitCode;
 

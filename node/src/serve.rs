@@ -44,6 +44,7 @@ use crate::{
     settings,
     signals::{self, ReloadSignal, StopSignals},
     stores::OpenStore,
+    web_client::WEB_ASSETS,
 };
 
 /// Between two checks whether the cluster considers this server ready.
@@ -170,6 +171,7 @@ impl Server {
         let (rooms, users) = (self.actors.rooms.clone(), self.actors.users.clone());
         let push_key = self.notifications.public_key.clone();
         let router = router(RestParts {
+            web_assets: WEB_ASSETS,
             operations: self.operations.clone(),
             files: self.files.clone(),
             search: self.search.clone(),

@@ -22,6 +22,7 @@ use crate::{
         routes::{Route, RouteSet},
         settings::RestSettings,
     },
+    web::{Asset, WebClient},
 };
 
 /// What the REST API needs.
@@ -45,6 +46,8 @@ pub struct RestParts {
     pub tracer: Tracer,
     /// Counts of the queue of `GET` requests.
     pub read_counters: Arc<QueueCounters>,
+    /// The files of the web client.
+    pub web_assets: &'static [Asset],
     /// Settings from the configuration.
     pub settings: RestSettings,
 }
@@ -64,6 +67,7 @@ pub(crate) struct RestContext {
     pub(crate) rates: RateLimiters,
     pub(crate) read_queue: Arc<AdmissionQueue>,
     pub(crate) stranger_limits: StrangerLimits,
+    pub(crate) web_client: WebClient,
     /// Held while the pinned messages of a room change.
     pub(crate) pins: tokio::sync::RwLock<()>,
     /// Held while a report is made, so that those of its reporter are counted exactly.

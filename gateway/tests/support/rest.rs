@@ -302,6 +302,11 @@ async fn start(
         policy: Policy { public_url: settings.public_url.clone(), ..policy },
     });
     let router = router(RestParts {
+        web_assets: &[rookery_gateway::Asset {
+            path: "/index.html",
+            kind: "text/html; charset=utf-8",
+            bytes: b"<!doctype html>",
+        }],
         operations: Arc::clone(&operations),
         files: access,
         search,

@@ -1,25 +1,24 @@
-//! Lists the files of the built web client for `src/web.rs`, or one page in their place.
+//! Lists the files of the built web client for `src/web_client.rs`, or one page in their place.
 //!
 //! `make web` builds it before. `cargo install --git` can't do that, so there it is built here, with its encryption library.
 //! Whatever the server will lack is named in a warning.
 
 use std::{
-    env, fs, io,
+    fs, io,
     path::{Path, PathBuf},
     process::Command,
 };
 
-const PLACEHOLDER: &str = "web/placeholder.html";
+use crate::from_cargo;
+
+const PLACEHOLDER: &str = "build/placeholder.html";
 /// The folder in which Cargo keeps the repositories that it installs from.
 const CHECKOUTS: &str = "checkouts";
 /// The last lines of a failed command that a warning shows.
 const SHOWN_LINES: usize = 8;
 
-fn main() {
-    #[expect(clippy::disallowed_methods, reason = "how Cargo talks to build scripts")]
-    let from_cargo = |name: &str| PathBuf::from(env::var_os(name).unwrap_or_default());
-    let here = from_cargo("CARGO_MANIFEST_DIR");
-    let out = from_cargo("OUT_DIR");
+pub(crate) fn list_files() -> io::Result<()> {
+    let [here, out] = ["CARGO_MANIFEST_DIR", "OUT_DIR"].map(|name| PathBuf::from(from_cargo(name)));
     let mut dist = here.join("../client-web/dist");
     // Cargo runs this again at each build while the folder is missing; an empty one is harmless.
     if here.join("../client-web").is_dir() {
@@ -50,8 +49,7 @@ fn main() {
     }
     files.sort();
     let list: String = files.iter().map(|(path, file)| line(path, file)).collect();
-    let source = format!("static ASSETS: &[Asset] = &[\n{list}];\n");
-    fs::write(out.join("assets.rs"), source).expect("Cargo's output folder is writable");
+    fs::write(out.join("web_assets.rs"), format!("&[\n{list}]\n"))
 }
 
 /// Builds it in another folder, because Cargo's checkout must not change. Gives the folder with the result.

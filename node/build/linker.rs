@@ -1,12 +1,13 @@
 //! Lets the linker merge identical functions in release builds, where each crate has its own copies of the generic code that it uses.
 
-use std::{env, fs, io, path::Path, process::Command};
+use std::{fs, io, path::Path, process::Command};
+
+use crate::from_cargo;
 
 /// LLD, mold and gold have this option. GNU ld does not.
 const FOLD_IDENTICAL_CODE: &str = "-Wl,--icf=all";
 
-fn main() -> io::Result<()> {
-    println!("cargo:rerun-if-changed=build.rs");
+pub(crate) fn choose_options() -> io::Result<()> {
     if from_cargo("PROFILE") == "release" && linker_accepts(FOLD_IDENTICAL_CODE)? {
         println!("cargo:rustc-link-arg-bins={FOLD_IDENTICAL_CODE}");
     }
@@ -26,9 +27,4 @@ fn linker_accepts(option: &str) -> io::Result<bool> {
         .arg(format!("-Clink-arg={option}"))
         .output()?;
     Ok(output.status.success())
-}
-
-#[expect(clippy::disallowed_methods, reason = "how Cargo talks to build scripts")]
-fn from_cargo(name: &str) -> String {
-    env::var(name).unwrap_or_default()
 }
