@@ -1,25 +1,33 @@
-//! What `make test` runs: the tests of Rust and TypeScript, one suite after the other, and then one summary.
+//! What `make test` runs: the tests of Rust and TypeScript, and then one summary.
 //!
 //! * [`parts`]: which tests are quick, slow or extended;
-//! * [`cargo`]: chooses and runs Rust's tests; [`libtest`] reads their output;
+//! * [`lanes`]: runs two test programs at a time, while others are still being compiled;
+//! * [`cargo`]: builds Rust's tests; [`rust`] runs them, and [`libtest`] reads their output;
 //! * [`vitest`]: runs the tests of the web client;
 //! * [`summary`]: the results, and how they are shown.
 
 #![expect(clippy::print_stdout, reason = "the results are the output of this program")]
 
 mod cargo;
+mod lanes;
 mod libtest;
 mod parts;
+mod rust;
 mod summary;
 mod vitest;
 
-use std::{process::ExitCode, time::Instant};
+use std::{
+    process::ExitCode,
+    time::{Duration, Instant},
+};
 
 use anyhow::Result;
 use clap::Parser;
 
 use crate::{
+    lanes::Lanes,
     parts::Part,
+    rust::RustTests,
     summary::{Outcome, Summary},
 };
 
@@ -49,20 +57,23 @@ struct Options {
 fn main() -> Result<ExitCode> {
     let options = Options::parse();
     let only = options.only.as_deref().map(|folder| folder.trim_end_matches('/'));
-    let mut summary = Summary::default();
-    let mut run = |suite, tests: &dyn Fn() -> Result<Outcome>| {
-        let begun = Instant::now();
-        tests().map(|outcome| summary.add(suite, outcome, begun.elapsed()))
-    };
-    if only != Some(WEB) {
-        run("Rust", &|| cargo::run(only, &options))?;
-    }
-    if only.is_none_or(|folder| folder == WEB) {
-        for suite in vitest::SUITES.iter().filter(|suite| suite.target == options.target.as_deref()) {
+    let (begun, rust) = (Instant::now(), RustTests::new(&options));
+    let finished = Lanes::run(|lanes| {
+        let suites = vitest::SUITES.iter().filter(|suite| suite.target == options.target.as_deref());
+        for suite in suites.filter(|_| only.is_none_or(|folder| folder == WEB)) {
             if let Some(files) = suite.parts.of(options.part) {
-                run(suite.name, &|| vitest::run(suite, &files, &options))?;
+                let options = &options;
+                lanes.add(suite.lane, suite.name, move || vitest::run(suite, &files, options));
             }
         }
+        if only == Some(WEB) { Ok(()) } else { rust.build(only, lanes) }
+    })?;
+    let mut summary = Summary::new(begun.elapsed());
+    for (suite, outcome, took) in finished {
+        summary.add(suite, outcome, took);
+    }
+    for failure in rust.unmatched_unit_tests() {
+        summary.add(rust::SUITE, Outcome::failure(failure), Duration::ZERO);
     }
     if options.part == Some(Part::Quick) {
         println!("\n{}", parts::LEFT_OUT);

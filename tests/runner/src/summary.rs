@@ -15,12 +15,33 @@ pub(crate) struct Outcome {
     pub(crate) flaky: Vec<String>,
 }
 
-#[derive(Default)]
-pub(crate) struct Summary(Vec<(&'static str, Outcome, Duration)>);
+impl Outcome {
+    pub(crate) fn failure(what: String) -> Self {
+        Self { failed: vec![what], ..Self::default() }
+    }
+}
+
+pub(crate) struct Summary {
+    suites: Vec<(&'static str, Outcome, Duration)>,
+    /// The time of the whole run, in which suites and the compiler overlap.
+    total: Duration,
+}
 
 impl Summary {
+    pub(crate) fn new(total: Duration) -> Self {
+        Self { suites: Vec::new(), total }
+    }
+
+    /// Adds the results of one program to those of its suite.
     pub(crate) fn add(&mut self, suite: &'static str, outcome: Outcome, took: Duration) {
-        self.0.push((suite, outcome, took));
+        let Some((_, sum, time)) = self.suites.iter_mut().find(|(name, ..)| *name == suite) else {
+            return self.suites.push((suite, outcome, took));
+        };
+        sum.passed += outcome.passed;
+        sum.skipped += outcome.skipped;
+        sum.failed.extend(outcome.failed);
+        sum.flaky.extend(outcome.flaky);
+        *time += took;
     }
 
     /// A run without any test has not passed: its filter is probably mistyped.
@@ -33,7 +54,7 @@ impl Summary {
     }
 
     fn sum(&self, count: impl Fn(&Outcome) -> usize) -> usize {
-        self.0.iter().map(|(_, outcome, _)| count(outcome)).sum()
+        self.suites.iter().map(|(_, outcome, _)| count(outcome)).sum()
     }
 }
 
@@ -41,12 +62,12 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = |took: Duration| format!("{} min {:02} s", took.as_secs() / 60, took.as_secs() % 60);
         writeln!(f, "{:24}  passed  failed   flaky  skipped         time", "")?;
-        for (suite, Outcome { passed, skipped, failed, flaky }, took) in &self.0 {
+        for (suite, Outcome { passed, skipped, failed, flaky }, took) in &self.suites {
             let (failed, flaky, took) = (failed.len(), flaky.len(), time(*took));
             writeln!(f, "{suite:24}{passed:8}{failed:8}{flaky:8}{skipped:9}{took:>13}")?;
         }
-        writeln!(f, "{:57}{:>13}", "total", time(self.0.iter().map(|(.., took)| *took).sum()))?;
-        for (_, outcome, _) in &self.0 {
+        writeln!(f, "{:57}{:>13}", "total", time(self.total))?;
+        for (_, outcome, _) in &self.suites {
             outcome.flaky.iter().try_for_each(|test| writeln!(f, "flaky, to be fixed: {test}"))?;
             outcome.failed.iter().try_for_each(|test| writeln!(f, "FAILED: {test}"))?;
         }
@@ -67,16 +88,12 @@ mod tests {
 
     #[test]
     fn flaky_tests_are_named_and_only_failed_ones_fail_the_run() {
-        let mut summary = Summary::default();
+        let mut summary = Summary::new(Duration::from_secs(63));
         assert!(!summary.has_passed(), "nothing has run");
         let flaky = Outcome { passed: 7, skipped: 2, flaky: vec!["slow".into()], ..Outcome::default() };
         summary.add("Rust", flaky, Duration::from_secs(61));
         assert!(summary.has_passed());
-        summary.add(
-            "browser",
-            Outcome { failed: vec!["wrong".into()], ..Outcome::default() },
-            Duration::from_secs(2),
-        );
+        summary.add("Rust", Outcome::failure("wrong".into()), Duration::from_secs(2));
         assert!(!summary.has_passed());
         let shown = summary.to_string();
         let end = "1 min 03 s\nflaky, to be fixed: slow\nFAILED: wrong\n8 passed, 1 failed, 2 skipped\n";

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use crate::{
     Options, WEB,
+    lanes::Lane,
     parts::{self, Parts, Selection},
     summary::Outcome,
 };
@@ -22,8 +23,8 @@ pub(crate) struct Suite {
     /// The target of `make` that runs it, unless that is `test`.
     pub(crate) target: Option<&'static str>,
     pub(crate) parts: Parts,
-    /// Whether it uses real processes or a browser.
-    is_repeatable: bool,
+    /// A failed file of the real-time lane may be repeated.
+    pub(crate) lane: Lane,
 }
 
 pub(crate) const SUITES: [Suite; 4] = [
@@ -32,28 +33,28 @@ pub(crate) const SUITES: [Suite; 4] = [
         script: "test",
         target: None,
         parts: parts::ALL_QUICK,
-        is_repeatable: false,
+        lane: Lane::Computing,
     },
     Suite {
         name: "TypeScript, integration",
         script: "test:integration",
         target: None,
         parts: parts::INTEGRATION,
-        is_repeatable: true,
+        lane: Lane::RealTime,
     },
     Suite {
         name: "browser",
         script: "test:browser",
         target: None,
         parts: parts::BROWSER,
-        is_repeatable: true,
+        lane: Lane::RealTime,
     },
     Suite {
         name: "TypeScript, services",
         script: "test:services",
         target: Some("test-services"),
         parts: parts::ALL_SLOW,
-        is_repeatable: true,
+        lane: Lane::RealTime,
     },
 ];
 
@@ -114,7 +115,7 @@ pub(crate) fn run(suite: &Suite, files: &Selection, options: &Options) -> Result
         Some(_) => suite.filters(files)?,
         None => Vec::from_iter(options.name.clone()),
     };
-    let (has_passed, report) = vitest(suite, &filters)?;
+    let (has_passed, report) = vitest(suite, &filters, Lane::run)?;
     let mut outcome =
         Outcome { passed: report.num_passed_tests, skipped: report.num_pending_tests, ..Outcome::default() };
     outcome.failed =
@@ -124,24 +125,26 @@ pub(crate) fn run(suite: &Suite, files: &Selection, options: &Options) -> Result
         outcome.failed.push(format!("{}: an error outside of the tests", suite.name));
     }
     for file in failed {
-        let is_flaky =
-            options.repeat && suite.is_repeatable && vitest(suite, &[file.name.display().to_string()])?.0;
+        let is_flaky = options.repeat
+            && suite.lane == Lane::RealTime
+            && vitest(suite, &[file.name.display().to_string()], Lane::run_alone)?.0;
         if is_flaky { &mut outcome.flaky } else { &mut outcome.failed }.extend(file.failures());
     }
     Ok(outcome)
 }
 
 /// Runs the files with one of these texts in their paths. Returns whether all has passed, and the results.
-fn vitest(suite: &Suite, filters: &[String]) -> Result<(bool, Report)> {
+fn vitest(
+    suite: &Suite,
+    filters: &[String],
+    run: impl Fn(Lane, &str, Command) -> Result<(bool, String)>,
+) -> Result<(bool, Report)> {
     let file = tempfile::NamedTempFile::new()?;
-    let mut npm = Command::new("npm");
+    let mut npm = suite.lane.command("npm");
     npm.current_dir(WEB).args(["run", suite.script, "--"]).args(filters);
     npm.args(["--passWithNoTests", "--reporter=default", "--reporter=json", "--outputFile.json"])
         .arg(file.path());
-    let status = npm.status().context("can't start npm")?;
+    let (has_passed, _) = run(suite.lane, suite.name, npm)?;
     let report = serde_json::from_slice(&fs::read(file.path())?);
-    Ok((
-        status.success(),
-        report.with_context(|| format!("`npm run {}` has ended without results", suite.script))?,
-    ))
+    Ok((has_passed, report.with_context(|| format!("`npm run {}` has ended without results", suite.script))?))
 }
