@@ -14,32 +14,43 @@ PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
 # With an example, dependencies have the same features as for the tests, so they are compiled only once.
 BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
+RELEASE := $(TARGET)/release/rookery
+AS_ROOT := $(if $(filter 0,$(shell id -u)),,sudo)
 
-.PHONY: program run demo example-marketplace example-support-desk screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test webkit-test chaos
-.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
-.PHONY: chart chart-check chart-test production-test
-.PHONY: help test-all test-slow test-extended test-installation test-clusters test-random test-integrations
-.PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
-.PHONY: tools rust node chromium shell-tools firefox webkit prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
-
-program: rust web
-	$(BUILD_PROGRAM) --bin rookery
+.DEFAULT_GOAL := program
+# Every target is a command, except for the files of the web client.
+.PHONY: $(shell sed -n 's/^\([a-z][a-z0-9 -]*\):.*/\1/p' Makefile)
 
 help:
-	@echo 'make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release'
-	@echo 'make demo         runs a server with a sample team in a temporary folder, and prints how to sign in'
-	@echo 'make example-X    runs a product with an embedded chat in the same way; X is marketplace or support-desk'
-	@echo 'make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database'
-	@echo 'make test         runs the quick tests; all tests of a folder with ONLY=store, or of a subject with NAME=webhook'
-	@echo 'make test-all     runs the quick, the slow and the extended tests'
-	@echo 'make lint         checks formatting, lints and types'
-	@echo 'make check        also checks the documentation, the dependencies, and compatibility with all releases'
-	@echo 'make chaos        lets servers and their database fail under load, and checks what clients saw'
-	@echo 'make bench        runs the benchmarks and writes their tables into docs/benchmarks.md'
-	@echo 'make image        builds the container image, with docker, podman or buildah'
-	@echo 'make dist         builds the archive and the Debian package'
-	@echo 'make clean        removes everything that was built'
-	@echo 'CONTRIBUTING.md lists the other targets.'
+	@echo 'Use it'
+	@echo '  make run            runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release'
+	@echo '  make demo           runs a server with a sample team in a temporary folder, and prints how to sign in'
+	@echo '  make example-X      runs a product with an embedded chat in the same way; X is marketplace or support-desk'
+	@echo '  make cluster        runs three servers as a cluster on ports 8081 to 8083, with a database'
+	@echo 'Check it, at three levels'
+	@echo '  make test           quick: while you work. All tests of a folder with ONLY=store, or of a subject with NAME=webhook'
+	@echo '  make ci             CI: what every change has to pass, including the lints of `make check`'
+	@echo '  make test-release   release: every check, which takes many hours'
+	@echo 'Build it'
+	@echo '  make image          builds the container image, with docker, podman or buildah'
+	@echo '  make dist           builds the archive and the Debian package'
+	@echo '  make bench          runs the benchmarks and writes their tables into docs/benchmarks.md'
+	@echo '  make clean          removes everything that was built'
+	@echo 'CONTRIBUTING.md lists the parts of each level, which also run alone.'
+
+# === Running and building ===
+
+# The program contains the web client. Its largest libraries are compiled meanwhile, because each of them uses only one core.
+program: build-notice rust node
+	@$(MAKE) --no-print-directory --jobs 2 $(if $(filter dev,$(PROFILE)),libraries) web
+	$(BUILD_PROGRAM) --bin rookery
+
+build-notice:
+	@scripts/build-notice $(PROGRAMS)/rookery
+
+# Without MAKEFLAGS, Cargo uses all cores instead of the two jobs of make.
+libraries:
+	MAKEFLAGS= cargo build --locked --package rookery $(addprefix --package rookery-,client cluster gateway push terminal) --lib --example bot
 
 run: program
 	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
@@ -60,12 +71,216 @@ cluster: rust web cassandra
 image:
 	scripts/image
 
-RELEASE := $(TARGET)/release/rookery
-AS_ROOT := $(if $(filter 0,$(shell id -u)),,sudo)
-
 dist: rust web
 	cargo build --release --locked
 	scripts/dist $(RELEASE)
+
+# REPOSITORY becomes the packaged chart's default image.
+chart:
+	scripts/chart target/dist $(REPOSITORY)
+
+bench: rust web chromium cassandra
+	scripts/bench
+
+bench-peers: rust
+	scripts/bench peers
+
+# Built with the features of the whole workspace, like `make test`.
+surface: rust web
+	ROOKERY_SURFACE=add cargo test --workspace --locked --quiet --bin rookery --test api --test public_surface public_surface
+	cd client-web && ROOKERY_SURFACE=add npx vitest run sdk/test/surface.test.ts
+
+clean:
+	cargo clean
+	rm -rf client-web/dist client-web/node_modules client-web/sdk/encryption.wasm
+
+# === Checks: quick ===
+
+# The folder of a crate, or client-web.
+ONLY ?=
+# A part of the names of Rust tests, and of the files of TypeScript tests.
+NAME ?=
+# The TypeScript tests start the server. Rust's tests build it if they need it.
+BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,$(ONLY)),,--bin rookery)
+RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
+
+test: PART := quick
+test-slow: PART := slow
+test-extended: PART := extended
+
+# Other crates need neither the web client nor a browser.
+test test-slow test-extended: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
+	$(BUILD_TESTS)
+	$(RUN_TESTS) $(if $(ONLY)$(NAME),,--part $(PART))
+
+lint: rust web shellcheck python-tools
+	cargo fmt --all -- --check
+	shellcheck $(shell grep -l '^#!/bin/sh' .ci/* scripts/* deploy/make-secrets deploy/debian/*)
+	patch --dry-run --silent --strip 1 <tests/chaos/bugs.patch
+	PATH="$$(scripts/python-tools)/bin:$$PATH" && ruff check && ruff format --check && cd client-python && mypy
+	cargo clippy --workspace --all-targets --locked -- -D warnings
+	cd client-web && npm run check
+
+# === Checks: CI ===
+
+ci:
+	.ci/run
+
+# With examples, dependencies have the same features as for Clippy, and are not compiled again.
+check: lint
+	scripts/deny
+	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" \
+		cargo doc --workspace --locked --no-deps --document-private-items --lib --bins --examples
+
+chart-check: shellcheck
+	scripts/chart-check
+
+# The ignored Rust tests whose reason ends with the name of the target.
+define run_ignored_tests
+$(BUILD_TESTS)
+$(RUN_TESTS) --target $@
+endef
+
+test-services: rust web cassandra services faketime
+	$(run_ignored_tests)
+
+test-update: rust web cassandra s3 shell-tools
+	scripts/released >/dev/null
+	$(run_ignored_tests)
+
+# Options of rookery-chaos, such as CHAOS="--minutes 60 --seed 7 --faults kill,pause".
+CHAOS ?=
+BUILD_CHAOS := $(BUILD) --bin rookery --bin rookery-chaos --bin rookery-test-cassandra
+
+chaos-smoke: rust cassandra faults
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --minutes 0.5 \
+		--faults kill,pause,isolate,one-way,database-cut $(CHAOS)
+
+# Options of the command, such as POWER_LOSS="--cuts 100 --synchronous normal".
+POWER_LOSS ?=
+
+power-loss: rust
+	@scripts/need strace strace
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos power-loss --program $(BUILT)/rookery $(POWER_LOSS)
+
+# Variables of gateway/src/simulation.rs, such as SIMULATION="ROOKERY_SEED=7 ROOKERY_STEPS=400".
+SIMULATION ?= ROOKERY_SEEDS=1000 ROOKERY_STEPS=10000
+
+# Only our own crates are optimised for it. With `rookery`, dependencies have the same features as for `make test`, and are
+# not compiled again.
+SIMULATED := protocol client cluster actors gateway
+SIMULATE := test --locked --lib --package rookery-gateway --package rookery \
+	$(SIMULATED:%=--config profile.dev.package.rookery-%.opt-level=2) -- --nocapture promises_hold_while
+
+simulation-bugs: rust
+	$(SIMULATION) scripts/with-bugs $(SIMULATE) --include-ignored deliberate_bugs_are_found a_failing_run_is_shortened
+
+# === Checks: release ===
+
+LOCAL_CHECKS := ci test-extended test-clusters test-random test-installation test-integrations test-encryption test-keycloak test-return \
+	chaos chaos-bugs simulation-bugs power-loss bad-input fuzz firefox-test webkit-test proxy-test deploy-check \
+	image-test package-test install-test readme-test
+# They need IMAGE="NEW OLD": the images of this version and the previous one, which the cluster of kubectl knows.
+KUBERNETES_CHECKS := deploy-test chart-test production-test
+DOCKER_CHECKS := test-scylla
+UNAVAILABLE_CHECKS = $(if $(IMAGE),,$(KUBERNETES_CHECKS)) $(if $(shell docker info >/dev/null 2>&1 && echo runs),,$(DOCKER_CHECKS))
+
+# A part that fails does not stop the others, and can be repeated alone.
+test-release:
+	@status=0; \
+	$(MAKE) --keep-going $(filter-out $(UNAVAILABLE_CHECKS),$(LOCAL_CHECKS) $(KUBERNETES_CHECKS) $(DOCKER_CHECKS)) || status=$$?; \
+	for check in $(UNAVAILABLE_CHECKS); do echo "not run, for lack of IMAGE or Docker: make $$check"; done; \
+	exit $$status
+
+# These tests start several servers or database nodes each, and print their figures.
+test-clusters test-installation test-integrations test-return: export RUST_TEST_THREADS := 1
+test-clusters test-installation test-integrations test-return: export RUST_TEST_NOCAPTURE := 1
+
+test-clusters: rust web chromium cassandra s3 shell-tools
+	$(run_ignored_tests)
+	$(BUILD_CHAOS)
+	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
+
+test-random: rust web
+	$(run_ignored_tests)
+	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --no-fail-fast --lib --test protocol
+
+test-installation: rust web cassandra
+	$(run_ignored_tests)
+
+test-integrations: rust web chromium cassandra python-tools
+	$(run_ignored_tests)
+	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 BOT_KILLS=1000 SHOP_KILLS=100 \
+		&& npm run test:integration -- assistant bot-kills embedding && npm run test:browser -- element embedding
+
+test-encryption: rust web chromium
+	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
+	$(run_ignored_tests)
+	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 ROOKERY_MISSED_COMMITS=1000 \
+		&& npm run test:integration -- mls && npm run test:browser -- encryption
+
+test-keycloak: rust web chromium java
+	@scripts/keycloak >/dev/null
+	$(BUILD) --bin rookery
+	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_KEYCLOAK=1 npm run test:browser -- keycloak
+
+PEOPLE ?= 20000
+
+# With optimised servers: otherwise they would be the limit, and not the database.
+test-return: export ROOKERY_BIN := $(abspath $(RELEASE))
+test-return: export ROOKERY_PEOPLE := $(PEOPLE)
+test-return: rust web cassandra
+	cargo build --release --locked
+	$(run_ignored_tests)
+
+chaos: rust cassandra faults
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --released "$$(scripts/released)" --backend $(CHAOS)
+	$(if $(CHAOS),,$(MAKE) simulation)
+
+chaos-bugs: rust cassandra faults
+	scripts/with-bugs $(BUILD_CHAOS:cargo=)
+	$(BUILT)/rookery-chaos bugs --program $(BUILT)/rookery $(CHAOS)
+
+simulation: rust
+	$(SIMULATION) cargo $(SIMULATE)
+
+# Options of the command, such as BAD_INPUT="--inputs 100000 --servers 1".
+BAD_INPUT ?=
+
+bad-input: rust cassandra
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos bad-input --program $(BUILT)/rookery $(BAD_INPUT)
+
+# Seconds for each target in tests/fuzz/.
+FUZZ ?= 60
+
+fuzz: rust
+	scripts/fuzz $(FUZZ)
+
+firefox-test: rust web python-tools
+	@scripts/need firefox-esr firefox-esr
+	$(BUILD_CHAOS)
+	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" npm run test:firefox
+
+webkit-test: program
+	@scripts/need WebKitWebDriver webkit2gtk-driver
+	@scripts/need xvfb-run xvfb
+	@scripts/need xauth xauth
+	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run test:webkit
+
+proxy-test: rust
+	@scripts/need nginx nginx
+	@scripts/need haproxy haproxy
+	@scripts/need caddy caddy
+	@scripts/need curl curl
+	$(run_ignored_tests)
+
+deploy-check: rust
+	$(BUILD_CHAOS)
+	tools=$$(scripts/chart-tools) && PATH="$$PATH:$$tools" scripts/deploy-check $(BUILT)/rookery
 
 image-test: rust web
 	@scripts/need buildah buildah
@@ -86,134 +301,6 @@ INSTALL ?=
 install-test: rust web chromium
 	scripts/install-test $(INSTALL)
 
-test-fast: lint
-	cargo test --workspace --locked --lib --bins
-	cd client-web && npm test
-
-# The folder of a crate, or client-web.
-ONLY ?=
-# A part of the names of Rust tests, and of the files of TypeScript tests.
-NAME ?=
-# The TypeScript tests start the server. Rust's tests build it if they need it.
-BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,$(ONLY)),,--bin rookery)
-RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
-
-test: PART := quick
-test-slow: PART := slow
-test-extended: PART := extended
-
-# Other crates need neither the web client nor a browser.
-test test-slow test-extended test-all: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
-	$(BUILD_TESTS)
-	$(RUN_TESTS) $(if $(ONLY)$(NAME),,$(PART:%=--part %))
-
-test-services: rust web cassandra opensearch prometheus s3 clamd faketime openapi-tools
-	$(BUILD_TESTS)
-	$(RUN_TESTS) --target $@
-
-test-programs: rust web
-	cargo test --workspace --locked --no-run --tests
-
-# A part that fails does not stop the others, and can be repeated alone.
-test-long:
-	$(MAKE) --keep-going test-clusters test-random test-installation test-integrations simulation-bugs test-encryption test-keycloak test-return \
-		firefox-test webkit-test image-test package-test install-test readme-test
-
-test-clusters: rust web chromium cassandra s3 shell-tools
-	cargo test --workspace --locked --no-fail-fast --test store --test cluster --test black_box -- --ignored --test-threads 1 \
-		scylla_ rivals:: pauses:: rebalancing:: recovery:: upgrade:: many_people:: costs:: crash::
-	$(BUILD_CHAOS)
-	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-
-test-random: rust web
-	cargo test --workspace --locked --no-fail-fast --lib --test api -- --ignored \
-		many_stories a_mebibyte_of_repetitions thousands_of_random_failures
-	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --no-fail-fast --lib --test protocol
-
-test-installation: rust web cassandra
-	cargo test --workspace --locked --test installation -- --ignored --nocapture
-
-test-integrations: rust web chromium cassandra python-tools
-	$(BUILD_CHAOS)
-	cargo test --workspace --locked --test black_box -- --ignored --nocapture --test-threads 1 \
-		rust_sdk webhooks:: bots:: --skip expired_token --skip alertmanager
-	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 BOT_KILLS=1000 SHOP_KILLS=100 \
-		&& npm run test:integration -- assistant bot-kills embedding && npm run test:browser -- embedding
-
-test-encryption: rust web chromium
-	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
-	cargo test --workspace --locked --lib --test api -- --ignored storm::encrypted rest_encryption
-	$(BUILD_CHAOS)
-	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 ROOKERY_MISSED_COMMITS=1000 \
-		&& npm run test:integration -- mls && npm run test:browser -- encryption
-
-test-keycloak: rust web chromium keycloak
-	$(BUILD) --bin rookery
-	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_KEYCLOAK=1 npm run test:browser -- keycloak
-
-# `make test-all` runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
-test-scylla: rust web
-	cargo test --workspace --locked --no-run --test store --test cluster
-	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
-
-test-update: rust web cassandra s3 shell-tools
-	scripts/released >/dev/null
-	$(BUILD_TESTS)
-	$(RUN_TESTS) --target $@
-
-PEOPLE ?= 20000
-
-# With optimised servers: otherwise they would be the limit, and not the database.
-test-return: rust web cassandra
-	cargo build --release --locked
-	ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_PEOPLE=$(PEOPLE) \
-		cargo test --workspace --locked --test cluster -- --ignored --nocapture mass_return::thousands
-
-# Options of rookery-chaos, such as CHAOS="--minutes 60 --seed 7 --faults kill,pause".
-CHAOS ?=
-CHAOS_PROGRAMS := --bin rookery --bin rookery-chaos --bin rookery-test-cassandra
-BUILD_CHAOS := $(BUILD) $(CHAOS_PROGRAMS)
-
-deploy-check: rust
-	$(BUILD_CHAOS)
-	scripts/deploy-check $(BUILT)/rookery
-
-deploy-test: rust faketime
-	@scripts/need openssl openssl
-	$(BUILD_CHAOS)
-	scripts/deploy-test $(IMAGE)
-
-# REPOSITORY becomes the packaged chart's default image.
-chart:
-	scripts/chart target/dist $(REPOSITORY)
-
-chart-check: shellcheck
-	scripts/chart-check
-
-chart-test: shell-tools
-	@scripts/need openssl openssl
-	scripts/chart-test $(IMAGE)
-
-production-test: rust node client-web/node_modules/.package-lock.json cassandra s3
-	@scripts/need openssl openssl
-	@scripts/need socat socat
-	$(BUILD) --bin rookery-chaos --bin rookery-test-cassandra-nodes
-	scripts/production-test $(IMAGE) $(STEPS)
-
-proxy-test: rust
-	@scripts/need nginx nginx
-	@scripts/need haproxy haproxy
-	@scripts/need caddy caddy
-	@scripts/need curl curl
-	cargo test --workspace --locked --test black_box -- --ignored people_chat_through
-
-firefox-test: rust web firefox python-tools
-	$(BUILD_CHAOS)
-	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" npm run test:firefox
-
-webkit-test: program webkit
-	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run test:webkit
-
 NODES := 18.20.5 20.20.2 22.22.3
 
 readme-test: dist program shell-tools
@@ -221,97 +308,29 @@ readme-test: dist program shell-tools
 	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
 		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
 
-chaos: rust cassandra faults
+deploy-test: rust faketime
+	@scripts/need openssl openssl
 	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --released "$$(scripts/released)" --backend $(CHAOS)
-	$(if $(CHAOS),,$(MAKE) simulation)
+	scripts/deploy-test $(IMAGE)
 
-chaos-smoke: rust cassandra faults
-	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --minutes 0.5 \
-		--faults kill,pause,isolate,one-way,database-cut $(CHAOS)
+chart-test: shell-tools
+	@scripts/need openssl openssl
+	scripts/chart-test $(firstword $(IMAGE))
 
-chaos-bugs: rust cassandra faults
-	scripts/with-bugs $(BUILD_CHAOS:cargo=)
-	$(BUILT)/rookery-chaos bugs --program $(BUILT)/rookery $(CHAOS)
+production-test: rust node client-web/node_modules/.package-lock.json cassandra s3
+	@scripts/need openssl openssl
+	@scripts/need socat socat
+	$(BUILD) --bin rookery-chaos --bin rookery-test-cassandra-nodes
+	scripts/production-test $(IMAGE) $(STEPS)
 
-# Options of the command, such as POWER_LOSS="--cuts 100 --synchronous normal".
-POWER_LOSS ?=
+# CI runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
+test-scylla: rust web
+	cargo test --workspace --locked --no-run --test store --test cluster
+	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
 
-power-loss: rust strace
-	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos power-loss --program $(BUILT)/rookery $(POWER_LOSS)
+# === What the targets above need ===
 
-# Options of the command, such as BAD_INPUT="--inputs 100000 --servers 1".
-BAD_INPUT ?=
-
-bad-input: rust cassandra
-	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos bad-input --program $(BUILT)/rookery $(BAD_INPUT)
-
-# Seconds for each target in tests/fuzz/.
-FUZZ ?= 60
-
-fuzz: rust
-	scripts/fuzz $(FUZZ)
-
-# Variables of gateway/src/simulation.rs, such as SIMULATION="ROOKERY_SEED=7 ROOKERY_STEPS=400".
-SIMULATION ?= ROOKERY_SEEDS=1000 ROOKERY_STEPS=10000
-
-# Only our own crates are optimised for it. With `rookery`, dependencies have the same features as for `make test`, and are
-# not compiled again.
-SIMULATED := protocol client cluster actors gateway
-SIMULATE := test --locked --lib --package rookery-gateway --package rookery \
-	$(SIMULATED:%=--config profile.dev.package.rookery-%.opt-level=2) -- --nocapture promises_hold_while
-
-simulation: rust
-	$(SIMULATION) cargo $(SIMULATE)
-
-simulation-bugs: rust
-	$(SIMULATION) scripts/with-bugs $(SIMULATE) --include-ignored deliberate_bugs_are_found a_failing_run_is_shortened
-
-lint: rust web shellcheck lint-python
-	cargo fmt --all -- --check
-	shellcheck $(shell grep -l '^#!/bin/sh' .ci/* scripts/* deploy/make-secrets deploy/debian/*)
-	patch --dry-run --silent --strip 1 <tests/chaos/bugs.patch
-	cargo clippy --workspace --all-targets --locked -- -D warnings
-	cd client-web && npm run check
-
-lint-python: python-tools
-	PATH="$$(scripts/python-tools)/bin:$$PATH" && ruff check && ruff format --check && cd client-python && mypy
-
-check: check-sources
-	$(SURFACE)
-
-# What `make test` does not check, too.
-check-sources: lint
-	scripts/deny
-	$(DOC)
-
-# With examples, dependencies have the same features as for Clippy, and are not compiled again.
-DOC := RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" \
-	cargo doc --workspace --locked --no-deps --document-private-items --lib --bins --examples
-
-# Built with the features of the whole workspace, like `make test`.
-SURFACE := cargo test --workspace --locked --quiet --bin rookery --test api --test public_surface public_surface \
-	&& cd client-web && npx vitest run sdk/test/surface.test.ts
-
-surface: rust web
-	export ROOKERY_SURFACE=add && $(SURFACE)
-
-bench: rust web chromium cassandra
-	scripts/bench
-
-bench-peers: rust
-	scripts/bench peers
-
-clean:
-	cargo clean
-	rm -rf client-web/dist client-web/node_modules client-web/sdk/encryption.wasm
-
-# What the targets above need.
-
-tools: rust web chromium prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools python-tools
+tools: rust web chromium cassandra services faults shellcheck python-tools
 
 rust:
 	@scripts/need cargo "the Rust toolchain: https://rustup.rs"
@@ -333,40 +352,21 @@ shell-tools:
 	@scripts/need curl curl
 	@scripts/need jq jq
 
-firefox:
-	@scripts/need firefox-esr firefox-esr
-
-webkit:
-	@scripts/need WebKitWebDriver webkit2gtk-driver
-	@scripts/need xvfb-run xvfb
-	@scripts/need xauth xauth
-
-prometheus:
-	@scripts/prometheus >/dev/null
-	@scripts/prometheus prometheus-alertmanager >/dev/null
-
-cassandra:
+java:
 	@scripts/need java openjdk-17-jre-headless
 	@scripts/need mvn maven
+
+cassandra: java
 	@scripts/cassandra >/dev/null
-
-opensearch:
-	@scripts/need java openjdk-17-jre-headless
-	@scripts/need mvn maven
-	@scripts/opensearch >/dev/null
-
-keycloak:
-	@scripts/need java openjdk-17-jre-headless
-	@scripts/need mvn maven
-	@scripts/keycloak >/dev/null
 
 s3:
 	@scripts/s3 >/dev/null
 
-clamd:
+services: java node s3
+	@scripts/opensearch >/dev/null
+	@scripts/prometheus >/dev/null
+	@scripts/prometheus prometheus-alertmanager >/dev/null
 	@scripts/clamd >/dev/null
-
-openapi-tools: node
 	@scripts/openapi-tools >/dev/null
 
 python-tools:
@@ -381,11 +381,11 @@ faults: faketime
 	@scripts/need mkfs.ext4 e2fsprogs
 	@scripts/need xfs_io xfsprogs
 
-strace:
-	@scripts/need strace strace
-
 shellcheck:
 	@scripts/need shellcheck shellcheck
+
+# With this priority, the web client takes about as long as the libraries beside it.
+LOW_PRIORITY := nice -n 12
 
 web: node client-web/dist/index.html
 
@@ -393,7 +393,7 @@ client-web/node_modules/.package-lock.json: client-web/package-lock.json
 	cd client-web && npm ci --no-audit --no-fund
 
 client-web/sdk/encryption.wasm: Cargo.lock $(shell find crates/encryption crates/pictures/src protocol/src -name '*.rs' -not -path '*/tests*') | rust
-	scripts/wasm
+	MAKEFLAGS= $(LOW_PRIORITY) scripts/wasm
 
 client-web/dist/index.html: client-web/node_modules/.package-lock.json client-web/sdk/encryption.wasm $(shell find client-web/app client-web/sdk/src client-web/*.ts client-web/package.json -type f 2>/dev/null)
-	cd client-web && npm run build
+	cd client-web && $(LOW_PRIORITY) npm run build

@@ -23,7 +23,7 @@ fn options(cluster: &Cluster) -> ScyllaOptions {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn one_of_three_is_not_missed_and_without_two_nothing_is_acknowledged() {
     let cluster = tokio::task::block_in_place(start);
     let options = options(&cluster);
@@ -62,7 +62,7 @@ async fn one_of_three_is_not_missed_and_without_two_nothing_is_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn rivals_write_one_log_while_nodes_come_and_go() {
     let cluster = tokio::task::block_in_place(start);
     let options = options(&cluster);

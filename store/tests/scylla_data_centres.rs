@@ -68,7 +68,7 @@ fn is_ambiguous(store: &ScyllaStore) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes a minute: make test-long"]
+#[ignore = "takes a minute: make test-clusters"]
 async fn owners_in_two_data_centres_write_one_log_through_its_home() {
     let database = Database::start().await;
     let (east, west) = (database.options("east", "shared"), database.options("west", "shared"));
@@ -113,7 +113,7 @@ async fn owners_in_two_data_centres_write_one_log_through_its_home() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes a minute: make test-long"]
+#[ignore = "takes a minute: make test-clusters"]
 async fn a_keyspace_of_the_first_release_has_no_home_until_an_operator_chooses_one() {
     let database = Database::start().await;
     let (east, west) = (database.options("east", "released"), database.options("west", "released"));

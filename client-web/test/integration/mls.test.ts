@@ -10,7 +10,7 @@ import { PASSWORD } from "../users.js";
 const file = (path: string) => readFileSync(new URL(path, import.meta.url));
 const known = JSON.parse(file("../../../crates/encryption/fixtures/known-answers.json").toString());
 const library = await WebAssembly.compile(file("../../sdk/encryption.wasm"));
-/** Commits that each side misses: `make test-long` has 100. */
+/** Commits that each side misses: `make test-encryption` has 1,000. */
 const MISSED = Math.min(100, Number(process.env["ROOKERY_MISSED_COMMITS"] ?? 10));
 
 let server: Server;

@@ -26,7 +26,7 @@ const RUN_ELSEWHERE: Record<string, [file: string, text: string]> = {
   "npm run build": ["Makefile", "npm run build"],
   "npm run build:sdk": ["client-web/package.json", '"test:browser": "npm run build:sdk'],
   "npm run check": ["Makefile", "npm run check"],
-  "npm test": ["Makefile", "npm test"],
+  "npm test": ["tests/runner/src/vitest.rs", 'script: "test"'],
   "npm run test:integration": ["tests/runner/src/vitest.rs", '"test:integration"'],
   "npm run test:services": ["tests/runner/src/vitest.rs", '"test:services"'],
   "npm run test:browser": ["tests/runner/src/vitest.rs", '"test:browser"'],

@@ -84,7 +84,7 @@ fn a_busy_cluster_without_failures_agrees() {
 }
 
 #[test]
-#[ignore = "takes minutes: runs the tests above with thousands of seeds"]
+#[ignore = "takes minutes: make test-random"]
 fn thousands_of_random_failures() {
     seeds(3_000, |seed| {
         failures_then_recovery(seed);

@@ -167,7 +167,7 @@ async fn nobody_notices_what_is_hidden_from_them() {
 }
 
 #[tokio::test]
-#[ignore = "takes minutes"]
+#[ignore = "takes minutes: make test-random"]
 async fn nobody_notices_what_is_hidden_from_them_in_many_stories() {
     #[expect(clippy::disallowed_methods, reason = "an option of the test")]
     let seed = std::env::var("ROOKERY_SEED").ok().map(|seed| seed.parse::<u64>().unwrap());

@@ -289,7 +289,7 @@ async fn each_message_has_one_answer_after_12_kills() {
 }
 
 #[tokio::test]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-integrations"]
 async fn each_message_has_one_answer_after_1000_kills() {
     Box::pin(each_message_has_one_answer(1_000, 1_000)).await;
 }

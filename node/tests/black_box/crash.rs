@@ -154,7 +154,7 @@ async fn nothing_acknowledged_is_lost_doubled_or_reordered_when_the_server_is_ki
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes most of a minute: make test-long"]
+#[ignore = "takes most of a minute: make test-clusters"]
 async fn nor_when_it_stores_in_cassandra() {
     kill_again_and_again(with_cassandra().await).await;
 }

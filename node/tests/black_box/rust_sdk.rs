@@ -76,7 +76,7 @@ async fn a_burst_is_stored_once_and_in_order_over_a_restart() {
 }
 
 #[tokio::test]
-#[ignore = "takes 35 s: make test-long"]
+#[ignore = "takes 35 s: make test-integrations"]
 async fn a_burst_keeps_to_the_default_rates() {
     burst_over_a_restart(&[]).await;
 }

@@ -162,7 +162,7 @@ async fn a_flood_of_one_webhook_takes_nothing_from_others() {
 }
 
 #[tokio::test]
-#[ignore = "make test-long"]
+#[ignore = "takes minutes: make test-integrations"]
 async fn a_long_flood_of_one_webhook_takes_nothing_from_others() {
     flood(Duration::from_secs(30)).await;
 }
@@ -196,7 +196,7 @@ async fn every_event_is_delivered_in_order_although_server_and_receiver_die() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "make test-long"]
+#[ignore = "takes minutes: make test-integrations"]
 async fn every_event_is_delivered_in_order_although_server_and_receiver_die_often() {
     deliver_through_kills(50).await;
 }

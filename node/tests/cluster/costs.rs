@@ -185,7 +185,7 @@ async fn the_actions_of_a_web_client_take_few_requests() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn the_actions_of_a_busy_user_take_few_requests_also_at_ten_times_the_size() {
     for (factor, limits) in [(1, [24, 5, 5, 11, 18, 3]), (10, [24, 12, 5, 83, 18, 3])] {
         let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));

@@ -20,7 +20,7 @@ const LISTS: [(&str, usize); 8] = [
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn lists_for_administrators_do_not_read_all_accounts() {
     let proxy = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
     let nodes = Nodes::three_with(&[("SCYLLA__CONTACT_POINTS", &proxy.address().to_string())]).await;

@@ -141,7 +141,7 @@ async fn bodies(socket: &mut Socket, head: Seq) -> Vec<Seq> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn a_server_that_was_paused_answers_nothing_outdated() {
     let nodes = Nodes::three().await;
     let mut random = TestRandom(0xca5e);

@@ -39,7 +39,7 @@ async fn round_robin(nodes: &Nodes, in_use: Arc<AtomicUsize>) -> Address {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn within_five_minutes_each_node_is_within_a_fifth_of_the_mean() {
     let nodes = Nodes::three_with(&[("LIMITS__SOCKETS_PER_USER", "100")]).await;
     let in_use = Arc::new(AtomicUsize::new(1));

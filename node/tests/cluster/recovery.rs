@@ -3,7 +3,7 @@
 use crate::{nodes::Nodes, support::until, switch::Switch, workload::Workload};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes: make test-long"]
+#[ignore = "takes minutes: make test-clusters"]
 async fn a_node_stays_isolated_in_a_partition_and_continues_alone_once_the_others_are_gone() {
     let switch = Switch::new(14).unwrap();
     let mut nodes = Nodes::three_through(&switch).await;

@@ -199,7 +199,7 @@ mod from_older_releases {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-long"]
+    #[ignore = "builds the release: make test-clusters"]
     async fn a_cluster_is_updated_only_after_all_its_servers_have_stopped() {
         for release in Release::OLDER {
             outdated::update_after_a_full_stop(release).await;
@@ -207,7 +207,7 @@ mod from_older_releases {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-long"]
+    #[ignore = "builds the release: make test-clusters"]
     async fn a_single_server_is_updated_and_goes_back() {
         for release in Release::OLDER {
             update_a_single_server_and_go_back(release).await;

@@ -65,7 +65,7 @@ async fn no_step_loses_data_or_keeps_what_was_deleted() {
 
 /// `INSTALLATION_SEED` repeats one seed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes half an hour: make test-long"]
+#[ignore = "takes half an hour: make test-installation"]
 async fn many_seeds() {
     let (first, count) = match parameter("INSTALLATION_SEED") {
         Some(seed) => (seed.parse().unwrap(), 1),

@@ -248,7 +248,7 @@ async fn two_owners_over_a_faulty_log_never_lie() {
 }
 
 #[tokio::test]
-#[ignore = "takes more than half a minute: make test-long"]
+#[ignore = "takes more than half a minute: make test-clusters"]
 async fn two_owners_over_a_faulty_cql_log_never_lie() {
     duel_in(stores::scylla().await).await;
 }

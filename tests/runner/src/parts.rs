@@ -59,10 +59,8 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
         "cluster",
         quick(&["failover::rooms_of_a_killed_node", "traces::one_message_is_one_trace"]).extended(&[
             "connect_advice::",
-            "costs::",
             "mass_return::",
             "secrets::",
-            "unread::",
             "upgrade::outdated::",
         ]),
     ),
@@ -109,7 +107,7 @@ pub(crate) const BROWSER: Parts = quick(&["app"]).extended(&[
 
 /// The beginning of the summary of the quick part.
 pub(crate) const LEFT_OUT: &str = "\
-Left to `make test-all`: simulations, every route with every role, the store on Cassandra, the whole installation, load tests, the
+Left to `make ci`: simulations, every route with every role, the store on Cassandra, the whole installation, load tests, the
 examples in Rust's documentation, and most tests with real servers, clusters, the SDKs and a browser.";
 
 impl Parts {

@@ -246,7 +246,7 @@ fn repetitions_do_no_harm() {
 }
 
 #[test]
-#[ignore = "takes two minutes without optimisation"]
+#[ignore = "takes two minutes without optimisation: make test-random"]
 fn a_mebibyte_of_repetitions_does_no_harm() {
     check_repetitions(1024 * 1024);
 }

@@ -137,7 +137,7 @@ async fn a_device_follows_more_commits_than_one_answer_has() {
 }
 
 #[tokio::test]
-#[ignore = "takes a minute"]
+#[ignore = "takes a minute: make test-encryption"]
 async fn the_rates_allow_a_thousand_commits_and_a_new_device_in_sixty_rooms() {
     miss_commits(1_000).await;
     let server = server().await;

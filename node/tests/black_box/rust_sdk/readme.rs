@@ -99,7 +99,7 @@ async fn the_examples_run_with_only_the_two_dependencies_that_the_readme_names()
 }
 
 #[tokio::test]
-#[ignore = "compiles all dependencies of the SDK: make test-long"]
+#[ignore = "compiles all dependencies of the SDK: make test-integrations"]
 async fn the_examples_run_in_a_new_project_with_the_manifest_of_the_readme() {
     let folder = tempfile::tempdir().unwrap();
     let project = folder.path().join("hello");

@@ -177,7 +177,7 @@ fn only_the_newest_key_seals_and_no_commit_misses_a_removal() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "takes minutes: make test-encryption"]
 fn only_the_newest_key_seals_with_many_seeds() {
     run_all(30..2_030);
 }
