@@ -9,8 +9,6 @@
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, missing_docs, reason = "a failure ends the measurement")]
 
-#[path = "../tests/presence/addresses.rs"]
-mod addresses;
 #[path = "../tests/presence/node.rs"]
 mod node;
 
@@ -25,10 +23,10 @@ use std::{
 };
 
 use actors::{Clock, ClusterHandler, PeerId};
-use addresses::NodeAddresses;
 use node::{Common, Elapsed, Node};
 use protocol::{Millis, UserId, client::PresenceStatus};
 use rookery_cluster::gossip::{INTERVAL, RejectReason};
+use rookery_test_support::switch::NodeAddresses;
 use telemetry::TraceContext;
 
 /// Users of each node.

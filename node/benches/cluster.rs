@@ -14,17 +14,12 @@
     reason = "a program for people"
 )]
 
-#[path = "../../cluster/tests/presence/addresses.rs"]
-mod addresses;
 #[path = "../tests/cluster/nodes.rs"]
 #[allow(dead_code, reason = "tests use the rest")]
 mod nodes;
 #[path = "../tests/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "tests use the rest")]
 mod support;
-#[path = "../../cluster/tests/presence/switch.rs"]
-#[allow(dead_code, reason = "tests use the rest")]
-mod switch;
 #[path = "../tests/cluster/workload.rs"]
 #[allow(dead_code, reason = "tests use the rest")]
 mod workload;

@@ -13,9 +13,6 @@ use actors::SecureRandom;
 use super::*;
 
 mod failures;
-mod proxy;
-
-use proxy::Proxy;
 
 /// A call to the link handler.
 #[derive(Debug, Clone, PartialEq, Eq)]

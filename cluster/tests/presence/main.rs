@@ -3,9 +3,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a failing test may panic")]
 
-mod addresses;
 mod node;
-mod switch;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -18,7 +16,7 @@ use actors::{Clock, ClusterHandler, PeerId};
 use node::{Common, Elapsed, Node};
 use protocol::{Millis, UserId, client::PresenceStatus};
 use rookery_cluster::gossip::{INTERVAL, NodeRole, NodeState};
-use switch::Switch;
+use rookery_test_support::switch::Switch;
 use telemetry::TraceContext;
 
 const NODES: usize = 5;

@@ -17,9 +17,8 @@ use rookery_cluster::{
     gossip::{ClusterSecret, ClusterSecrets, NodeLoad, NodeRole},
     link::NodeTls,
 };
+use rookery_test_support::switch::NodeAddresses;
 use tokio::runtime::{self, Runtime};
-
-use crate::addresses::NodeAddresses;
 
 /// Settings that all nodes share.
 pub(crate) struct Common<'a> {

@@ -12,10 +12,13 @@ use crate::support::{
     upload,
 };
 use rookery_files::{ContentKey, FileError, FileStorage, ProcessingOptions, ScannerAddress};
+use rookery_test_support::{
+    ANY_LOOPBACK_PORT,
+    relay::{Relay, RelayOptions},
+};
 use tempfile::TempDir;
 use tokio::{
-    io::copy_bidirectional,
-    net::{TcpListener, UnixStream},
+    net::UnixStream,
     time::{sleep, timeout},
 };
 
@@ -211,18 +214,10 @@ async fn without_the_scanner_no_file_gets_through() {
 #[ignore = "needs ClamAV: make test-services"]
 async fn the_scanner_is_reached_over_tcp_too() {
     let scanner = Scanner::start().await;
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap().to_string();
     let socket = scanner.folder.path().join("socket");
-    let relay = tokio::spawn(async move {
-        loop {
-            let (mut client, _) = listener.accept().await.unwrap();
-            let mut server = UnixStream::connect(&socket).await.unwrap();
-            let _ = copy_bidirectional(&mut client, &mut server).await;
-        }
-    });
-    let (storage, _folder) = storage(ScannerAddress::Tcp(address)).await;
+    let connect = move || UnixStream::connect(socket.clone());
+    let relay = Relay::start(ANY_LOOPBACK_PORT, RelayOptions::default(), connect).unwrap();
+    let (storage, _folder) = storage(ScannerAddress::Tcp(relay.address().to_string())).await;
     assert!(matches!(upload(&storage, &eicar()).await, Err(FileError::Infected(_))));
     assert!(upload(&storage, b"harmless").await.is_ok());
-    relay.abort();
 }

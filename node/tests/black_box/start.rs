@@ -8,11 +8,8 @@ use std::{
 use client::net::Socket;
 use protocol::Encoding;
 use rookery_test_cassandra::shared;
-use tokio::{
-    io::copy_bidirectional,
-    net::{TcpListener, TcpStream},
-    task::spawn_blocking,
-};
+use rookery_test_support::relay::Relay;
+use tokio::task::spawn_blocking;
 
 use crate::support::{HIGH_LIMITS, PATIENCE, Server, free_port, until, within};
 
@@ -58,13 +55,7 @@ async fn a_server_waits_for_a_database_that_starts_later() {
 
     let lines = server.spawn();
     until("a second attempt", || server.log().matches(WAITING).count() >= 2).await;
-    let listener = TcpListener::bind(relay).await.unwrap();
-    tokio::spawn(async move {
-        while let Ok((mut driver, _)) = listener.accept().await {
-            let mut database = TcpStream::connect(database).await.unwrap();
-            tokio::spawn(async move { copy_bidirectional(&mut driver, &mut database).await });
-        }
-    });
+    let _relay = Relay::to(relay, database).unwrap();
     let line = spawn_blocking(move || lines.recv_timeout(PATIENCE)).await.unwrap();
     assert!(line.is_ok_and(|line| line.starts_with("Rookery is at ")), "{}", server.log());
 }

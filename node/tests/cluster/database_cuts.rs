@@ -7,11 +7,8 @@ use std::{
 
 use client::rest::HttpMethod;
 use rookery_test_cassandra::{Fault, Proxy, Rule, shared};
-use tokio::{
-    io::copy_bidirectional,
-    net::{TcpListener, TcpStream},
-    time::sleep,
-};
+use rookery_test_support::relay::Relay;
+use tokio::time::sleep;
 
 use crate::{
     nodes::{Nodes, name},
@@ -24,29 +21,14 @@ const OUTAGE: Duration = Duration::from_secs(6);
 /// Limit for the time without an answer: 3 s until the cut is certain, claiming the room, and a slow machine.
 const MAX_UNAVAILABLE: Duration = Duration::from_secs(15);
 
-/// An address that leads to the proxy. Drivers use the host that the database names, with the port of their contact point.
-async fn way_through(proxy: &Proxy, database: SocketAddr) -> SocketAddr {
-    let (listener, proxy) = (TcpListener::bind((database.ip(), 0)).await.unwrap(), proxy.address());
-    let address = listener.local_addr().unwrap();
-    tokio::spawn(async move {
-        while let Ok((mut driver, _)) = listener.accept().await {
-            tokio::spawn(async move {
-                let mut proxy = TcpStream::connect(proxy).await?;
-                driver.set_nodelay(true)?;
-                proxy.set_nodelay(true)?;
-                copy_bidirectional(&mut driver, &mut proxy).await
-            });
-        }
-    });
-    address
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rooms_move_only_if_another_node_reaches_the_database() {
     let database = tokio::task::block_in_place(|| shared().unwrap().contact_points()[0]);
     let proxies = [(); 3].map(|()| Proxy::start(database).unwrap());
-    let [one, two, three] = proxies.each_ref().map(|proxy| way_through(proxy, database));
-    let nodes = Nodes::three_with_databases([one.await, two.await, three.await]).await;
+    // Drivers use the host that the database names, with the port of their contact point.
+    let listen = SocketAddr::new(database.ip(), 0);
+    let relays = proxies.each_ref().map(|proxy| Relay::to(listen, proxy.address()).unwrap());
+    let nodes = Nodes::three_with_databases(relays.each_ref().map(Relay::address)).await;
     let mut workload = Workload::start(&nodes).await;
     workload.send_everywhere().await;
     let connections = || workload.clients.iter().map(|client| client.record().connections).sum::<u64>();

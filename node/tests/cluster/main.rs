@@ -31,12 +31,6 @@
 #[allow(dead_code, unused_imports, reason = "the tests of one server use the rest")]
 mod support;
 
-#[path = "../../../cluster/tests/presence/addresses.rs"]
-mod addresses;
-#[path = "../../../cluster/tests/presence/switch.rs"]
-#[allow(dead_code, reason = "presence is tested with the rest")]
-mod switch;
-
 mod administration;
 mod clocks;
 mod connect_advice;

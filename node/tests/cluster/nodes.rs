@@ -14,6 +14,7 @@ use cluster::{
 };
 use protocol::RoomId;
 use rookery_test_cassandra::shared;
+use rookery_test_support::switch::{NodeAddresses, Switch};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional},
@@ -22,9 +23,7 @@ use tokio::{
 };
 
 use crate::{
-    addresses::NodeAddresses,
     support::{HIGH_LIMITS, Server, free_port},
-    switch::Switch,
     workload::Workload,
 };
 

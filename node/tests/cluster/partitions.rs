@@ -5,10 +5,11 @@
 
 use std::time::{Duration, Instant};
 
+use rookery_test_support::switch::Switch;
+
 use crate::{
     nodes::{Nodes, name},
     support::{PATIENCE, POLL, until},
-    switch::Switch,
     workload::Workload,
 };
 

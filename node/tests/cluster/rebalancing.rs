@@ -11,9 +11,12 @@ use std::{
 use client::{Rest, net::Server as Address};
 use futures_util::future::join_all;
 use protocol::Encoding;
+use rookery_test_support::{
+    ANY_LOOPBACK_PORT,
+    relay::{Relay, RelayOptions},
+};
 use tokio::{
-    io::copy_bidirectional,
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     time::{sleep, timeout},
 };
 
@@ -23,19 +26,15 @@ use crate::{
 };
 
 /// A load balancer for the first `in_use` nodes.
-async fn round_robin(nodes: &Nodes, in_use: Arc<AtomicUsize>) -> Address {
+fn round_robin(nodes: &Nodes, in_use: Arc<AtomicUsize>) -> Relay {
     let targets: Vec<_> = nodes.servers.iter().map(|server| server.url().replace("http://", "")).collect();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = Address::at(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
-    tokio::spawn(async move {
-        for turn in 0.. {
-            let (mut client, _) = listener.accept().await.unwrap();
-            let mut server =
-                TcpStream::connect(&targets[turn % in_use.load(Ordering::Relaxed)]).await.unwrap();
-            tokio::spawn(async move { copy_bidirectional(&mut client, &mut server).await });
-        }
-    });
-    address
+    let mut turn = 0;
+    let connect = move || {
+        let target = targets[turn % in_use.load(Ordering::Relaxed)].clone();
+        turn += 1;
+        TcpStream::connect(target)
+    };
+    Relay::start(ANY_LOOPBACK_PORT, RelayOptions::default(), connect).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -43,7 +42,9 @@ async fn round_robin(nodes: &Nodes, in_use: Arc<AtomicUsize>) -> Address {
 async fn within_five_minutes_each_node_is_within_a_fifth_of_the_mean() {
     let nodes = Nodes::three_with(&[("LIMITS__SOCKETS_PER_USER", "100")]).await;
     let in_use = Arc::new(AtomicUsize::new(1));
-    let user = Rest::new(round_robin(&nodes, in_use.clone()).await).register("ada", PASSWORD).await.unwrap();
+    let balancer = round_robin(&nodes, in_use.clone());
+    let address = Address::at(&format!("http://{}", balancer.address())).unwrap();
+    let user = Rest::new(address).register("ada", PASSWORD).await.unwrap();
     let mut random = TestRandom(7);
     let clients: Vec<_> = (0..45).map(|_| connect(&user, Encoding::Json, random.writer())).collect();
     for client in &clients {

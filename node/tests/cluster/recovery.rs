@@ -1,6 +1,8 @@
 //! A node tells a partition from the loss of the other nodes by their heartbeats in the database.
 
-use crate::{nodes::Nodes, support::until, switch::Switch, workload::Workload};
+use rookery_test_support::switch::Switch;
+
+use crate::{nodes::Nodes, support::until, workload::Workload};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: make test-clusters"]

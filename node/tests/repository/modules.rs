@@ -31,6 +31,7 @@ const CRATES: &[&str] = &[
     "tests/opensearch",
     "tests/randomness",
     "tests/s3",
+    "tests/support",
     "tests/surface",
 ];
 

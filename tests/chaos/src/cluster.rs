@@ -25,7 +25,7 @@ use crate::{
     disk::Disk,
     history::Recorder,
     network::Network,
-    relay::{Relay, Route},
+    relay::{Route, RoutedRelay},
     servers::{Common, RoomIndexes, Server},
     stored::Source,
 };
@@ -85,7 +85,7 @@ pub struct Database {
     /// The node.
     pub cassandra: Arc<Cassandra>,
     /// For each server, its way there.
-    pub relays: Vec<Relay>,
+    pub relays: Vec<RoutedRelay>,
     /// Has its data, if the power can be cut.
     pub disk: Option<Disk>,
 }
@@ -235,7 +235,7 @@ async fn start_database(network: Network, servers: u8, disk: Option<Disk>) -> Re
     let mut relays = Vec::new();
     for _ in 0..servers {
         let listen = SocketAddr::new(network.harness(), 0);
-        relays.push(Relay::start(listen, Arc::new(move || Some(node))).await?);
+        relays.push(RoutedRelay::start(listen, Arc::new(move || Some(node)))?);
     }
     Ok(Database { cassandra, relays, disk })
 }

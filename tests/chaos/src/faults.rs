@@ -8,13 +8,13 @@ use std::{fs, io::Write, net::Ipv4Addr, process::Command, time::Duration};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use rookery_test_cassandra::Cluster as Cassandra;
+use rookery_test_support::relay::Gate;
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     cluster::{Cluster, Database},
     network::Loss,
-    relay::Gate,
     servers::{Server, ask, is_healthy},
     workload::crowd::Crowd,
 };
@@ -351,7 +351,7 @@ async fn join(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
 
 async fn joins(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
     let relays = &cluster.database.as_ref().context("the servers share no database")?.relays;
-    relays.iter().for_each(|relay| relay.set(Gate { delay: BUSY_DATABASE, ..Gate::default() }));
+    relays.iter().for_each(|relay| relay.set(Gate { delay: BUSY_DATABASE, ..Gate::OPEN }));
     let mut guests = Vec::new();
     for _ in 0..GUESTS {
         guests.push(start_guest(cluster).await?);
@@ -361,7 +361,7 @@ async fn joins(cluster: &Cluster, duration: Duration) -> Result<Option<String>> 
     for guest in &mut guests {
         clean += u32::from(guest.stop().await?.success());
     }
-    relays.iter().for_each(|relay| relay.set(Gate::default()));
+    relays.iter().for_each(|relay| relay.set(Gate::OPEN));
     Ok((clean == GUESTS).then(|| format!("{GUESTS} servers were ready, and left without an error")))
 }
 
@@ -378,15 +378,15 @@ async fn database_fault(
                 Fault::DatabaseCut => &database.relays[victim..=victim],
                 _ => &database.relays[..],
             };
-            let affected = || relays.iter().map(crate::relay::Relay::affected).sum::<u64>();
+            let affected = || relays.iter().map(|relay| relay.affected()).sum::<u64>();
             let before = affected();
             let gate = match fault {
-                Fault::DatabaseCut => Gate { holds: true, ..Gate::default() },
-                _ => Gate { delay: SLOW_DATABASE, ..Gate::default() },
+                Fault::DatabaseCut => Gate::HOLD,
+                _ => Gate { delay: SLOW_DATABASE, ..Gate::OPEN },
             };
             relays.iter().for_each(|relay| relay.set(gate));
             sleep(duration).await;
-            relays.iter().for_each(|relay| relay.set(Gate::default()));
+            relays.iter().for_each(|relay| relay.set(Gate::OPEN));
             let count = affected() - before;
             Ok((count > 0).then(|| format!("{count} pieces of data had to wait")))
         }

@@ -138,8 +138,8 @@ pub async fn run(plan: Plan) -> Result<Report> {
     let (is_over, mut backend) = (watch::Sender::new(false), JoinSet::new());
     let mut eraser = None;
     if has_backend {
-        backend.spawn(Shop::new(&access, &cluster.create_key("shop").await?).await?.run(is_over.subscribe()));
-        eraser = Some(Shop::new(&access, &cluster.create_key("eraser").await?).await?);
+        backend.spawn(Shop::new(&access, &cluster.create_key("shop").await?)?.run(is_over.subscribe()));
+        eraser = Some(Shop::new(&access, &cluster.create_key("eraser").await?)?);
         let key = cluster.create_key(assistant::BACKEND).await?;
         backend.spawn(assistant::run(access.clone(), key, Random(seed).fork(), is_over.subscribe()));
     }

@@ -2,11 +2,11 @@
 //!
 //! In reading order:
 //!
-//! * [`server`]: the process, its folder and its bucket;
-//! * [`relay`]: the port, which refuses, delays or breaks connections, or lets single requests fail, when it is told to.
+//! * [`server`]: the process, its folder, its bucket, and the relay that refuses, holds or cuts its connections;
+//! * [`faults`]: lets single requests fail.
 //!
 //! ```text
-//!   test ─▶ 127.0.0.1:PORT ─ relay ─▶ Unix socket ─ versitygw ─▶ folder
+//!   test ─▶ 127.0.0.1:PORT ─ relay ─ faults ─▶ Unix socket ─ versitygw ─▶ folder
 //! ```
 //!
 //! A test that needs no more than a bucket takes [`shared`] and a prefix of its own. A test that stops the server starts its own:
@@ -22,8 +22,8 @@
 //!
 //! A server takes 40 MB of memory and starts in 0.3 s; the first start on a machine builds it, which takes some minutes.
 
-mod relay;
+mod faults;
 mod server;
 
-pub use relay::RequestFault;
+pub use faults::RequestFault;
 pub use server::{ACCESS_KEY, BUCKET, HarnessError, S3Server, SECRET_KEY, shared};

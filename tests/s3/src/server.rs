@@ -4,15 +4,20 @@ use std::{
     fs,
     io::{self, BufRead, BufReader, Read, Write},
     net::TcpStream,
+    path::PathBuf,
     process::{Child, Command, Stdio},
     sync::{Mutex, OnceLock, PoisonError},
     thread,
     time::{Duration, Instant},
 };
 
+use rookery_test_support::{
+    ANY_LOOPBACK_PORT, BackgroundRuntime,
+    relay::{Gate, Relay, RelayOptions},
+};
 use tempfile::TempDir;
 
-use crate::relay::{PlannedFault, Relay, RequestFault};
+use crate::faults::{Faults, PlannedFault, RequestFault};
 
 /// The name of the bucket, which exists.
 pub const BUCKET: &str = "rookery";
@@ -50,6 +55,9 @@ pub struct S3Server {
     program: String,
     guard: Mutex<Option<Child>>,
     relay: Relay,
+    faults: Faults,
+    /// Runs the relay, because a shared server outlives the runtime of each test.
+    _runtime: BackgroundRuntime,
     folder: TempDir,
 }
 
@@ -67,8 +75,9 @@ impl S3Server {
         let folder = tempfile::Builder::new().prefix("rookery-s3-").tempdir()?;
         fs::create_dir_all(folder.path().join("data").join(BUCKET))?;
         fs::create_dir(folder.path().join("versions"))?;
-        let relay = Relay::start(folder.path().join("socket"))?;
-        let server = Self { program, guard: Mutex::new(None), relay, folder };
+        let (runtime, faults) = (BackgroundRuntime::start("s3-relay")?, Faults::default());
+        let relay = start_relay(&runtime, folder.path().join("socket"), faults.clone())?;
+        let server = Self { program, guard: Mutex::new(None), relay, faults, _runtime: runtime, folder };
         server.restart()?;
         Ok(server)
     }
@@ -79,7 +88,7 @@ impl S3Server {
     }
 
     /// The folder with the objects, one file each.
-    pub fn objects(&self) -> std::path::PathBuf {
+    pub fn objects(&self) -> PathBuf {
         self.folder.path().join("data").join(BUCKET)
     }
 
@@ -89,7 +98,7 @@ impl S3Server {
     /// When the operating system refuses.
     pub fn stop(&self) -> Result<(), HarnessError> {
         let guard = self.guard.lock().unwrap_or_else(PoisonError::into_inner).take();
-        self.relay.refuse(true);
+        self.relay.set(Gate::REFUSE);
         if let Some(mut guard) = guard {
             drop(guard.stdin.take());
             guard.wait()?;
@@ -115,7 +124,7 @@ impl S3Server {
             .stdin(Stdio::piped())
             .spawn()?;
         *self.guard.lock().unwrap_or_else(PoisonError::into_inner) = Some(guard);
-        self.relay.refuse(false);
+        self.relay.set(Gate::OPEN);
         let deadline = Instant::now() + START_PATIENCE;
         while !answers(&self.relay)? {
             if Instant::now() > deadline {
@@ -128,27 +137,27 @@ impl S3Server {
 
     /// Holds back all bytes in both directions, with the connections open: what a client sees of a server that hangs.
     pub fn pause(&self) {
-        self.relay.pause(true);
+        self.relay.set(Gate::HOLD);
     }
 
     /// Lets them pass again.
     pub fn resume(&self) {
-        self.relay.pause(false);
+        self.relay.set(Gate::OPEN);
     }
 
     /// Breaks all connections that are open now.
     pub fn disconnect(&self) {
-        self.relay.disconnect();
+        self.relay.cut();
     }
 
     /// Lets the next request with this method fail whose path or query contains `target`, after the faults that were planned earlier.
     pub fn fail_once(&self, method: &'static str, target: &'static str, fault: RequestFault) {
-        self.relay.plan(PlannedFault { method, target, fault });
+        self.faults.planned().push_back(PlannedFault { method, target, fault });
     }
 
     /// How many faults of [`fail_once`](Self::fail_once) have not happened yet.
     pub fn planned_faults(&self) -> usize {
-        self.relay.planned()
+        self.faults.planned().len()
     }
 
     /// Enables or suspends the versioning of the bucket, which the server reads from an attribute of its folder.
@@ -177,6 +186,11 @@ impl Drop for S3Server {
 pub fn shared() -> Result<&'static S3Server, &'static HarnessError> {
     static SHARED: OnceLock<Result<S3Server, HarnessError>> = OnceLock::new();
     SHARED.get_or_init(S3Server::start).as_ref()
+}
+
+fn start_relay(runtime: &BackgroundRuntime, socket: PathBuf, faults: Faults) -> io::Result<Relay> {
+    let _context = runtime.handle().enter();
+    Relay::start(ANY_LOOPBACK_PORT, RelayOptions::default(), move || faults.clone().connect(socket.clone()))
 }
 
 /// Whether it answers a request, which it refuses because it is not signed.

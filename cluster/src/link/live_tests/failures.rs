@@ -1,12 +1,17 @@
 //! Tests of connections that break, fall silent, or must be refused.
 
-use super::{proxy::ProxyMode, *};
+use rookery_test_support::{
+    ANY_LOOPBACK_PORT,
+    relay::{Gate, Relay},
+};
+
+use super::*;
 
 /// Two linked nodes, the first of which is connected through a proxy.
-async fn through_a_proxy(folder: &Path, names: [&str; 2]) -> (Node, Node, Proxy) {
+async fn through_a_proxy(folder: &Path, names: [&str; 2]) -> (Node, Node, Relay) {
     let (a, b) = (node(folder, names[0]).await, node(folder, names[1]).await);
-    let proxy = Proxy::to(b.links.local_addr()).await;
-    a.links.set_live(vec![(b.name.clone(), proxy.address)]);
+    let proxy = Relay::to(ANY_LOOPBACK_PORT, b.links.local_addr()).unwrap();
+    a.links.set_live(vec![(b.name.clone(), proxy.address())]);
     b.links.set_live(vec![a.address()]);
     wait_linked(&a, &b).await;
     (a, b, proxy)
@@ -23,13 +28,13 @@ async fn no_old_messages_arrive_after_a_reconnect() {
             let _ = a.send(&b, Priority::Required, numbered(number, 512));
             number += 1;
         }
-        proxy.set(ProxyMode::HangUp);
+        proxy.set(Gate::REFUSE);
         until("both nodes notice", || {
             a.handler.count(&Event::Down(b.peer())) == attempt
                 && b.handler.count(&Event::Down(a.peer())) == attempt
         })
         .await;
-        proxy.set(ProxyMode::Forward);
+        proxy.set(Gate::OPEN);
         wait_linked(&a, &b).await;
         // This event marks the point from which only new messages may arrive.
         b.handler.record(Event::Resumed);
@@ -50,16 +55,16 @@ async fn no_old_messages_arrive_after_a_reconnect() {
 async fn links_to_silent_peers_are_suspended_then_resumed_or_closed() {
     let folder = tempfile::tempdir().unwrap();
     let (a, b, proxy) = through_a_proxy(folder.path(), ["silent-a", "silent-b"]).await;
-    proxy.set(ProxyMode::Silent);
+    proxy.set(Gate::HOLD);
     until("the link is suspended", || a.phase(&b) == LinkPhase::Suspended).await;
     assert_eq!(a.send(&b, Priority::Required, "refused"), Err(LinkUnavailable));
-    proxy.set(ProxyMode::Forward);
+    proxy.set(Gate::OPEN);
     until("the link is resumed", || a.phase(&b) == LinkPhase::Ready).await;
     a.send(&b, Priority::Required, "accepted").unwrap();
     until("the message has arrived", || b.handler.received() == 1).await;
     assert_eq!(a.handler.events(), [Event::Up(b.peer()), Event::Suspended, Event::Resumed]);
     let since = std::time::Instant::now();
-    proxy.set(ProxyMode::Silent);
+    proxy.set(Gate::HOLD);
     until("both nodes have closed the link", || {
         [(&a, &b), (&b, &a)].iter().all(|(one, other)| one.handler.count(&Event::Down(other.peer())) == 1)
     })
@@ -79,13 +84,13 @@ async fn a_link_is_relayed_while_there_is_no_direct_connection() {
     let folder = tempfile::tempdir().unwrap();
     let (a, b, proxy) = through_a_proxy(folder.path(), ["relay-a", "relay-b"]).await;
     let c = node(folder.path(), "relay-c").await;
-    a.links.set_live(vec![(b.name.clone(), proxy.address), c.address()]);
+    a.links.set_live(vec![(b.name.clone(), proxy.address()), c.address()]);
     b.links.set_live(vec![a.address(), c.address()]);
     c.links.set_live(vec![a.address(), b.address()]);
     wait_linked(&a, &c).await;
     wait_linked(&b, &c).await;
     let relayed = (LinkPhase::Ready, true);
-    proxy.set(ProxyMode::Silent);
+    proxy.set(Gate::HOLD);
     until("the link is relayed by c", || a.status(&b) == relayed && b.status(&a) == relayed).await;
     for number in 0..1_000 {
         a.push(&b, numbered(number, 4_000)).await;
@@ -93,7 +98,7 @@ async fn a_link_is_relayed_while_there_is_no_direct_connection() {
     }
     until("all messages have arrived", || [&a, &b].iter().all(|node| node.handler.received() == 1_000)).await;
     assert_eq!(c.handler.received(), 0, "c only relays the messages");
-    proxy.set(ProxyMode::Forward);
+    proxy.set(Gate::OPEN);
     let direct = (LinkPhase::Ready, false);
     until("the link is direct again", || a.status(&b) == direct && b.status(&a) == direct).await;
     a.push(&b, numbered(1_000, 4)).await;
@@ -183,9 +188,9 @@ async fn replaced_certificates_are_used_for_new_connections() {
     for file in ["renew-a/certificate.pem", "renew-a/key.pem", "ca/ca.pem"] {
         copy(file);
     }
-    proxy.set(ProxyMode::HangUp);
+    proxy.set(Gate::REFUSE);
     until("the link is down", || a.handler.count(&Event::Down(b.peer())) == 1).await;
-    proxy.set(ProxyMode::Forward);
+    proxy.set(Gate::OPEN);
     until("the old certificate is refused", || a.links.stats().dials_failed > 0).await;
     for file in ["renew-b/certificate.pem", "renew-b/key.pem"] {
         copy(file);

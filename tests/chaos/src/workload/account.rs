@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::Access;
-use crate::{random::Random, relay::Relay};
+use crate::{random::Random, relay::RoutedRelay};
 
 /// Longest time for a request with all its repetitions.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -34,12 +34,12 @@ pub(super) struct Account {
     user: UserId,
     rest: Mutex<Rest>,
     /// Requests go through it, if there is one.
-    relay: Option<Relay>,
+    relay: Option<RoutedRelay>,
 }
 
 /// Gives the server that a client has just connected to, for its history.
-fn connected_to(server: &Server, relay: Option<&Relay>) -> impl Fn() -> String + Send + Sync + use<> {
-    let (url, newest) = (server.url(), relay.map(Relay::newest));
+fn connected_to(server: &Server, relay: Option<&RoutedRelay>) -> impl Fn() -> String + Send + Sync + use<> {
+    let (url, newest) = (server.url(), relay.map(RoutedRelay::newest));
     move || {
         let address = newest.as_ref().and_then(|newest| *newest.lock().expect("no holder panics"));
         address.map_or_else(|| url.clone(), |address| address.to_string())
@@ -47,11 +47,11 @@ fn connected_to(server: &Server, relay: Option<&Relay>) -> impl Fn() -> String +
 }
 
 /// The address that leads to the servers, and the relay behind it.
-pub(super) async fn entrance(access: &Access) -> Result<(Server, Option<Relay>)> {
+pub(super) fn entrance(access: &Access) -> Result<(Server, Option<RoutedRelay>)> {
     match access {
         Access::Direct(server) => Ok((server.clone(), None)),
         Access::Relayed(route) => {
-            let relay = Relay::start(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), route.clone()).await?;
+            let relay = RoutedRelay::start(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), route.clone())?;
             Ok((Server::at(&format!("http://{}", relay.address()))?, Some(relay)))
         }
     }
@@ -60,7 +60,7 @@ pub(super) async fn entrance(access: &Access) -> Result<(Server, Option<Relay>)>
 impl Account {
     /// Creates an account.
     pub(super) async fn register(access: &Access, name: &str) -> Result<Self> {
-        let (server, relay) = entrance(access).await?;
+        let (server, relay) = entrance(access)?;
         let anonymous = Rest::new(server);
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -79,13 +79,13 @@ impl Account {
         }
     }
 
-    fn new(name: &str, rest: Rest, relay: Option<Relay>) -> Self {
+    fn new(name: &str, rest: Rest, relay: Option<RoutedRelay>) -> Self {
         Self { name: name.to_owned(), user: rest.session().user.id, rest: Mutex::new(rest), relay }
     }
 
     /// The same user on another device.
     pub(super) async fn another(&self, access: &Access) -> Result<Self> {
-        let (server, relay) = entrance(access).await?;
+        let (server, relay) = entrance(access)?;
         let rest = sign_in(&Rest::new(server), &self.name).await?;
         Ok(Self::new(&self.name, rest, relay))
     }
@@ -108,8 +108,8 @@ impl Account {
         &self,
         access: &Access,
         random: &mut Random,
-    ) -> Result<(Settings, Option<Relay>, impl Fn() -> String + Send + Sync + use<>)> {
-        let (server, relay) = entrance(access).await?;
+    ) -> Result<(Settings, Option<RoutedRelay>, impl Fn() -> String + Send + Sync + use<>)> {
+        let (server, relay) = entrance(access)?;
         // A sign-in of its own, whose tokens the client refreshes.
         let rest = sign_in(&Rest::new(server.clone()), &self.name).await?;
         let backoff = (Duration::from_millis(50), Duration::from_secs(1));

@@ -78,7 +78,7 @@ pub(crate) async fn run(
     mut random: Random,
     over: watch::Receiver<bool>,
 ) -> Result<String> {
-    let (server, _relay) = entrance(&access).await?;
+    let (server, _relay) = entrance(&access)?;
     let assistant = Arc::new(Assistant { anonymous: Rest::new(server), key, state: Mutex::default() });
     let (mut tasks, mut askers) = (JoinSet::new(), Vec::new());
     for room in 0..ROOMS {

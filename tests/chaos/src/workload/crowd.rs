@@ -19,7 +19,7 @@ use protocol::{Body, Kind, RoomId, Seq, ServerFrame, server::Page};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Access, PREPARATION, account::Account};
-use crate::{random::Random, relay::Relay};
+use crate::{random::Random, relay::RoutedRelay};
 
 /// People, besides the speaker. Each costs 60 requests before the run, so there are few, with a device on every server.
 const PEOPLE: usize = 10;
@@ -54,7 +54,7 @@ struct Device {
     told: Arc<Mutex<Told>>,
     /// Whether their server keeps running.
     is_bystander: bool,
-    _relay: Option<Relay>,
+    _relay: Option<RoutedRelay>,
 }
 
 /// The crowd while it is connected.

@@ -26,7 +26,7 @@ impl LongRoom {
     pub(crate) async fn create(access: &Access, random: &mut Random) -> Result<Self> {
         let owner = Account::register(access, "chaos-archivist").await?;
         let room = owner.create_room("long room").await?;
-        let (server, _relay) = entrance(access).await?;
+        let (server, _relay) = entrance(access)?;
         let rest = sign_in(&Rest::new(server), owner.name()).await?;
         let client = Client::start(Settings::new(rest, random.writer()), Instant::now());
         for _ in 0..MESSAGES / AT_ONCE {

@@ -15,6 +15,7 @@ use protocol::{
     Body, ClientFrame, Kind, RoomId, Seq, UserId,
     client::{History, HistoryFrom, Read, RequestId, Typing, Watch},
 };
+use rookery_test_support::relay::Gate;
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -28,7 +29,7 @@ use super::{
 use crate::{
     history::{ClientEvent, Recorder, SentMessage, SentOutcome},
     random::Random,
-    relay::{Gate, Relay},
+    relay::RoutedRelay,
 };
 
 /// Request ids from here on are ours; the client library uses those below.
@@ -51,7 +52,7 @@ pub(super) struct Participant {
     wanted: Mutex<BTreeSet<usize>>,
     /// `None` after the user has left for good.
     client: Mutex<Option<Arc<Client>>>,
-    relay: Option<Relay>,
+    relay: Option<RoutedRelay>,
     connections: Connections,
     /// When each message of the client's record was due.
     dues: Mutex<Vec<u64>>,
@@ -181,7 +182,7 @@ impl Participant {
         self.recorder.record(ClientEvent::Disturbed { until: self.recorder.now() + ms * 1_000 });
         relay.set(gate);
         sleep(Duration::from_millis(ms)).await;
-        relay.set(Gate::default());
+        relay.set(Gate::OPEN);
     }
 }
 
@@ -222,8 +223,8 @@ pub(super) async fn live(
                 this.disturbs_itself();
                 client.cut();
             }
-            27 => this.disturb(Gate { holds: true, ..Gate::default() }, random.below(SLOW_MS)).await,
-            28 => this.disturb(Gate { refuses: true, ..Gate::default() }, random.below(OFFLINE_MS)).await,
+            27 => this.disturb(Gate::HOLD, random.below(SLOW_MS)).await,
+            28 => this.disturb(Gate::REFUSE, random.below(OFFLINE_MS)).await,
             _ => {}
         }
     }

@@ -17,7 +17,7 @@ use tokio::{
 };
 
 use super::{Access, account::entrance};
-use crate::relay::Relay;
+use crate::relay::RoutedRelay;
 
 /// Between two orders.
 const PACE: Duration = Duration::from_millis(300);
@@ -35,7 +35,7 @@ const ROOM_ORDERS: usize = 10;
 const CRASH_ERASURES: usize = 6;
 
 pub(crate) struct Shop {
-    copies: [(Rest, Option<Relay>); 2],
+    copies: [(Rest, Option<RoutedRelay>); 2],
     /// The index of an order is also the id of its customer, and of their message.
     orders: Vec<Order>,
 }
@@ -54,10 +54,9 @@ enum Erasure {
 }
 
 impl Shop {
-    pub(crate) async fn new(access: &Access, key: &str) -> Result<Self> {
-        let copy =
-            async || entrance(access).await.map(|(server, relay)| (Rest::new(server).with_token(key), relay));
-        Ok(Self { copies: [copy().await?, copy().await?], orders: Vec::new() })
+    pub(crate) fn new(access: &Access, key: &str) -> Result<Self> {
+        let copy = || entrance(access).map(|(server, relay)| (Rest::new(server).with_token(key), relay));
+        Ok(Self { copies: [copy()?, copy()?], orders: Vec::new() })
     }
 
     /// Takes orders until the faults are over, and then checks them. Returns what was exercised.

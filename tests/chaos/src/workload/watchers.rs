@@ -21,7 +21,7 @@ use super::{Access, account::Account, recording::Rooms};
 use crate::{
     history::{ClientEvent, Recorder},
     random::Random,
-    relay::Relay,
+    relay::RoutedRelay,
 };
 
 /// Between two things that such a user does.
@@ -36,7 +36,7 @@ pub(super) struct Watcher {
     heads: Heads,
     rooms: Arc<Rooms>,
     recorder: Recorder,
-    _relay: Option<Relay>,
+    _relay: Option<RoutedRelay>,
 }
 
 impl Watcher {

@@ -1,0 +1,16 @@
+//! Test support that several crates share. Only tests, benchmarks and test programs may depend on this crate.
+//!
+//! * [`relay`]: a TCP relay that holds, delays or cuts connections;
+//! * [`switch`]: a network between nodes that can be partitioned;
+//! * [`BackgroundRuntime`]: runs servers for tests that block or have no runtime.
+
+pub mod relay;
+mod runtime;
+pub mod switch;
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+pub use runtime::BackgroundRuntime;
+
+/// Listening on this address takes a free port of 127.0.0.1.
+pub const ANY_LOOPBACK_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
