@@ -1,4 +1,4 @@
-//! What the tests of this crate share: users and a room, seeded randomness, a clock, and an outbox that records.
+//! What the tests of this crate share: users and a room, a clock, and an outbox that records.
 
 use std::{
     sync::{
@@ -58,28 +58,6 @@ pub(crate) fn draft(user: UserId, n: u64, text: &str) -> NewEntry {
 pub(crate) fn open(session: &Session, after: Option<Seq>) -> OpenRequest {
     let (session, trace) = (session.clone(), TraceContext::NONE);
     OpenRequest { session, id: Some(1), room: ROOM, after, incarnation: None, trace }
-}
-
-/// Random numbers from a seed (SplitMix64).
-pub(crate) struct SeededRandom(pub(crate) u64);
-
-impl SeededRandom {
-    pub(crate) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
-
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
-        usize::try_from(self.next() % bound as u64).expect("below a usize")
-    }
-
-    /// True once in `chances`.
-    pub(crate) fn one_in(&mut self, chances: u64) -> bool {
-        self.next().is_multiple_of(chances)
-    }
 }
 
 /// A clock that follows tokio's, paused or not, and random numbers that never repeat.

@@ -123,9 +123,9 @@ impl LinkHandler for Counter {
 
 /// Random numbers, different for every node of this process.
 #[derive(Default)]
-struct TestRandom(std::hash::RandomState);
+struct Random(std::hash::RandomState);
 
-impl SecureRandom for TestRandom {
+impl SecureRandom for Random {
     fn bits(&self) -> u128 {
         static COUNT: AtomicU64 = AtomicU64::new(0);
         std::hash::BuildHasher::hash_one(&self.0, COUNT.fetch_add(1, Ordering::Relaxed)).into()
@@ -143,7 +143,7 @@ async fn over_links(folder: &Path) -> anyhow::Result<Cost> {
             listen,
             "bench",
             NodeTls::development(folder, id)?,
-            Arc::new(TestRandom::default()),
+            Arc::new(Random::default()),
         );
         let links = Links::start(settings, Arc::clone(&counter) as Arc<dyn LinkHandler>).await?;
         nodes.push((name, links));

@@ -43,10 +43,10 @@ use std::{
 };
 
 use protocol::Kind;
+use rookery_test_support::Random;
 
 use self::{
     event::{Event, Step},
-    random::Random,
     run::{Outcome, run},
 };
 

@@ -29,6 +29,7 @@ use rookery_store::{
     scylla::{Replication, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
+use rookery_test_support::Random;
 use scylla::{
     client::{session::Session, session_builder::SessionBuilder},
     statement::batch::{Batch as CqlBatch, BatchType},
@@ -161,17 +162,11 @@ async fn warm_up(options: &ScyllaOptions) {
 
 /// A text that compresses like natural language: words of random syllables.
 fn text(number: u64) -> String {
-    let mut state = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-    let mut draw = move || {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state >> 11
-    };
+    let mut random = Random(number);
     let mut text = String::with_capacity(TEXT_BYTES + 16);
     while text.len() < TEXT_BYTES {
         // With a uniformly distributed logarithm, a word's frequency is proportional to 1/rank.
-        let mut word = (WORDS as f64).powf(draw() as f64 / (1_u64 << 53) as f64) as u64 * 7_919;
+        let mut word = (WORDS as f64).powf(random.fraction()) as u64 * 7_919;
         for _ in 0..1 + word % 3 {
             text.push(char::from(b"bdfghklmnprstvw"[(word % 15) as usize]));
             text.push(char::from(b"aeiou"[(word / 15 % 5) as usize]));

@@ -7,14 +7,15 @@
 pub(crate) mod client;
 mod node;
 
+use rookery_test_support::Random;
+
 use self::node::Node;
-use crate::test_support::SeededRandom;
 
 const SEEDS: u64 = 60;
 const STEPS: usize = 1_500;
 
 fn run(seed: u64) {
-    let mut node = Node::new(SeededRandom(seed));
+    let mut node = Node::new(Random(seed));
     for _ in 0..STEPS {
         node.step();
     }
@@ -35,7 +36,7 @@ fn streams_have_no_gap_and_no_repeat_in_any_order_of_events() {
 fn the_simulation_covers_every_kind_of_event() {
     let mut seen = node::Seen::default();
     for seed in 0..20 {
-        let mut node = Node::new(SeededRandom(seed));
+        let mut node = Node::new(Random(seed));
         (0..STEPS).for_each(|_| node.step());
         node.settle();
         seen.add(&node.seen);

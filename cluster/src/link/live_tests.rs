@@ -128,9 +128,9 @@ impl Node {
 
 /// Produces numbers that are unique among the nodes of this process.
 #[derive(Default)]
-struct TestRandom(std::hash::RandomState);
+struct Random(std::hash::RandomState);
 
-impl SecureRandom for TestRandom {
+impl SecureRandom for Random {
     fn bits(&self) -> u128 {
         static COUNTER: AtomicU64 = AtomicU64::new(0);
         std::hash::BuildHasher::hash_one(&self.0, COUNTER.fetch_add(1, Ordering::Relaxed)).into()
@@ -154,7 +154,7 @@ fn settings(folder: &Path, id: &str) -> LinkSettings {
     let listen = SocketAddr::from(([127, 0, 0, 1], 0));
     LinkSettings {
         timeouts: short_timeouts(),
-        ..LinkSettings::new(name, listen, "test", tls, Arc::new(TestRandom::default()))
+        ..LinkSettings::new(name, listen, "test", tls, Arc::new(Random::default()))
     }
 }
 

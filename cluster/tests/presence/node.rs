@@ -67,7 +67,7 @@ impl Node {
             build: "test".to_owned(),
             tls: NodeTls::development(common.folder, id)?,
             clock: common.clock,
-            random: Arc::new(TestRandom::default()),
+            random: Arc::new(Random::default()),
         };
         let join = Cluster::join(settings, Arc::clone(&peers), handler, Box::new(NodeLoad::default));
         let cluster = runtime.block_on(join)?;
@@ -103,9 +103,9 @@ impl Clock for Elapsed {
 
 /// Random numbers, different for every node of this process.
 #[derive(Default)]
-struct TestRandom(RandomState);
+struct Random(RandomState);
 
-impl SecureRandom for TestRandom {
+impl SecureRandom for Random {
     fn bits(&self) -> u128 {
         static COUNT: AtomicU64 = AtomicU64::new(0);
         let half = || u128::from(self.0.hash_one(COUNT.fetch_add(1, Ordering::Relaxed)));

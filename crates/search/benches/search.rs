@@ -19,6 +19,7 @@ use protocol::{
 use rookery_search::{
     EmbeddedIndex, Finder, Indexer, Query, Search, Sort, embedded::FILE, index::IndexQuery,
 };
+use rookery_test_support::Random;
 use serde::Serialize;
 use store::{
     RoomLog, Store,
@@ -42,28 +43,6 @@ const START: Millis = 1_760_000_000_000;
 const READER: UserId = UserId::from_u128(1);
 const PART: usize = 200;
 
-/// SplitMix64.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ (bits >> 31)
-    }
-
-    fn below(&mut self, end: usize) -> usize {
-        (self.next() % end as u64) as usize
-    }
-
-    /// From 0 to 1.
-    fn share(&mut self) -> f64 {
-        (self.next() >> 11) as f64 / (1u64 << 53) as f64
-    }
-}
-
 /// Draws numbers of which each is the less frequent the higher it is.
 struct Zipf(Vec<f64>);
 
@@ -81,7 +60,7 @@ impl Zipf {
     }
 
     fn draw(&self, random: &mut Random) -> usize {
-        let wanted = random.share() * self.0.last().unwrap();
+        let wanted = random.fraction() * self.0.last().unwrap();
         self.0.partition_point(|sum| *sum < wanted).min(self.0.len() - 1)
     }
 }
@@ -102,7 +81,7 @@ fn word(number: usize) -> String {
 }
 
 fn text(words: &Zipf, random: &mut Random) -> String {
-    let length = 1 + (-random.share().max(1e-9).ln() * (WORDS_PER_MESSAGE - 1.0)) as usize;
+    let length = 1 + (-random.fraction().max(1e-9).ln() * (WORDS_PER_MESSAGE - 1.0)) as usize;
     let words: Vec<String> = (0..length.min(200)).map(|_| word(words.draw(random))).collect();
     words.join(" ")
 }
@@ -191,7 +170,7 @@ async fn write(store: &SqliteStore, messages: usize) {
     }
     for number in 0..messages {
         let room = rooms.draw(&mut random);
-        let from = UserId::from_u128(u128::from(2 + random.next() % AUTHORS));
+        let from = UserId::from_u128(u128::from(2 + random.below(AUTHORS)));
         let message = (START + number as u64 * 100, from, Body::text(&text(&words, &mut random)).unwrap());
         let (owner, waiting) = owners.get_mut(&room).unwrap();
         waiting.push(message);
@@ -216,9 +195,9 @@ async fn flush(store: &SqliteStore, owner: Box<Ownership>, waiting: Vec<Message>
 
 /// The queries of one kind: the numbers of their words say how frequent these are.
 fn queries(kind: &str, random: &mut Random) -> String {
-    let frequent = |random: &mut Random| word(random.below(20));
-    let middling = |random: &mut Random| word(200 + random.below(2_000));
-    let rare = |random: &mut Random| word(20_000 + random.below(40_000));
+    let frequent = |random: &mut Random| word(random.index(20));
+    let middling = |random: &mut Random| word(200 + random.index(2_000));
+    let rare = |random: &mut Random| word(20_000 + random.index(40_000));
     match kind {
         "a frequent word" => format!("{} ", frequent(random)),
         "a middling word" => format!("{} ", middling(random)),
@@ -284,8 +263,8 @@ async fn measure(messages: usize) {
 
     let finder = Finder::new(store, index);
     let all: Vec<RoomId> = (1..=ROOMS as u128).map(RoomId::from_u128).collect();
-    let few = |random: &mut Random| (0..5).map(|_| all[random.below(ROOMS)]).collect::<Vec<_>>();
-    let some = |random: &mut Random| (0..200).map(|_| all[random.below(ROOMS)]).collect::<Vec<_>>();
+    let few = |random: &mut Random| (0..5).map(|_| all[random.index(ROOMS)]).collect::<Vec<_>>();
+    let some = |random: &mut Random| (0..200).map(|_| all[random.index(ROOMS)]).collect::<Vec<_>>();
     let (mut random, mut total) = (Random(2), Vec::new());
     println!("| search for | 5 rooms: p50 | p99 | 200 rooms: p50 | p99 | {ROOMS} rooms: p50 | p99 |");
     println!("|---|---|---|---|---|---|---|");

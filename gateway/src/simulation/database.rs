@@ -9,6 +9,7 @@ use std::{
 
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
+use rookery_test_support::Random;
 use store::{
     Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
     People, Preferences, RoomLog, StoreError, Threads, Updates,
@@ -37,7 +38,7 @@ use store::{
 };
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{process::Process, random::Random};
+use super::process::Process;
 
 /// After this time without an answer, a request fails.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use protocol::Kind;
+use rookery_test_support::Random;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    random::Random,
     servers::PLACES,
     world::{PEOPLE, ROOMS},
 };
@@ -74,7 +74,7 @@ impl Event {
         let mut within = |from: u64, to: u64| Duration::from_millis(from + random.below(to - from));
         let (short, long) = (within(10, 2_000), within(1_000, 9_000));
         match random.below(1_000) {
-            0..780 => Self::Say { who, room, kind: kind(random), which: random.next(), bytes: bytes(random) },
+            0..780 => Self::Say { who, room, kind: kind(random), which: random.draw(), bytes: bytes(random) },
             780..880 => Self::Look { who, room, marks: random.percent(50) },
             880..940 => Self::CutClient { who, tells_server: random.percent(70) },
             940..960 => Self::StallClient { who, time: long },

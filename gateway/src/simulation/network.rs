@@ -9,6 +9,7 @@ use std::{
 
 use actors::{PeerId, peers::LinkUnavailable};
 use bytes::Bytes;
+use rookery_test_support::Random;
 use telemetry::TraceContext;
 use tokio::{
     sync::mpsc,
@@ -18,7 +19,6 @@ use tokio::{
 use super::{
     peer::{LinkEvent, Peer},
     process::Activity,
-    random::Random,
 };
 
 /// Between two rounds of gossip.

@@ -18,10 +18,11 @@ use protocol::{
     Body, ClientFrame, DeviceId, Encoding, Kind, RoomId, Seq, ServerFrame, UserId, WriterId,
     client::{History, HistoryFrom, PresenceStatus, Read, RequestId, Watch},
 };
+use rookery_test_support::Random;
 use store::{RoomLog, memory::MemoryStore};
 use tokio::time::Instant;
 
-use super::{connection::Connection, random::Random, servers::Servers};
+use super::{connection::Connection, servers::Servers};
 
 /// The client library uses ids below.
 const OWN_REQUESTS: RequestId = 1 << 40;
@@ -174,7 +175,7 @@ impl Person {
         };
         let settings = Settings {
             encoding: Encoding::ALL[random.index(Encoding::ALL.len())],
-            seed: random.next(),
+            seed: random.draw(),
             backoff: (Duration::from_millis(20), Duration::from_secs(1)),
             ..Settings::new(
                 Rest::new(Server::through(connect)).signed_in(session),

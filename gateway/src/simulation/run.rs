@@ -10,9 +10,10 @@ use std::{
     process::{Command, Stdio},
 };
 
+use rookery_test_support::Random;
 use serde::{Deserialize, Serialize};
 
-use super::{event::Step, random::Random, world::World};
+use super::{event::Step, world::World};
 
 /// The folder with the files of a run, in the environment of its process.
 const FOLDER: &str = "ROOKERY_SIMULATION";

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use cluster::NodeName;
 use operations::auth::{Credential, Identifier, Identity};
 use protocol::{DeviceId, Encoding, ErrorCode, Millis, UserId};
+use rookery_test_support::Random;
 use tokio::time::Instant;
 use tokio_tungstenite::{
     accept_hdr_async,
@@ -25,7 +26,7 @@ use super::{
     network::Network,
     peer::{Peer, Stage},
     process::{Activity, Process},
-    random::{Ids, Random, WallClock},
+    random::{Ids, WallClock},
 };
 use crate::{
     Counters, Frames, SocketSettings,
@@ -94,7 +95,7 @@ impl Server {
         let clock = Arc::new(WallClock::new(began, random.below(SKEW_MS)));
         let name = NodeName::new(&format!("server-{place}"), number as u64 + 1).expect("a valid name");
         let peer = Peer::new(name, place, Arc::clone(&process), Arc::clone(&clock), network);
-        let ids = Arc::new(Ids(Mutex::new(Random(random.next()))));
+        let ids = Arc::new(Ids(Mutex::new(random.fork())));
         let environment = Environment {
             clock: clock.clone(),
             random: ids.clone(),

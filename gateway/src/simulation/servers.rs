@@ -10,6 +10,7 @@ use std::{
 
 use actors::rooms::RoomCommand;
 use protocol::{ErrorCode, RoomId, UserId};
+use rookery_test_support::Random;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -17,7 +18,6 @@ use super::{
     database::Database,
     network::Network,
     process::Activity,
-    random::Random,
     server::Server,
 };
 
@@ -44,10 +44,10 @@ struct ServersState {
 
 impl Servers {
     pub(super) fn new(random: &mut Random) -> Arc<Self> {
-        let state = ServersState { random: Random(random.next()), running: Default::default(), catch_ups: 0 };
+        let state = ServersState { random: random.fork(), running: Default::default(), catch_ups: 0 };
         Arc::new(Self {
-            network: Network::new(random.next()),
-            database: Database::new(random.next()),
+            network: Network::new(random.draw()),
+            database: Database::new(random.draw()),
             began: Instant::now(),
             started: AtomicUsize::new(0),
             state: Mutex::new(state),
@@ -64,7 +64,7 @@ impl Servers {
             return;
         }
         let number = self.started.fetch_add(1, Ordering::Relaxed);
-        let mut random = Random(self.state().random.next());
+        let mut random = self.state().random.fork();
         let around = (&self.network, &self.database);
         let server = Server::start(place, number, &mut random, around, self.began).await;
         self.state().running[place] = Some(server);

@@ -12,6 +12,7 @@ use protocol::{
     Body, DeviceId, ErrorCode, Kind, Millis, RoomId, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, Visibility},
 };
+use rookery_test_support::Random;
 use store::{
     Accounts, Marks, Members, RoomLog,
     accounts::{SignIn, TokenFamily},
@@ -26,7 +27,6 @@ use tokio::{
 use super::{
     event::{Event, Removal, Step},
     person::{Person, Testimony},
-    random::Random,
     servers::{PLACES, Servers},
 };
 
@@ -82,7 +82,7 @@ impl World {
         };
         timeout(START, ready).await.expect("the servers become ready");
         let rooms =
-            std::array::from_fn(|room| RoomId::from_u128(u128::from(random.next()) << 8 | room as u128));
+            std::array::from_fn(|room| RoomId::from_u128(u128::from(random.draw()) << 8 | room as u128));
         for room in rooms {
             let new = NewRoom {
                 room,

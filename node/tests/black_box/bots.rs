@@ -22,10 +22,11 @@ use client::{
     rest::{HttpMethod, Refusal},
 };
 use protocol::{Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, server::Page};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::{sync::watch, time::sleep};
 
-use crate::support::{HIGH_LIMITS, POLL, Server, TestRandom, until, within};
+use crate::support::{HIGH_LIMITS, POLL, Server, until, within};
 
 /// A copy lives for up to so many messages: twice as many as lie between two saves of its position.
 const LIFE_MESSAGES: u64 = 40;
@@ -189,7 +190,7 @@ fn seed() -> u64 {
 }
 
 /// Starts and kills one process after the other.
-async fn kill_processes(desk: &Desk, handled: &Handled, kills: usize, mut random: TestRandom) {
+async fn kill_processes(desk: &Desk, handled: &Handled, kills: usize, mut random: Random) {
     for _ in 0..kills {
         let (mut process, messages) = (BotProcess::start(desk, handled), random.below(LIFE_MESSAGES) + 1);
         if random.below(8) == 0 {
@@ -216,19 +217,19 @@ async fn send_missed(desk: &Desk, count: usize) {
 async fn each_message_has_one_answer(kills: usize, missed: usize) {
     let seed = seed();
     println!("BOT_SEED={seed}");
-    let (desk, handled, mut random) = (Desk::start().await, Handled::default(), TestRandom(seed));
+    let (desk, handled, mut random) = (Desk::start().await, Handled::default(), Random(seed));
     let bob = desk.server.user("bob").await;
     bob.join(desk.room).await.unwrap();
 
     let (sent, is_sending) = (Cell::new(0), Cell::new(true));
-    let send = async |person: &Rest, mut random: TestRandom| {
+    let send = async |person: &Rest, mut random: Random| {
         while is_sending.get() {
             desk.say(person, &format!("message {}", sent.replace(sent.get() + 1))).await;
             let is_behind = sent.get() > handled.lock().unwrap().len() + BACKLOG;
             sleep(Duration::from_millis(if is_behind { 250 } else { random.below(20) })).await;
         }
     };
-    let people = (send(&desk.ada, TestRandom(random.next())), send(&bob, TestRandom(random.next())));
+    let people = (send(&desk.ada, random.fork()), send(&bob, random.fork()));
     let killing = async {
         for is_second_half in [false, true] {
             if is_second_half {
@@ -236,7 +237,7 @@ async fn each_message_has_one_answer(kills: usize, missed: usize) {
                 sent.set(sent.get() + missed);
             }
             // Two run at a time, so each starts while another one is at work.
-            let mut processes = || kill_processes(&desk, &handled, kills / 4, TestRandom(random.next()));
+            let mut processes = || kill_processes(&desk, &handled, kills / 4, random.fork());
             tokio::join!(processes(), processes());
         }
         let mut last = [BotProcess::start(&desk, &handled), BotProcess::start(&desk, &handled)];

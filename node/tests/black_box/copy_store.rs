@@ -2,12 +2,13 @@
 
 use protocol::{Body, Encoding, Kind, RoomId};
 use rookery_test_cassandra::shared;
+use rookery_test_support::Random;
 
-use crate::support::{CANARY, HIGH_LIMITS, PASSWORD, Server, TestRandom, connect, within};
+use crate::support::{CANARY, HIGH_LIMITS, PASSWORD, Server, connect, within};
 
 const MESSAGES: usize = 300;
 
-async fn send_messages(server: &Server, room: RoomId, random: &mut TestRandom) {
+async fn send_messages(server: &Server, room: RoomId, random: &mut Random) {
     let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
     let client = connect(&alice, Encoding::Json, random.writer());
     client.open(room);
@@ -29,7 +30,7 @@ async fn a_server_moves_from_sqlite_to_cassandra_and_continues() {
     let mut server = Server::start(HIGH_LIMITS);
     let alice = server.user("alice").await;
     let room = alice.create_room("moving").await.unwrap();
-    let mut random = TestRandom(7);
+    let mut random = Random(7);
     send_messages(&server, room, &mut random).await;
     let before = server.export(room);
     let entries = server.admin(&["export-room", &room.to_string()], "");

@@ -4,10 +4,11 @@ use std::time::Instant;
 
 use client::rest::HttpMethod;
 use futures_util::future::join_all;
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
 use crate::support::{
-    HIGH_LIMITS, POLL, Server, TestRandom,
+    HIGH_LIMITS, POLL, Server,
     browser::{Browser, room_list},
     busy_user::{Action, BusyUser, REST_LIMITS},
     programs::{ask_until_done, create, create_key, say},
@@ -36,7 +37,7 @@ async fn reads(server: &Server, mut act: impl AsyncFnMut()) -> u64 {
 
 #[tokio::test]
 async fn a_page_of_the_room_list_takes_at_most_six_reads() {
-    let (server, random) = (server(), &mut TestRandom(1));
+    let (server, random) = (server(), &mut Random(1));
     let alice = server.user("alice").await;
     for _ in 0..20 {
         say(&alice, alice.create_room("Kitchen").await.unwrap(), random).await;
@@ -50,7 +51,7 @@ async fn a_page_of_the_room_list_takes_at_most_six_reads() {
 
 #[tokio::test]
 async fn a_message_to_people_who_have_the_room_closed_takes_no_read() {
-    let (server, random) = (server(), &mut TestRandom(1));
+    let (server, random) = (server(), &mut Random(1));
     let (alice, bob) = (server.user("alice").await, server.user("bob").await);
     let room = alice.create_room("Kitchen").await.unwrap();
     bob.join(room).await.unwrap();
@@ -67,7 +68,7 @@ async fn a_message_to_people_who_have_the_room_closed_takes_no_read() {
 #[tokio::test]
 async fn read_marks_add_at_most_one_commit_a_second() {
     const MESSAGES: u64 = 30;
-    let (server, random) = (server(), &mut TestRandom(1));
+    let (server, random) = (server(), &mut Random(1));
     let (alice, bob) = (server.user("alice").await, server.user("bob").await);
     let room = alice.create_room("Kitchen").await.unwrap();
     bob.join(room).await.unwrap();

@@ -10,9 +10,10 @@ use std::{
 use client::{Client, Rest, Settings, record::Outcome, rest::HttpMethod};
 use protocol::{Body, Encoding, Kind, RoomId, Seq, limits};
 use rookery_test_cassandra::shared;
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
-use crate::support::{CANARY, HIGH_LIMITS, PATIENCE, Server, TestRandom, check, within};
+use crate::support::{CANARY, HIGH_LIMITS, PATIENCE, Server, check, within};
 
 const KILLS: usize = 24;
 /// Before this kill one client closes its rooms, and before the other one it opens them again.
@@ -38,7 +39,7 @@ struct Participants {
 }
 
 impl Participants {
-    async fn start(server: &Server, random: &mut TestRandom) -> Self {
+    async fn start(server: &Server, random: &mut Random) -> Self {
         let mut users = Vec::new();
         for number in 0..USERS {
             users.push(server.user(&format!("crash-{number}")).await);
@@ -72,7 +73,7 @@ impl Participants {
 
 /// Sends messages mostly, and replies to, edits and deletes its own earlier ones.
 struct Sender {
-    random: TestRandom,
+    random: Random,
     said: Vec<(RoomId, usize)>,
 }
 
@@ -85,7 +86,7 @@ impl Sender {
             2 => self.about(client, room, Kind::Edit),
             _ => (Kind::Message, None),
         };
-        let body = Body::text(&format!("{CANARY} {:016x}", self.random.next())).unwrap();
+        let body = Body::text(&format!("{CANARY} {:016x}", self.random.draw())).unwrap();
         // Refused when too many messages wait because the server is down.
         if let Ok(message) = client.try_send(room, kind.clone(), target, body)
             && kind == Kind::Message
@@ -109,12 +110,7 @@ impl Sender {
 }
 
 /// All clients send for this long; now and then a connection is cut.
-async fn send_for(
-    participants: &Participants,
-    senders: &mut [Sender],
-    random: &mut TestRandom,
-    time: Duration,
-) {
+async fn send_for(participants: &Participants, senders: &mut [Sender], random: &mut Random, time: Duration) {
     let end = Instant::now() + time;
     let mut pace = tokio::time::interval(Duration::from_millis(5));
     while Instant::now() < end {
@@ -135,7 +131,7 @@ async fn send_until(
     holds: impl Fn() -> bool,
     participants: &Participants,
     senders: &mut [Sender],
-    random: &mut TestRandom,
+    random: &mut Random,
 ) {
     within("enough messages", async {
         loop {
@@ -227,9 +223,9 @@ async fn kill_after_each_kind_of_entry(server: &mut Server) {
 async fn kill_again_and_again(mut server: Server) {
     let seed = seed();
     println!("repeat with CRASH_SEED={seed}");
-    let mut random = TestRandom(seed);
+    let mut random = Random(seed);
     let participants = Participants::start(&server, &mut random).await;
-    let sender = |_| Sender { random: TestRandom(random.next()), said: Vec::new() };
+    let sender = |_| Sender { random: random.fork(), said: Vec::new() };
     let mut senders: Vec<Sender> = participants.clients.iter().map(sender).collect();
     let sleeper = participants.clients.last().unwrap();
     for kill in 1..=KILLS {

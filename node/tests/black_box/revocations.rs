@@ -2,11 +2,12 @@
 
 use std::fs;
 
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use store::kinds::Kind;
 
 use crate::support::{
-    PASSWORD, Server, TestRandom,
+    PASSWORD, Server,
     administrators::{ask, done},
     imports::message,
     programs::{ask_until_done, ask_with, create_bot, create_key, say},
@@ -29,7 +30,7 @@ async fn nobody_regains_access_and_an_exception_includes_bots() {
     let link =
         json!({ "invite_secret": done(&ann, &format!("POST {private}/invites"), json!({})).await["secret"] });
     eve.join(public).await.unwrap();
-    let seq = say(&eve, public, &mut TestRandom(1)).await;
+    let seq = say(&eve, public, &mut Random(1)).await;
     server.admin(&["set-retention", &public.to_string(), "--max-entries", "10"], "");
     let [backup, replaced] =
         ["backup.db", "replaced"].map(|name| server.folder().join(name).display().to_string());

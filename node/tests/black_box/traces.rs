@@ -8,6 +8,7 @@ use std::{
 use client::{Client, Rest, record::Outcome, rest::HttpMethod};
 use protocol::{Body, Encoding, Kind, RoomId};
 use rookery_test_collector::{Collector, Span, paths};
+use rookery_test_support::Random;
 use serde_json::json;
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -15,7 +16,7 @@ use tokio::{
 };
 
 use crate::support::{
-    CANARY, Server, TestRandom, connect,
+    CANARY, Server, connect,
     programs::{ALLOW_LOOPBACK, NO_CONTENT, create},
     within,
 };
@@ -50,7 +51,7 @@ impl TracedRoom {
         let people = vec![server.user("alice").await, server.user("bob").await];
         let room = people[0].create_room("traced").await.unwrap();
         people[1].join(room).await.unwrap();
-        let mut random = TestRandom(7);
+        let mut random = Random(7);
         let clients: Vec<Client> =
             people.iter().map(|person| connect(person, Encoding::Json, random.writer())).collect();
         for client in &clients {

@@ -8,11 +8,12 @@ use std::{
 };
 
 use client::{Rest, net::Server as Address, rest::HttpMethod};
+use rookery_test_support::Random;
 use serde_json::json;
 use tokio::time::{interval, sleep};
 
 use crate::support::{
-    POLL, Server, TestRandom, free_port,
+    POLL, Server, free_port,
     programs::{ALLOW_LOOPBACK, Receiver, create_bot, create_hook, say},
     within,
 };
@@ -109,7 +110,7 @@ async fn an_alertmanager_that_is_limited_loses_no_alert() {
 async fn flood(duration: Duration) {
     const SENDERS: u32 = 20;
     let server = Server::start(&[METRICS, ("LIMITS__REQUESTS_PER_ADDRESS_BURST", "400")]);
-    let (ann, mut random) = (server.user("ann").await, TestRandom(1));
+    let (ann, mut random) = (server.user("ann").await, Random(1));
     let room = ann.create_room("alerts").await.unwrap();
     // Some senders add a slash.
     let (flooded, other) = (create_hook(&ann, room).await, create_hook(&ann, room).await + "/");
@@ -129,7 +130,7 @@ async fn flood(duration: Duration) {
         let (mut ticks, mut times) = (interval(duration / 10), Vec::new());
         for _ in 0..10 {
             ticks.tick().await;
-            let entry = json!({ "kind": "message", "body": { "text": random.next().to_string() } });
+            let entry = json!({ "kind": "message", "body": { "text": random.draw().to_string() } });
             let begun = Instant::now();
             let answer =
                 ann.call(HttpMethod::POST, &format!("/v1/rooms/{room}/entries"), Some(entry)).await.unwrap();
@@ -170,7 +171,7 @@ async fn a_long_flood_of_one_webhook_takes_nothing_from_others() {
 /// In each round the receiver dies with an event that it has read, and the server is killed while it works off the rest.
 async fn deliver_through_kills(rounds: usize) {
     let mut server = Server::start(&[ALLOW_LOOPBACK, ("LIMITS__REQUESTS_PER_USER_PER_SECOND", "1000")]);
-    let (ann, mut random, mut sent) = (server.user("ann").await, TestRandom(rounds as u64), Vec::new());
+    let (ann, mut random, mut sent) = (server.user("ann").await, Random(rounds as u64), Vec::new());
     let room = ann.create_room("events").await.unwrap();
     let mut receiver = Receiver::of(&ann, room).await;
     for _ in 0..rounds {

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use client::Rest;
 use protocol::RoomId;
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::{
     nodes::Nodes,
     support::{
-        POLL, TestRandom,
+        POLL,
         administrators::{ask, done},
         browser::get,
         on,
@@ -80,7 +81,7 @@ impl Team {
 
     async fn moderate(&self) {
         let (room, message) = (self.room, json!({ "kind": "message", "body": { "text": "hello" } }));
-        let seq = say(&self.ann, room, &mut TestRandom(1)).await;
+        let seq = say(&self.ann, room, &mut Random(1)).await;
         for request in [
             format!("DELETE /v1/reports/ROOM/{seq}"),
             format!("POST /v1/admin/reports/ROOM/{seq}/delete-message"),

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use client::{Client, Rest, Settings, rest::HttpMethod};
+use rookery_test_support::Random;
 use serde_json::Value;
 use tokio::time::sleep;
 
 use crate::{
     nodes::{Nodes, socket_url},
-    support::{PASSWORD, POLL, Server, TestRandom, within},
+    support::{PASSWORD, POLL, Server, within},
 };
 
 /// Clients of one user. Advice that nobody has followed leaves a node ahead by a few, which must not matter.
@@ -54,7 +55,7 @@ async fn clients_are_sent_to_nodes_that_are_ready_and_never_to_one_that_stops() 
     }
 
     let person = Rest::new(nodes.servers[0].address()).register("asker", PASSWORD).await.unwrap();
-    let mut random = TestRandom(7);
+    let mut random = Random(7);
     let clients: Vec<Client> = (0..CLIENTS)
         .map(|_| Settings { asks: true, ..Settings::new(person.clone(), random.writer()) })
         .map(|settings| Client::start(settings, tokio::time::Instant::now()))

@@ -7,13 +7,14 @@ use client::{Rest, rest::HttpMethod};
 use futures_util::{StreamExt, future::join_all, stream};
 use protocol::{RoomId, ServerFrame};
 use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::{
     nodes::Nodes,
     support::{
-        HIGH_LIMITS, PATIENCE, TestRandom,
+        HIGH_LIMITS, PATIENCE,
         browser::{Browser, get, room_list},
         busy_user::{Action, BusyUser, REST_LIMITS},
         on,
@@ -77,7 +78,7 @@ impl Meter {
 /// Gives Ada her rooms, each with a message. The direct rooms come first, and then one of everybody.
 async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
     let create = async |number: usize| {
-        let (other, random) = (&others[number % PEOPLE], &mut TestRandom(number as u64));
+        let (other, random) = (&others[number % PEOPLE], &mut Random(number as u64));
         let room = if number < PEOPLE {
             let path = format!("/v1/direct/{}", other.session().user.id);
             let room = ada.call(HttpMethod::PUT, &path, None).await.unwrap().body;
@@ -98,7 +99,7 @@ async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
 }
 
 /// What the web client does when its connection is back. `tests/load/web-client.json` lists it.
-async fn reconnect(ada: &Rest, open: RoomId, random: &mut TestRandom) -> Browser {
+async fn reconnect(ada: &Rest, open: RoomId, random: &mut Random) -> Browser {
     get(ada, "/v1/gateway").await;
     let mut browser = Browser::connect(ada, random.writer()).await;
     browser.open(open).await;
@@ -121,7 +122,7 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
     let address = database.address().to_string();
     let nodes = Nodes::three_with(&[LIMITS, &[("SCYLLA__CONTACT_POINTS", &address)]].concat()).await;
-    let (ada, mut others, random) = (nodes.servers[0].user("ada").await, Vec::new(), &mut TestRandom(1_000));
+    let (ada, mut others, random) = (nodes.servers[0].user("ada").await, Vec::new(), &mut Random(1_000));
     for number in 0..PEOPLE {
         others.push(nodes.servers[(number + 1) % 3].user(&format!("other{number}")).await);
     }

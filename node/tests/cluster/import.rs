@@ -1,9 +1,10 @@
 //! Imports reach rooms through their owners, while nodes fail and users write.
 
+use rookery_test_support::Random;
+
 use crate::{
     nodes::Nodes,
     support::{
-        TestRandom,
         imports::{MATTERMOST, SLACK, assert_long_history, long_history, transcript},
         programs::say,
     },
@@ -33,7 +34,7 @@ async fn an_import_outlasts_the_death_of_its_node_and_of_a_rooms_owner() {
 
     nodes.servers[0].write_archive(&[]);
     nodes.servers[0].import(&["own.jsonl"]);
-    let (room, mut random) = (nodes.servers[0].room_named("plans"), TestRandom(1));
+    let (room, mut random) = (nodes.servers[0].room_named("plans"), Random(1));
     let owner = Nodes::owner(room, 3);
     let other = (owner + 1) % 3;
     let ann = nodes.servers[other].claim("ann").await;

@@ -9,6 +9,7 @@ use client::{
 };
 use futures_util::future::join_all;
 use protocol::{Body, Encoding, Entry, Kind, RoomId};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncWriteExt, BufReader},
@@ -19,7 +20,7 @@ use tokio::{
 use crate::{
     nodes::Nodes,
     support::{
-        TestRandom, connect,
+        connect,
         programs::{ALLOW_LOOPBACK, ReceivedRequest, ask_until_done, create_key, sign_in_customer},
         within,
     },
@@ -53,7 +54,7 @@ async fn decide(stream: TcpStream, choice: u64, delay_ms: u64) {
 
 async fn start_hook() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, mut random) = (format!("http://{}", listener.local_addr().unwrap()), TestRandom(0x5eed));
+    let (url, mut random) = (format!("http://{}", listener.local_addr().unwrap()), Random(0x5eed));
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             tokio::spawn(decide(stream, random.below(20), random.below(60)));
@@ -87,7 +88,7 @@ fn text_of(user: usize, number: usize) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_promises_hold_with_an_unreliable_hook() {
-    let (mut nodes, mut random) = (Nodes::three_with(&[ALLOW_LOOPBACK]).await, TestRandom(1));
+    let (mut nodes, mut random) = (Nodes::three_with(&[ALLOW_LOOPBACK]).await, Random(1));
     let (first, key) = (&nodes.servers[0], create_key(&nodes.servers[0]));
     let hook = json!({ "url": start_hook().await, "timeout_ms": DEADLINE_MS });
     ask_until_done(first, &key, "PUT /v1/backend/message-hook", &hook).await;

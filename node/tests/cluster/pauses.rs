@@ -15,10 +15,11 @@ use protocol::{
     Body, ClientFrame, Encoding, ErrorCode, Kind, RoomId, Seq, ServerFrame, WriterId,
     client::{Open, Send},
 };
+use rookery_test_support::Random;
 
 use crate::{
     nodes::{Nodes, name},
-    support::{CANARY, POLL, Server, TestRandom, on, socket, within},
+    support::{CANARY, POLL, Server, on, socket, within},
 };
 
 const PAUSES: usize = 104;
@@ -144,7 +145,7 @@ async fn bodies(socket: &mut Socket, head: Seq) -> Vec<Seq> {
 #[ignore = "takes minutes: make test-clusters"]
 async fn a_server_that_was_paused_answers_nothing_outdated() {
     let nodes = Nodes::three().await;
-    let mut random = TestRandom(0xca5e);
+    let mut random = Random(0xca5e);
     let ann = nodes.servers[0].user("ann").await;
     let bob = nodes.servers[0].user("bob").await;
     let mut authors = Vec::new();

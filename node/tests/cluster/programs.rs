@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{net::Socket, rest::HttpMethod};
 use futures_util::{SinkExt, StreamExt, future::join_all};
 use protocol::{ClientFrame, CloseCode, Encoding, ServerFrame, client::Identify};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::{client_async, tungstenite::Message};
@@ -12,7 +13,7 @@ use tokio_tungstenite::{client_async, tungstenite::Message};
 use crate::{
     nodes::{Nodes, socket_url},
     support::{
-        Server, TestRandom, end, frame, frame_that, on,
+        Server, end, frame, frame_that, on,
         programs::{ALLOW_LOOPBACK, Receiver, ask_until_done, create_bot, create_key, say, sign_in_customer},
         within,
     },
@@ -41,7 +42,7 @@ async fn a_token_ends_on_all_nodes_and_a_webhook_goes_on_when_its_node_is_killed
 
     let room = ann.create_room("events").await.unwrap();
     let owner = Nodes::owner(room, 3);
-    let (ann, mut random, mut sent) = (on(&nodes.servers[(owner + 1) % 3], &ann), TestRandom(1), Vec::new());
+    let (ann, mut random, mut sent) = (on(&nodes.servers[(owner + 1) % 3], &ann), Random(1), Vec::new());
     let mut receiver = Receiver::of(&ann, room).await;
     receiver.restart(3).await;
     for number in 0..30 {

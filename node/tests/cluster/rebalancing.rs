@@ -11,6 +11,7 @@ use std::{
 use client::{Rest, net::Server as Address};
 use futures_util::future::join_all;
 use protocol::Encoding;
+use rookery_test_support::Random;
 use rookery_test_support::{
     ANY_LOOPBACK_PORT,
     relay::{Relay, RelayOptions},
@@ -22,7 +23,7 @@ use tokio::{
 
 use crate::{
     nodes::Nodes,
-    support::{PASSWORD, TestRandom, connect, within},
+    support::{PASSWORD, connect, within},
 };
 
 /// A load balancer for the first `in_use` nodes.
@@ -45,7 +46,7 @@ async fn within_five_minutes_each_node_is_within_a_fifth_of_the_mean() {
     let balancer = round_robin(&nodes, in_use.clone());
     let address = Address::at(&format!("http://{}", balancer.address())).unwrap();
     let user = Rest::new(address).register("ada", PASSWORD).await.unwrap();
-    let mut random = TestRandom(7);
+    let mut random = Random(7);
     let clients: Vec<_> = (0..45).map(|_| connect(&user, Encoding::Json, random.writer())).collect();
     for client in &clients {
         within("a session", client.wait_connected()).await.unwrap();

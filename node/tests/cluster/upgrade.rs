@@ -10,6 +10,7 @@ use std::{fs, path::Path};
 
 use client::rest::HttpMethod;
 use protocol::{Body, Encoding, Kind};
+use rookery_test_support::Random;
 use serde_json::json;
 
 use crate::{
@@ -17,7 +18,7 @@ use crate::{
     nodes::{Nodes, name},
     restarts::MAX_ACK_TIME,
     support::{
-        CANARY, PASSWORD, Release, Server, TestRandom, check, connect,
+        CANARY, PASSWORD, Release, Server, check, connect,
         programs::{create_bot, create_hook},
         windows_text, within,
     },
@@ -131,7 +132,7 @@ async fn update_a_single_server_and_go_back(release: Release) {
     tokio::task::block_in_place(|| server.run());
     let alice = server.user("alice").await;
     let room = alice.create_room("kept").await.unwrap();
-    let client = connect(&alice, Encoding::Json, TestRandom(7).writer());
+    let client = connect(&alice, Encoding::Json, Random(7).writer());
     client.open(room);
     let say = |number| {
         let body = Body::text(&format!("{CANARY} {number}")).unwrap();

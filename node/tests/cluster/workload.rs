@@ -10,11 +10,12 @@ use std::{
 
 use client::{Client, Rest, record::Outcome};
 use protocol::{Body, Encoding, Kind, RoomId, Seq};
+use rookery_test_support::Random;
 use tokio::{task::JoinHandle, time::MissedTickBehavior};
 
 use crate::{
     nodes::Nodes,
-    support::{CANARY, PASSWORD, PATIENCE, TestRandom, check, connect, within},
+    support::{CANARY, PASSWORD, PATIENCE, check, connect, within},
 };
 
 /// Between two messages of one client.
@@ -46,7 +47,7 @@ impl Workload {
 
     /// The same with a room for each of `owners` nodes, some of which may join later.
     pub(crate) async fn start_with_rooms(nodes: &Nodes, owners: usize) -> Self {
-        let mut random = TestRandom(0x5eed);
+        let mut random = Random(0x5eed);
         let mut users = Vec::new();
         for place in 0..2 * nodes.servers.len() {
             let rest = Rest::new(nodes.balancer(place % nodes.servers.len()).await);

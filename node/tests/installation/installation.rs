@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, path::Path};
 
 use client::{Rest, rest::Answer};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
 use crate::{
@@ -13,7 +14,7 @@ use crate::{
     parameter,
     receivers::Receivers,
     storage::{Engine, Storage},
-    support::{POLL, Server, TestRandom, free_port, keys::TestDevice, sign_in::TestProvider, within},
+    support::{POLL, Server, free_port, keys::TestDevice, sign_in::TestProvider, within},
     violations::Violations,
 };
 
@@ -31,7 +32,7 @@ pub(crate) struct Installation {
     pub(crate) keyspaces: EmptyKeyspaces,
     pub(crate) provider: TestProvider,
     pub(crate) receivers: Receivers,
-    pub(crate) random: TestRandom,
+    pub(crate) random: Random,
     pub(crate) model: Model,
     pub(crate) backup: Option<Backup>,
     pub(crate) rooms: Rooms,
@@ -135,7 +136,7 @@ impl Installation {
             server,
             provider,
             receivers,
-            random: TestRandom(seed),
+            random: Random(seed),
             model: Model::default(),
             backup: None,
             rooms: Rooms::default(),
@@ -155,7 +156,7 @@ impl Installation {
 
     /// A unique word that begins with `label`.
     pub(crate) fn marker(&mut self, label: &str) -> String {
-        format!("{label}{:016x}", self.random.next())
+        format!("{label}{:016x}", self.random.draw())
     }
 
     pub(crate) async fn call(&self, Call { by, request, body }: &Call) -> Answer {

@@ -46,7 +46,9 @@ mod work;
 
 use std::time::UNIX_EPOCH;
 
-use crate::{storage::Engine, support::TestRandom};
+use rookery_test_support::Random;
+
+use crate::storage::Engine;
 
 /// The number of seeds in the long test.
 const SEEDS: u64 = 8;
@@ -74,7 +76,7 @@ async fn many_seeds() {
     for seed in first..first + count {
         println!("INSTALLATION_SEED={seed}");
         let engine = if seed.is_multiple_of(2) { Engine::Sqlite } else { Engine::Cql };
-        let plan = steps::random_plan(&mut TestRandom(seed));
+        let plan = steps::random_plan(&mut Random(seed));
         steps::run(seed, engine, &plan).await.violations.assert_none();
     }
 }

@@ -2,13 +2,15 @@
 
 use std::time::Instant;
 
+use rookery_test_support::Random;
+
 use crate::{
     features,
     installation::Installation,
     model::{Action, State},
     storage::Engine,
     subjects,
-    support::{TestRandom, sign_in::add_totp},
+    support::sign_in::add_totp,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +71,7 @@ const RANDOM_STEPS: usize = 30;
 const MAX_CREATIONS: usize = 3;
 
 /// Each step is a round of its own.
-pub(crate) fn random_plan(random: &mut TestRandom) -> Vec<Round> {
+pub(crate) fn random_plan(random: &mut Random) -> Vec<Round> {
     let choices: Vec<Round> = SHORT_PLAN.iter().flat_map(|round| round.chunks(1)).collect();
     let (mut plan, mut has_backup): (Vec<Round>, _) = (vec![&[Step::Create]], false);
     while plan.len() < RANDOM_STEPS {

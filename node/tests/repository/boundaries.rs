@@ -83,7 +83,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-test-randomness", &[]),
     ("rookery-test-runner", &[]),
     ("rookery-test-s3", &["rookery-test-support"]),
-    ("rookery-test-support", &[]),
+    ("rookery-test-support", &["rookery-protocol"]),
     ("rookery-test-surface", &[]),
     (
         "rookery",

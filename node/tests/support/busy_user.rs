@@ -3,10 +3,11 @@
 use client::{Rest, rest::HttpMethod};
 use futures_util::{StreamExt, future::join_all, stream};
 use protocol::{RoomId, Seq};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
 use super::{
-    Server, TestRandom,
+    Server,
     browser::{Browser, get},
     programs::create,
 };
@@ -73,7 +74,7 @@ impl BusyUser {
             }
         };
         stream::iter(0..50).for_each_concurrent(8, new_message).await;
-        let random = &mut TestRandom(1);
+        let random = &mut Random(1);
         let mut tabs = join_all((0..factor).map(|_| Browser::connect(&user, random.writer()))).await;
         join_all(tabs.iter_mut().map(|tab| tab.open(open))).await;
         Self { user, author, rooms, thread: threads[0], tabs }

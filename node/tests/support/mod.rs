@@ -31,7 +31,6 @@ use std::{
 };
 
 pub(crate) use clients::{check, connect, end, frame, frame_that, on, socket};
-use protocol::WriterId;
 pub(crate) use release::Release;
 pub(crate) use server::Server;
 
@@ -66,28 +65,6 @@ pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
         }
     })
     .await;
-}
-
-/// Random numbers that a seed repeats.
-pub(crate) struct TestRandom(pub(crate) u64);
-
-impl TestRandom {
-    /// The splitmix64 generator.
-    pub(crate) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ (bits >> 31)
-    }
-
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.next() % bound
-    }
-
-    pub(crate) fn writer(&mut self) -> WriterId {
-        WriterId::from_u128(u128::from(self.next()) << 64 | u128::from(self.next()))
-    }
 }
 
 /// A port that is free for UDP and TCP. It lies below the range that the system uses for outgoing connections, so that none of

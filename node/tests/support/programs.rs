@@ -11,6 +11,7 @@ use client::{Rest, rest::HttpMethod};
 use data_encoding::BASE64URL_NOPAD;
 use protocol::{RoomId, Seq};
 use ring::hmac;
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -18,7 +19,7 @@ use tokio::{
     task::JoinHandle,
 };
 
-use super::{CANARY, POLL, Server, TestRandom, free_port, until, within};
+use super::{CANARY, POLL, Server, free_port, until, within};
 
 /// Lets a server call receivers on loopback.
 pub(crate) const ALLOW_LOOPBACK: (&str, &str) = ("WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
@@ -48,7 +49,7 @@ pub(crate) async fn create_hook(admin: &Rest, room: RoomId) -> String {
 }
 
 /// Sends a message, if need be again after its room has moved.
-pub(crate) async fn say(person: &Rest, room: RoomId, random: &mut TestRandom) -> Seq {
+pub(crate) async fn say(person: &Rest, room: RoomId, random: &mut Random) -> Seq {
     let entry = json!({ "kind": "message", "body": { "text": CANARY }, "writer": random.writer(), "n": 1 });
     within("an acknowledgement", async {
         loop {

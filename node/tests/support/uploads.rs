@@ -8,13 +8,14 @@ use std::{
 use client::{Rest, rest::HttpMethod};
 use data_encoding::BASE64;
 use protocol::{RoomId, Seq};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
 };
 
-use super::{POLL, Server, TestRandom, within};
+use super::{POLL, Server, within};
 
 /// The status with which a server asks to try again, for example while its database is slow or a room moves.
 const UNAVAILABLE: u16 = 503;
@@ -221,7 +222,7 @@ pub(crate) async fn upload(server: &Server, person: &Rest, room: RoomId, name: &
 /// Sends a message that shows a file.
 pub(crate) async fn send_file(person: &Rest, room: RoomId, file: &Value) -> Seq {
     static NEXT_WRITER: AtomicU64 = AtomicU64::new(0xf11e);
-    let writer = TestRandom(NEXT_WRITER.fetch_add(1, Ordering::Relaxed)).writer();
+    let writer = Random(NEXT_WRITER.fetch_add(1, Ordering::Relaxed)).writer();
     let entry =
         json!({ "kind": "message", "body": { "text": "", "files": [file] }, "writer": writer, "n": 1 });
     post_until_available(person, &format!("/v1/rooms/{room}/entries"), entry).await["seq"].as_u64().unwrap()

@@ -19,6 +19,7 @@ use rookery_store::{
     people::{Report, SERVER_REPORTS, StatusText},
     pins,
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::{
@@ -27,9 +28,7 @@ use crate::{
         ownership::{is_copied, one_of_each},
         stores::memory,
     },
-    support::{
-        ALICE, BOB, ROOM, SeededRandom, TAB, account, batch, claimed, committed, fill, message, record,
-    },
+    support::{ALICE, BOB, ROOM, TAB, account, batch, claimed, committed, fill, message, record},
 };
 
 const PICTURE: FileId = FileId::from_u128(77);
@@ -74,7 +73,7 @@ fn digest() -> Digest {
 }
 
 async fn furnish(store: &Arc<dyn Store>) {
-    let mut random = SeededRandom(7);
+    let mut random = Random(7);
     for user in [account(ALICE, "alice"), disabled_bob()] {
         store.create_user(&user).await.unwrap();
     }
@@ -216,7 +215,7 @@ async fn assert_furnished(store: &Arc<dyn Store>) {
     let mark = store.writer_mark(ROOM, TAB).await.unwrap().unwrap();
     assert_eq!((mark.n, mark.seq), (head, head));
     // The next owner continues at the head.
-    let next = claimed(&**store, ROOM, &mut SeededRandom(99)).await;
+    let next = claimed(&**store, ROOM, &mut Random(99)).await;
     assert_eq!((next.ownership.head(), next.ownership.epoch()), (head, 3));
 }
 
@@ -248,8 +247,8 @@ pub(crate) async fn a_copy_goes_on_where_it_ended(store: Arc<dyn Store>) {
     let first = memory().await;
     furnish(&first.store()).await;
     let whole = copy(&*first.store(), &*store, 0, &mut Told::default()).await.unwrap();
-    let owner = claimed(&*first.store(), ROOM, &mut SeededRandom(5)).await.ownership;
-    fill(&*first.store(), owner, 300, &mut SeededRandom(6)).await;
+    let owner = claimed(&*first.store(), ROOM, &mut Random(5)).await.ownership;
+    fill(&*first.store(), owner, 300, &mut Random(6)).await;
     first.store().record(&act(6)).await.unwrap();
     let again = copy(&*first.store(), &*store, 0, &mut Told::default()).await.unwrap();
     assert_eq!((again.entries, again.acts), (whole.entries + 300, 6));

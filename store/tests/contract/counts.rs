@@ -13,11 +13,10 @@ use rookery_store::{
     scylla::ScyllaStore,
     unread::erased,
 };
+use rookery_test_support::Random;
 use serde_json::json;
 
-use crate::support::{
-    ALICE, BOB, ROOM, SeededRandom, batch, committed, fill, keyspaces::Keyspace, message, owner_of,
-};
+use crate::support::{ALICE, BOB, ROOM, batch, committed, fill, keyspaces::Keyspace, message, owner_of};
 
 fn counts(messages: u64, room_mentions: u64) -> MessageCounts {
     MessageCounts { messages, room_mentions }
@@ -35,7 +34,7 @@ fn talk(first: Seq, epoch: u64, count: u64) -> Vec<Row> {
 }
 
 pub(crate) async fn messages_are_counted_up_to_any_entry(store: Arc<dyn Store>) {
-    let (mut random, other) = (SeededRandom(1), RoomId::from_u128(1));
+    let (mut random, other) = (Random(1), RoomId::from_u128(1));
     let ownership = owner_of(&*store, ROOM).await;
     let rows = talk(1, ownership.epoch(), 6);
     drop(committed(ownership.append(&*store, batch(rows, &mut random)).await));
@@ -55,20 +54,20 @@ pub(crate) async fn messages_are_counted_up_to_any_entry(store: Arc<dyn Store>) 
 }
 
 pub(crate) async fn rows_of_the_first_release_count_as_messages(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(1);
+    let mut random = Random(1);
     let ownership = owner_of(&*store, ROOM).await;
     let append = Append {
         room: ROOM,
         epoch: ownership.epoch(),
         expected_last: 0,
-        write_id: random.nonce(),
+        write_id: random.draw_u128(),
         marks_upto: 0,
         member_seq: 0,
         rows: talk(1, ownership.epoch(), 3),
         derived: DerivedUpdates::default(),
     };
     store.append(&append).await.unwrap();
-    let claimed = owner::claim(&*store, ROOM, &mut || random.nonce()).await.unwrap();
+    let claimed = owner::claim(&*store, ROOM, &mut || random.draw_u128()).await.unwrap();
     let rows = talk(4, claimed.ownership.epoch(), 3);
     drop(committed(claimed.ownership.append(&*store, batch(rows, &mut random)).await));
     let found = store.log_counts(&[(ROOM, 1), (ROOM, 4)]).await.unwrap();
@@ -85,7 +84,7 @@ async fn unread(store: &dyn Store, marks: &[Seq]) -> Vec<MessageCounts> {
 }
 
 pub(crate) async fn deleted_messages_behind_the_mark_are_not_unread(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(1);
+    let mut random = Random(1);
     // The second message, which mentions everybody, is the first row of a bucket.
     let base = BUCKET_ROWS - 1;
     let ownership = fill(&*store, owner_of(&*store, ROOM).await, base, &mut random).await;
@@ -121,7 +120,7 @@ pub(crate) async fn erased_messages_behind_the_mark_are_not_unread(store: Arc<dy
     let epoch = ownership.epoch();
     let mut rows = talk(1, epoch, 8);
     rows.iter_mut().for_each(|row| row.from = if row.seq % 2 == 0 { BOB } else { ALICE });
-    drop(committed(ownership.append(&*store, batch(rows, &mut SeededRandom(1))).await));
+    drop(committed(ownership.append(&*store, batch(rows, &mut Random(1))).await));
     for (after, upto) in [(0, 3), (3, 8), (0, 8)] {
         erased::record(&*store, ROOM, BOB, after, upto).await.unwrap();
         erasure::run(&*store, ROOM, epoch, BOB, after, upto).await.unwrap();
@@ -133,7 +132,7 @@ pub(crate) async fn erased_messages_behind_the_mark_are_not_unread(store: Arc<dy
 }
 
 pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
-    let (mut random, base) = (SeededRandom(1), BUCKET_ROWS - 6);
+    let (mut random, base) = (Random(1), BUCKET_ROWS - 6);
     let ownership = fill(&*store, owner_of(&*store, ROOM).await, base, &mut random).await;
     let epoch = ownership.epoch();
     let ownership = committed(ownership.append(&*store, batch(talk(base + 1, epoch, 6), &mut random)).await);
@@ -164,7 +163,7 @@ pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
 #[tokio::test]
 async fn the_end_of_a_log_is_one_partition_over_cql() {
     let keyspace = Keyspace::take().await;
-    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), SeededRandom(1));
+    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), Random(1));
     let ownership = owner_of(&store, ROOM).await;
     let rows = talk(1, ownership.epoch(), 30);
     drop(committed(ownership.append(&store, batch(rows, &mut random)).await));
@@ -178,7 +177,7 @@ async fn the_end_of_a_log_is_one_partition_over_cql() {
 #[tokio::test]
 async fn a_count_with_many_deletions_takes_few_queries_over_cql() {
     let keyspace = Keyspace::take().await;
-    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), SeededRandom(1));
+    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), Random(1));
     let ownership = fill(&store, owner_of(&store, ROOM).await, 2_000, &mut random).await;
     let epoch = ownership.epoch();
     let rows = (1..=40).map(|n| about(2_000 + n, epoch, Kind::Deletion, n * 50)).collect();

@@ -16,15 +16,16 @@ use rookery_store::{
     readable::Readable,
     reader::ReadAs,
 };
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
-use crate::support::{ALICE, BOB, ROOM, SeededRandom, batch, committed, message, owner_of, record};
+use crate::support::{ALICE, BOB, ROOM, batch, committed, message, owner_of, record};
 
 /// A public room that Alice writes in.
 pub(super) struct Room {
     store: Arc<dyn Store>,
     owner: Option<Box<Ownership>>,
-    random: SeededRandom,
+    random: Random,
 }
 
 impl Room {
@@ -37,7 +38,7 @@ impl Room {
             ..DerivedUpdates::default()
         };
         store.put_derived(ROOM, &derived).await.unwrap();
-        Self { owner: Some(owner_of(&*store, ROOM).await), store, random: SeededRandom(3) }
+        Self { owner: Some(owner_of(&*store, ROOM).await), store, random: Random(3) }
     }
 
     /// Appends so many rows like this one, and returns the last one's number.

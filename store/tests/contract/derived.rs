@@ -13,9 +13,10 @@ use rookery_store::{
     pins,
     reader::{current_room, room_members_for_owner},
 };
+use rookery_test_support::Random;
 use serde_json::json;
 
-use crate::support::{ALICE, BOB, ROOM, SeededRandom, account, batch, committed, message, owner_of, record};
+use crate::support::{ALICE, BOB, ROOM, account, batch, committed, message, owner_of, record};
 
 const CAROL: UserId = UserId::from_u128(0xc3);
 const DAVE: UserId = UserId::from_u128(0xd4);
@@ -72,13 +73,13 @@ async fn crash_after(store: &dyn Store, rows: Vec<Row>, marks_upto: Seq) {
 
 pub(crate) async fn a_reply_in_a_thread_is_acknowledged_with_its_followers(store: Arc<dyn Store>) {
     let owner = owner_of(&*store, ROOM).await;
-    committed(owner.append(&*store, batch(talk(1), &mut SeededRandom(1))).await);
+    committed(owner.append(&*store, batch(talk(1), &mut Random(1))).await);
     assert_eq!(state(&*store).await, complete());
     assert_eq!(store.thread_of(CAROL, ROOM, 1).await.unwrap().following, Some(true));
 }
 
 pub(crate) async fn a_message_moves_the_read_mark_of_its_author(store: Arc<dyn Store>) {
-    let (mut owner, mut random) = (owner_of(&*store, ROOM).await, SeededRandom(1));
+    let (mut owner, mut random) = (owner_of(&*store, ROOM).await, Random(1));
     let large = Some(Body::text(&"x".repeat(4_000)).unwrap());
     for row in [message(1, 1, 1), Row { body: large, ..message(2, 1, 2) }, message(3, 1, 3)] {
         owner = committed(owner.append(&*store, batch(vec![row], &mut random)).await);
@@ -188,7 +189,7 @@ pub(crate) async fn the_key_of_a_room_is_recovered_from_its_log_and_stored(store
         ("commit", json!({ "number": 3, "key": "c", "id": 9 }), Some((3, false))),
         ("keys_changed", json!({}), Some((3, true))),
     ];
-    let (mut owner, mut random) = (owner_of(&*store, ROOM).await, SeededRandom(1));
+    let (mut owner, mut random) = (owner_of(&*store, ROOM).await, Random(1));
     for ((kind, body, expected), seq) in entries.into_iter().zip(1..) {
         let row = Row {
             kind: Kind::from_name(kind),

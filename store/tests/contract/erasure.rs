@@ -11,18 +11,19 @@ use rookery_store::{
     owner::Ownership,
     reader,
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::{
         check::{all_rows, checked_rows},
         faults::Faulty,
     },
-    support::{ALICE, BOB, ROOM, SeededRandom, batch, claimed, committed, fill, message, record},
+    support::{ALICE, BOB, ROOM, batch, claimed, committed, fill, message, record},
 };
 
 /// Two messages of Bob's, and between them Alice's membership entry and message.
 async fn said(store: &dyn Store) -> (Box<Ownership>, Vec<Row>) {
-    let mut random = SeededRandom(41);
+    let mut random = Random(41);
     let owner = claimed(store, ROOM, &mut random).await.ownership;
     let of = |seq, n| message(seq, owner.epoch(), n);
     let rows = vec![
@@ -57,7 +58,7 @@ pub(crate) async fn rows_are_erased_together_if_they_are_what_they_were(store: A
 }
 
 pub(crate) async fn readers_see_no_rows_from_before_a_change(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(44);
+    let mut random = Random(44);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let head = fill(&*store, owner, BUCKET_ROWS + 300, &mut random).await.head();
     let check = async || {
@@ -78,7 +79,7 @@ pub(crate) async fn readers_see_no_rows_from_before_a_change(store: Arc<dyn Stor
 }
 
 pub(crate) async fn a_room_entry_gets_another_body_if_it_is_what_it_was(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(43);
+    let mut random = Random(43);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let new = vec![Row { kind: Kind::Room, ..message(1, owner.epoch(), 1) }, message(2, owner.epoch(), 2)];
     committed(owner.append(&*store, batch(new, &mut random)).await);
@@ -107,7 +108,7 @@ pub(crate) async fn what_may_not_be_erased_is_refused(store: Arc<dyn Store>) {
 }
 
 pub(crate) async fn a_row_that_is_gone_does_not_come_back_by_its_erasure(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(42);
+    let mut random = Random(42);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     fill(&*store, owner, BUCKET_ROWS + 5, &mut random).await;
     let old = store.rows_after(ROOM, 9, 11, 2).await.unwrap();
@@ -120,7 +121,7 @@ pub(crate) async fn a_row_that_is_gone_does_not_come_back_by_its_erasure(store: 
 }
 
 pub(crate) async fn a_run_erases_all_that_somebody_has_said_and_no_more(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(43);
+    let mut random = Random(43);
     let (owner, _) = said(&*store).await;
     // Alice's messages fill the first bucket.
     let owner = fill(&*store, owner, BUCKET_ROWS + 300, &mut random).await;
@@ -140,7 +141,7 @@ pub(crate) async fn a_run_erases_all_that_somebody_has_said_and_no_more(store: A
 
 pub(crate) async fn a_run_of_an_owner_that_was_replaced_fails(store: Arc<dyn Store>) {
     let (owner, before) = said(&*store).await;
-    let new = claimed(&*store, ROOM, &mut SeededRandom(44)).await.ownership;
+    let new = claimed(&*store, ROOM, &mut Random(44)).await.ownership;
     assert_eq!(run(&*store, ROOM, owner.epoch(), BOB, 0, 4).await, Err(EraseError::Fenced));
     assert_eq!(rows(&*store).await[0], before[0].erased(), "what it did is what was asked for");
     let again = run(&*store, ROOM, new.epoch(), BOB, 0, 4).await;
@@ -148,7 +149,7 @@ pub(crate) async fn a_run_of_an_owner_that_was_replaced_fails(store: Arc<dyn Sto
 }
 
 pub(crate) async fn appends_and_erasures_do_not_hinder_each_other(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(45);
+    let mut random = Random(45);
     let (owner, _) = said(&*store).await;
     let epoch = owner.epoch();
     let (owner, erased) =
@@ -159,7 +160,7 @@ pub(crate) async fn appends_and_erasures_do_not_hinder_each_other(store: Arc<dyn
 
 /// Responses are lost before and after the effect. A failed run is repeated, as an operator would do.
 pub(crate) async fn a_run_over_a_faulty_log_is_repeated_until_it_is_through(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(46);
+    let mut random = Random(46);
     let (owner, _) = said(&*store).await;
     let owner = fill(&*store, owner, 700, &mut random).await;
     let faulty = Faulty::new(store.clone(), 47);

@@ -13,13 +13,12 @@ use rookery_store::{
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
     members::DerivedUpdates,
 };
-
-use crate::support::SeededRandom;
+use rookery_test_support::Random;
 
 /// A room log with faults.
 pub(crate) struct Faulty {
     inner: Arc<dyn Store>,
-    random: Mutex<SeededRandom>,
+    random: Mutex<Random>,
     late: Mutex<Vec<Request>>,
     healed: AtomicBool,
     pub(crate) fired: Fired,
@@ -55,7 +54,7 @@ enum Fate {
 impl Faulty {
     pub(crate) fn new(inner: Arc<dyn Store>, seed: u64) -> Self {
         let (late, healed, fired) = (Mutex::default(), AtomicBool::new(false), Fired::default());
-        Self { inner, random: Mutex::new(SeededRandom(seed)), late, healed, fired }
+        Self { inner, random: Mutex::new(Random(seed)), late, healed, fired }
     }
 
     /// Ends all faults, after the delayed requests have taken effect.

@@ -14,11 +14,12 @@ use rookery_store::{
     members::{DerivedUpdates, RoomRecord},
     retention::{self, RetentionPolicy},
 };
+use rookery_test_support::Random;
 use serde_json::json;
 
 use crate::{
     contract::lagging::Lagging,
-    support::{ALICE, BOB, ROOM, SeededRandom, account, batch, committed, fill, message, owner_of, record},
+    support::{ALICE, BOB, ROOM, account, batch, committed, fill, message, owner_of, record},
 };
 
 const PLAN: FileId = FileId::from_u128(0xf1);
@@ -145,7 +146,7 @@ async fn with_room(store: &Arc<dyn Store>) {
 
 pub(crate) async fn a_file_is_shown_by_messages_of_its_user_until_they_are_deleted(store: Arc<dyn Store>) {
     with_room(&store).await;
-    let random = &mut SeededRandom(1);
+    let random = &mut Random(1);
     let owner = owner_of(&*store, ROOM).await;
     let epoch = owner.epoch();
     let about = |target: Seq, kind, row: Row| Row { target: Some(target), kind, ..row };
@@ -184,14 +185,14 @@ pub(crate) async fn a_file_in_a_message_above_the_tables_is_found(store: Arc<dyn
     with_room(&store).await;
     let owner = owner_of(&*store, ROOM).await;
     let row = showing(message(1, owner.epoch(), 1), &[PLAN]);
-    committed(owner.append(&*store, batch(vec![row], &mut SeededRandom(1))).await);
+    committed(owner.append(&*store, batch(vec![row], &mut Random(1))).await);
     let lagging = Lagging { inner: store, upto: 0 };
     assert!(is_shown(&lagging, &file(PLAN, ALICE)).await.unwrap());
 }
 
 pub(crate) async fn files_of_removed_entries_are_named(store: Arc<dyn Store>) {
     with_room(&store).await;
-    let random = &mut SeededRandom(1);
+    let random = &mut Random(1);
     let owner = owner_of(&*store, ROOM).await;
     let epoch = owner.epoch();
     let row = showing(message(1, epoch, 1), &[PLAN]);

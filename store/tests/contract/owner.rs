@@ -9,21 +9,22 @@ use rookery_store::{
     members::DerivedUpdates,
     owner::{AppendResult, ClaimError, confirm, take_over},
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::check::checked_rows,
-    support::{ALICE, ROOM, SeededRandom, TAB, batch, claimed, committed, fill, message, messages},
+    support::{ALICE, ROOM, TAB, batch, claimed, committed, fill, message, messages},
 };
 
 pub(crate) async fn the_first_claim_makes_the_room(store: Arc<dyn Store>) {
-    let found = claimed(&*store, ROOM, &mut SeededRandom(1)).await;
+    let found = claimed(&*store, ROOM, &mut Random(1)).await;
     assert_eq!((found.ownership.epoch(), found.ownership.head(), found.rows.len()), (1, 0, 0));
     let (bucket, header) = newest_bucket(&*store, ROOM).await.unwrap().expect("made");
     assert_eq!((bucket, header.epoch, header.last_seq), (0, 1, 0));
 }
 
 pub(crate) async fn a_later_claim_fences_the_earlier_owner(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(2);
+    let mut random = Random(2);
     let old = claimed(&*store, ROOM, &mut random).await.ownership;
     let old = committed(old.append(&*store, batch(vec![message(1, 1, 1)], &mut random)).await);
     let new = claimed(&*store, ROOM, &mut random).await;
@@ -35,7 +36,7 @@ pub(crate) async fn a_later_claim_fences_the_earlier_owner(store: Arc<dyn Store>
 }
 
 pub(crate) async fn a_claim_recovers_the_newest_rows_and_marks(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(3);
+    let mut random = Random(3);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     fill(&*store, owner, 700, &mut random).await;
     let found = claimed(&*store, ROOM, &mut random).await;
@@ -52,7 +53,7 @@ pub(crate) async fn a_claim_recovers_the_newest_rows_and_marks(store: Arc<dyn St
 }
 
 pub(crate) async fn a_full_bucket_rolls_over(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(4);
+    let mut random = Random(4);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let owner = fill(&*store, owner, BUCKET_ROWS - 10, &mut random).await;
     assert_eq!(owner.free_rows(), 10, "an append stays within a bucket");
@@ -66,7 +67,7 @@ pub(crate) async fn a_full_bucket_rolls_over(store: Arc<dyn Store>) {
 }
 
 pub(crate) async fn a_claim_on_a_full_bucket_makes_the_next(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(5);
+    let mut random = Random(5);
     let old = claimed(&*store, ROOM, &mut random).await.ownership;
     let old = fill(&*store, old, BUCKET_ROWS, &mut random).await;
     let new = claimed(&*store, ROOM, &mut random).await;
@@ -84,7 +85,7 @@ pub(crate) async fn a_claim_on_a_full_bucket_makes_the_next(store: Arc<dyn Store
 }
 
 pub(crate) async fn an_owner_is_confirmed_until_another_one_has_claimed_the_room(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(9);
+    let mut random = Random(9);
     let confirmed = async |epoch, head| confirm(&*store, ROOM, epoch, head).await.unwrap();
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     assert_eq!(confirmed(1, 0).await, Some(0));
@@ -104,16 +105,16 @@ pub(crate) async fn an_owner_is_confirmed_until_another_one_has_claimed_the_room
 }
 
 pub(crate) async fn a_full_bucket_that_was_handed_over_is_claimed_anew(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(10);
+    let mut random = Random(10);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let owner = fill(&*store, owner, BUCKET_ROWS, &mut random).await;
-    let refused = take_over(&*store, owner.hand_over(), random.nonce()).await;
+    let refused = take_over(&*store, owner.hand_over(), random.draw_u128()).await;
     assert!(matches!(refused, Err(ClaimError::Contended)), "two servers could get the same epoch");
     assert_eq!(claimed(&*store, ROOM, &mut random).await.ownership.epoch(), 2);
 }
 
 pub(crate) async fn member_seq_follows_membership_and_room_entries(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(6);
+    let mut random = Random(6);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let server = |seq, kind| Row { writer: WriterId::from_u128(0), n: 0, kind, ..message(seq, 1, 0) };
     let rows = vec![server(1, Kind::Room), server(2, Kind::Membership), message(3, 1, 1)];
@@ -134,7 +135,7 @@ pub(crate) async fn a_batch_that_does_not_fit_is_broken_and_writes_nothing(store
     let many = |epoch: u64| (1..=MAX_APPEND_ROWS as u64 + 1).map(|n| message(n, epoch, n)).collect();
     let empty = |_: u64| Vec::new();
     let wrong: [&dyn Fn(u64) -> Vec<Row>; 5] = [&hole, &foreign, &large, &many, &empty];
-    let mut random = SeededRandom(7);
+    let mut random = Random(7);
     for rows in wrong {
         let owner = claimed(&*store, ROOM, &mut random).await.ownership;
         let rows = rows(owner.epoch());
@@ -145,7 +146,7 @@ pub(crate) async fn a_batch_that_does_not_fit_is_broken_and_writes_nothing(store
 }
 
 pub(crate) async fn sending_an_append_again_changes_nothing(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(8);
+    let mut random = Random(8);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let append = Append {
         room: ROOM,
@@ -170,7 +171,7 @@ pub(crate) async fn sending_an_append_again_changes_nothing(store: Arc<dyn Store
 }
 
 pub(crate) async fn a_room_is_handed_over_in_one_step(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(21);
+    let mut random = Random(21);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let owner = fill(&*store, owner, 300, &mut random).await;
     let handed = owner.hand_over();
@@ -184,7 +185,7 @@ pub(crate) async fn a_room_is_handed_over_in_one_step(store: Arc<dyn Store>) {
 }
 
 pub(crate) async fn a_room_that_moved_on_is_not_handed_over(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(22);
+    let mut random = Random(22);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let handed = fill(&*store, owner, 5, &mut random).await.hand_over();
     let other = claimed(&*store, ROOM, &mut random).await.ownership;

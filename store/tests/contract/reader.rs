@@ -20,10 +20,11 @@ use rookery_store::{
     purge,
     reader::{ReadAs, ReadError, is_member, room_members, room_members_for_owner},
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::lagging::Lagging,
-    support::{ALICE, BOB, ROOM, SeededRandom, TAB, claimed, committed, message, record},
+    support::{ALICE, BOB, ROOM, TAB, claimed, committed, message, record},
 };
 
 const EVE: UserId = UserId::from_u128(0xe5);
@@ -34,7 +35,7 @@ struct Writing {
     ownership: Option<Box<Ownership>>,
     room: RoomRecord,
     members: BTreeMap<UserId, MemberRecord>,
-    random: SeededRandom,
+    random: Random,
     /// Whether to update the derived tables too.
     derives: bool,
     /// The opening that the next entry is.
@@ -44,7 +45,7 @@ struct Writing {
 impl Writing {
     /// A room with Alice as its owner: entries 1 and 2.
     async fn begin(store: &Arc<dyn Store>, first: RoomChange, derives: bool) -> Self {
-        let mut random = SeededRandom(9);
+        let mut random = Random(9);
         let ownership = Some(claimed(&**store, ROOM, &mut random).await.ownership);
         let room = RoomRecord { applied_seq: 0, joined: 0, ..record(ROOM, "") };
         let room = RoomRecord { durability: first.durability.unwrap_or(Durability::Durable), ..room };
@@ -77,7 +78,7 @@ impl Writing {
             derived.members =
                 self.members.values().filter(|member| member.changed_seq == seq).copied().collect();
         }
-        let batch = AppendBatch { rows: vec![row], write_id: self.random.nonce(), derived };
+        let batch = AppendBatch { rows: vec![row], write_id: self.random.draw_u128(), derived };
         self.ownership = Some(committed(ownership.append(&*self.store, batch).await));
         seq
     }

@@ -19,10 +19,11 @@ use rookery_store::{
         run,
     },
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::check::all_rows,
-    support::{ALICE, ROOM, SeededRandom, batch, claimed, committed, fill, message, messages, record},
+    support::{ALICE, ROOM, batch, claimed, committed, fill, message, messages, record},
 };
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -38,14 +39,14 @@ fn days(days: u32) -> RetentionPolicy {
 
 /// Appends messages of Alice's. The writer marks include all but the last append.
 async fn filled(store: &dyn Store, rows: u64) {
-    let mut random = SeededRandom(31);
+    let mut random = Random(31);
     let owner = claimed(store, ROOM, &mut random).await.ownership;
     fill(store, owner, rows - 1, &mut random).await;
     reflect_marks(store, &mut random).await;
 }
 
 /// Claims the room, which updates the writer marks, and appends a message, which stores their position.
-async fn reflect_marks(store: &dyn Store, random: &mut SeededRandom) {
+async fn reflect_marks(store: &dyn Store, random: &mut Random) {
     let owner = claimed(store, ROOM, random).await.ownership;
     fill(store, owner, 1, random).await;
 }
@@ -98,7 +99,7 @@ pub(crate) async fn an_emptied_bucket_keeps_its_header(store: Arc<dyn Store>) {
 }
 
 pub(crate) async fn a_room_with_empty_buckets_is_claimed_and_goes_on(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(32);
+    let mut random = Random(32);
     filled(&*store, 2 * BUCKET_ROWS).await;
     // The owner has created the third bucket and crashes before it appends to it.
     let full = store.bucket_header(ROOM, 1).await.unwrap().unwrap();
@@ -141,7 +142,7 @@ pub(crate) async fn without_a_trusted_clock_only_the_number_of_entries_counts(st
 }
 
 pub(crate) async fn entries_from_the_future_are_as_old_as_the_next_one(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(33);
+    let mut random = Random(33);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let mut owner = fill(&*store, owner, BUCKET_ROWS - 1, &mut random).await;
     // The last entry of the bucket, and 20 more. Then one entry on each day, from the second on.
@@ -190,7 +191,7 @@ pub(crate) async fn a_run_that_was_cut_short_is_resumed(store: Arc<dyn Store>) {
 }
 
 pub(crate) async fn nothing_goes_that_the_members_table_does_not_reflect(store: Arc<dyn Store>) {
-    let mut random = SeededRandom(33);
+    let mut random = Random(33);
     let owner = claimed(&*store, ROOM, &mut random).await.ownership;
     let change =
         MembershipChange { user: ALICE, change: Membership::Joined, role: None, until: None, invite: None };

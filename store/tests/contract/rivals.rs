@@ -13,6 +13,7 @@ use rookery_store::{
     log::{BUCKET_ROWS, Row, WriterMark},
     owner::{AppendResult, ClaimError, Ownership, claim},
 };
+use rookery_test_support::Random;
 
 use crate::{
     contract::{
@@ -20,7 +21,7 @@ use crate::{
         faults::Faulty,
         stores::{self, Home},
     },
-    support::{ROOM, SeededRandom, batch, claimed, message},
+    support::{ROOM, batch, claimed, message},
 };
 
 const CLIENTS: u64 = 24;
@@ -63,7 +64,7 @@ struct Rival<'a> {
     log: &'a Faulty,
     clients: &'a Mutex<Clients>,
     seen: &'a Mutex<Seen>,
-    random: SeededRandom,
+    random: Random,
     ownership: Option<Box<Ownership>>,
     marks: HashMap<WriterId, WriterMark>,
 }
@@ -82,8 +83,8 @@ impl Rival<'_> {
 
     async fn claim(&mut self) {
         let mut nonces = self.random.clone();
-        self.random.number();
-        match claim(self.log, ROOM, &mut || nonces.nonce()).await {
+        self.random.draw();
+        match claim(self.log, ROOM, &mut || nonces.draw_u128()).await {
             Ok(found) => {
                 self.seen.lock().unwrap().claims += 1;
                 self.marks = found.marks.into_iter().map(|mark| (mark.writer, mark)).collect();
@@ -190,14 +191,14 @@ async fn duel(store: Arc<dyn Store>, seed: u64, steps: u64) {
         log: &log,
         clients: &clients,
         seen: &seen,
-        random: SeededRandom(seed ^ (place << 32)),
+        random: Random(seed ^ (place << 32)),
         ownership: None,
         marks: HashMap::new(),
     };
     tokio::join!(rival(1).run(steps), rival(2).run(steps));
     log.heal().await;
 
-    let last = claimed(&log, ROOM, &mut SeededRandom(!seed)).await;
+    let last = claimed(&log, ROOM, &mut Random(!seed)).await;
     let rows = checked_rows(&*store, ROOM).await;
     assert_eq!(last.ownership.head(), rows.len() as u64);
     let clients = clients.into_inner().unwrap();

@@ -10,9 +10,10 @@ use rookery_store::{
     members::{DerivedUpdates, Mention},
     threads::{FollowedThread, Participants, ThreadEntry},
 };
+use rookery_test_support::Random;
 use serde_json::json;
 
-use crate::support::{ALICE, BOB, ROOM, SeededRandom, batch, committed, message, owner_of};
+use crate::support::{ALICE, BOB, ROOM, batch, committed, message, owner_of};
 
 fn reply(seq: Seq, epoch: u64, root: Seq, body: serde_json::Value) -> Row {
     Row {
@@ -35,7 +36,7 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
         reply(5, epoch, 1, json!({ "text": "in both", "thread": true, "also_in_room": true })),
         reply(6, epoch, 2, json!({ "text": "in it", "thread": true })),
     ];
-    let owner = committed(owner.append(&*store, batch(rows, &mut SeededRandom(1))).await);
+    let owner = committed(owner.append(&*store, batch(rows, &mut Random(1))).await);
     assert_eq!(owner.counts().messages, 4);
     assert_eq!(store.mentions(BOB).await.unwrap(), []);
     let entries = async |first, last, limit| store.thread_entries(ROOM, first, last, limit).await.unwrap();

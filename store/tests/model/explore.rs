@@ -2,6 +2,8 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use rookery_test_support::Random;
+
 use super::protocol::{Invariant, Seen, State, Step, Variant};
 
 /// How often each message may be submitted.
@@ -78,7 +80,7 @@ pub(crate) struct Walked {
 /// Walks with random steps, which depend on the seed.
 pub(crate) fn walks(variant: Variant, seed: u64, count: u64) -> Result<Walked, Violation> {
     let mut walked = Walked::default();
-    let mut random = seed;
+    let mut random = Random(seed);
     for _ in 0..count {
         let mut state = State::start(SUBMITS_WALKING);
         let mut steps = Vec::new();
@@ -101,26 +103,17 @@ pub(crate) fn walks(variant: Variant, seed: u64, count: u64) -> Result<Walked, V
 }
 
 /// Faults are less likely than progress, or no walk would get far.
-fn choose(choices: &[Step], random: &mut u64) -> Step {
+fn choose(choices: &[Step], random: &mut Random) -> Step {
     loop {
-        let step = choices[(next(random) % choices.len() as u64) as usize];
+        let step = *random.pick(choices);
         let weight = match step {
             Step::Crash { .. } => 2,
             Step::Lose { .. } | Step::Refuse { .. } | Step::Timeout { .. } => 12,
             Step::Look { .. } | Step::Submit { .. } | Step::Run { answered: false, .. } => 25,
             Step::Begin { .. } | Step::Recover { .. } | Step::Run { .. } => 100,
         };
-        if next(random) % 100 < weight {
+        if random.percent(weight) {
             return step;
         }
     }
-}
-
-/// SplitMix64.
-fn next(state: &mut u64) -> u64 {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mut bits = *state;
-    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    bits ^ (bits >> 31)
 }

@@ -6,9 +6,10 @@ use rookery_store::{
     scylla::{ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Scylla, ScyllaSettings};
+use rookery_test_support::Random;
 
 use crate::support::{
-    ROOM, SeededRandom, documented_grants, fill,
+    ROOM, documented_grants, fill,
     keyspaces::{Keyspace, options, options_for, session},
     owner_of,
 };
@@ -51,7 +52,7 @@ async fn a_role_with_the_documented_grants_migrates_and_serves_and_a_missing_gra
 
     let server = with_grants("granted", &["system", "CREATE", "ALTER"]);
     let store = ScyllaStore::open(&options_for(&server, "granted")).await.unwrap();
-    assert_eq!(fill(&store, owner_of(&store, ROOM).await, 3, &mut SeededRandom(1)).await.head(), 3);
+    assert_eq!(fill(&store, owner_of(&store, ROOM).await, 3, &mut Random(1)).await.head(), 3);
 
     let stranger = with_grants("granted", &["SELECT ON KEYSPACE"]);
     let refusal = ScyllaStore::open(&options_for(&stranger, "granted")).await.unwrap_err().to_string();

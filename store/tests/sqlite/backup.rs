@@ -16,8 +16,9 @@ use rookery_store::{
         backup::{CopyProgress, back_up, restore},
     },
 };
+use rookery_test_support::Random;
 
-use crate::support::{ALICE, ROOM, SeededRandom, account, fill, owner_of};
+use crate::support::{ALICE, ROOM, account, fill, owner_of};
 
 const MINUTE: u64 = 60_000;
 const NOW: u64 = 1_000_000 * MINUTE;
@@ -49,7 +50,7 @@ fn restore_quietly(from: &Path, folder: &Path, at: u64) -> Result<Option<u64>, S
 async fn a_backup_has_all_that_was_acknowledged_before_it_while_appends_go_on() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let store = Arc::new(open(folder.path()));
-    let mut random = SeededRandom(1);
+    let mut random = Random(1);
     let owner = fill(&*store, owner_of(&*store, ROOM).await, 20_000, &mut random).await;
     let before = owner.head();
     let (stop, mut stopped) = tokio::sync::oneshot::channel();
@@ -84,7 +85,7 @@ async fn a_backup_has_all_that_was_acknowledged_before_it_while_appends_go_on() 
     let rows = copy.rows_after(ROOM, 0, u64::MAX, usize::MAX).await.unwrap();
     assert!((before..=after).contains(&(rows.len() as u64)), "{before} ≤ {} ≤ {after}", rows.len());
     assert_eq!(rows, store.rows_after(ROOM, 0, rows.len() as u64, usize::MAX).await.unwrap());
-    let continued = fill(&copy, owner_of(&copy, ROOM).await, 10, &mut SeededRandom(2)).await;
+    let continued = fill(&copy, owner_of(&copy, ROOM).await, 10, &mut Random(2)).await;
     assert_eq!(continued.head(), rows.len() as u64 + 10);
 }
 

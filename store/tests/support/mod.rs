@@ -1,4 +1,4 @@
-//! Shared by the tests of this crate: seeded random numbers, owners, rows and accounts, and [`keyspaces`] of a real
+//! Shared by the tests of this crate: owners, rows and accounts, and [`keyspaces`] of a real
 //! database. [`database`] is a node that fails, and [`talk`] has owners that append to it as fast as possible.
 
 pub(crate) mod database;
@@ -16,41 +16,20 @@ use rookery_store::{
     members::{DerivedUpdates, RoomRecord},
     owner::{AppendBatch, AppendResult, Ownership, RecoveredRoom, claim},
 };
+use rookery_test_support::Random;
 
 pub(crate) const ROOM: RoomId = RoomId::from_u128(0xb0);
 pub(crate) const ALICE: UserId = UserId::from_u128(0xa1);
 pub(crate) const BOB: UserId = UserId::from_u128(0xb2);
 pub(crate) const TAB: WriterId = WriterId::from_u128(0x7ab);
 
-/// SplitMix64. Returns the same numbers in every run.
-#[derive(Clone)]
-pub(crate) struct SeededRandom(pub(crate) u64);
-
-impl SeededRandom {
-    pub(crate) fn number(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ (bits >> 31)
-    }
-
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.number() % bound
-    }
-
-    pub(crate) fn nonce(&mut self) -> u128 {
-        (u128::from(self.number()) << 64) | u128::from(self.number())
-    }
-}
-
-pub(crate) async fn claimed(log: &dyn RoomLog, room: RoomId, random: &mut SeededRandom) -> RecoveredRoom {
-    claim(log, room, &mut || random.nonce()).await.expect("nobody else claims")
+pub(crate) async fn claimed(log: &dyn RoomLog, room: RoomId, random: &mut Random) -> RecoveredRoom {
+    claim(log, room, &mut || random.draw_u128()).await.expect("nobody else claims")
 }
 
 /// Claims a room without competition.
 pub(crate) async fn owner_of(log: &dyn RoomLog, room: RoomId) -> Box<Ownership> {
-    claimed(log, room, &mut SeededRandom(room.as_u128() as u64)).await.ownership
+    claimed(log, room, &mut Random(room.as_u128() as u64)).await.ownership
 }
 
 /// A message of Alice's.
@@ -74,8 +53,8 @@ pub(crate) fn messages(owner: &Ownership, sent: u64, count: u64) -> Vec<Row> {
     (1..=count).map(|i| message(owner.head() + i, owner.epoch(), sent + i)).collect()
 }
 
-pub(crate) fn batch(rows: Vec<Row>, random: &mut SeededRandom) -> AppendBatch {
-    AppendBatch { rows, write_id: random.nonce(), derived: DerivedUpdates::default() }
+pub(crate) fn batch(rows: Vec<Row>, random: &mut Random) -> AppendBatch {
+    AppendBatch { rows, write_id: random.draw_u128(), derived: DerivedUpdates::default() }
 }
 
 pub(crate) fn committed(end: AppendResult) -> Box<Ownership> {
@@ -90,7 +69,7 @@ pub(crate) async fn fill(
     log: &dyn RoomLog,
     mut owner: Box<Ownership>,
     count: u64,
-    random: &mut SeededRandom,
+    random: &mut Random,
 ) -> Box<Ownership> {
     let target = owner.head() + count;
     while owner.head() < target {

@@ -20,6 +20,7 @@ use anyhow::{Context, Result, ensure};
 use client::{Rest, net::Server as Address};
 use protocol::Encoding;
 use rcgen::{BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
+use rookery_test_support::Random;
 use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
@@ -35,7 +36,6 @@ use crate::{
     cluster::{Cluster, Options},
     network::Network,
     progress::say,
-    random::Random,
     report::Report,
     run::Recording,
     servers::watch_health,

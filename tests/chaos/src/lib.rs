@@ -35,7 +35,6 @@ pub mod history;
 pub mod network;
 pub mod power_loss;
 pub mod progress;
-pub mod random;
 pub mod relay;
 pub mod report;
 pub mod run;

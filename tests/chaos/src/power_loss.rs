@@ -28,6 +28,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use protocol::RoomId;
+use rookery_test_support::Random;
 use rusqlite::{Connection, OpenFlags};
 
 use self::{
@@ -37,7 +38,7 @@ use self::{
     survivors::{Scratch, Survivors},
     trace::{Event, Step},
 };
-use crate::{history::RoomInfo, progress::say, random::Random, stored};
+use crate::{history::RoomInfo, progress::say, stored};
 
 /// Where an operator's backup is, in the folder of a recording.
 const BACKUP: &str = "backup.db";

@@ -8,6 +8,7 @@ use std::{
 };
 
 use anyhow::{Context, Result};
+use rookery_test_support::Random;
 use tokio::{
     sync::watch,
     task::JoinSet,
@@ -21,7 +22,6 @@ use crate::{
     history::{Folder, Operation, Recorder, Run},
     network::Network,
     progress::{Progress, say},
-    random::Random,
     report::Report,
     schedule::{Schedule, ScheduleOptions, Step},
     servers::watch_health,

@@ -2,10 +2,9 @@
 
 use std::{fmt, time::Duration};
 
-use crate::{
-    faults::{Fault, JOIN_FAULTS, Planned},
-    random::Random,
-};
+use rookery_test_support::Random;
+
+use crate::faults::{Fault, JOIN_FAULTS, Planned};
 
 /// Time without faults between two steps, in milliseconds: enough for everything to go on.
 const QUIET_MS: (u64, u64) = (2_000, 5_000);

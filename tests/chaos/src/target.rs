@@ -5,6 +5,7 @@ use std::{io, path::PathBuf, process::Command, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use client::{Rest, net::Server, rest::HttpMethod};
+use rookery_test_support::Random;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
@@ -12,7 +13,6 @@ use crate::{
     check::invariant::Invariant,
     history::Operation,
     progress::say,
-    random::Random,
     report::Report,
     run::{Recording, calm},
     workload::{Access, Size},

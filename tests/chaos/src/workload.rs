@@ -34,6 +34,7 @@ use anyhow::{Context, Result};
 use client::{net::Server, rest::HttpMethod};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::RoomId;
+use rookery_test_support::Random;
 use serde::Deserialize;
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
@@ -41,7 +42,6 @@ use self::{account::Account, participant::Participant, recording::Rooms, watcher
 pub(crate) use self::{long_room::LongRoom, shop::Shop};
 use crate::{
     history::{ClientInfo, Folder, Recorder, RoomInfo},
-    random::Random,
     relay::Route,
 };
 

@@ -1,15 +1,18 @@
 //! Test support that several crates share. Only tests, benchmarks and test programs may depend on this crate.
 //!
+//! * [`Random`]: random numbers that a seed repeats;
 //! * [`relay`]: a TCP relay that holds, delays or cuts connections;
 //! * [`switch`]: a network between nodes that can be partitioned;
 //! * [`BackgroundRuntime`]: runs servers for tests that block or have no runtime.
 
+mod random;
 pub mod relay;
 mod runtime;
 pub mod switch;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+pub use random::Random;
 pub use runtime::BackgroundRuntime;
 
 /// Listening on this address takes a free port of 127.0.0.1.

@@ -15,6 +15,7 @@ use protocol::{
     ErrorCode, Kind, Seq, UserId, WriterId,
     entry::{Durability, MembershipChange},
 };
+use rookery_test_support::Random;
 use store::{log::Row, members::MemberRecord};
 use tokio::{task::JoinSet, time::sleep};
 
@@ -26,7 +27,7 @@ use crate::{
     room::permissions::may_open,
     session::{Notice, Refusal},
     start::Actors,
-    test_support::{ANN, ROOM, RecordingOutbox, SeededRandom, draft, open, public_room, session},
+    test_support::{ANN, ROOM, RecordingOutbox, draft, open, public_room, session},
 };
 
 const NODES: u64 = 4;
@@ -172,7 +173,7 @@ struct Sender {
 
 struct Run {
     shared: Arc<Shared>,
-    random: SeededRandom,
+    random: Random,
     senders: Vec<Arc<tokio::sync::Mutex<Sender>>>,
     asking: JoinSet<()>,
     seen: Seen,
@@ -210,27 +211,27 @@ impl Run {
             sessions: AtomicU64::new(1),
         });
         let senders = (0..USERS).map(|_| Arc::default()).collect();
-        Self { shared, random: SeededRandom(seed), senders, asking: JoinSet::new(), seen: Seen::default() }
+        Self { shared, random: Random(seed), senders, asking: JoinSet::new(), seen: Seen::default() }
     }
 
     async fn step(&mut self) {
-        let (node, who) = (self.random.below(NODES as usize), self.random.below(USERS));
+        let (node, who) = (self.random.index(NODES as usize), self.random.index(USERS));
         let shared = Arc::clone(&self.shared);
-        match self.random.below(30) {
+        match self.random.index(30) {
             0..=7 => self.send(node, who),
             8..=12 => _ = self.asking.spawn(async move { shared.open(node, user(who)).await }),
             13..=15 => _ = self.asking.spawn(async move { shared.page(node, user(who)).await }),
             16..=18 if who > 0 => self.moderate(node, who),
             19 => self.pause(node),
             20 => self.change_views(),
-            _ => sleep(Duration::from_millis(self.random.next() % 300)).await,
+            _ => sleep(Duration::from_millis(self.random.below(300))).await,
         }
     }
 
     /// Sends a message, or deletes an earlier one.
     fn send(&mut self, node: usize, who: usize) {
         let (shared, sender) = (Arc::clone(&self.shared), Arc::clone(&self.senders[who]));
-        let deletes = self.random.one_in(3);
+        let deletes = self.random.once_in(3);
         self.asking.spawn(async move {
             let mut sender = sender.lock().await;
             if sender.has_stopped {
@@ -257,7 +258,7 @@ impl Run {
     fn moderate(&mut self, node: usize, who: usize) {
         let (shared, other) = (Arc::clone(&self.shared), user(who));
         let command =
-            [RoomCommand::Ban(other), RoomCommand::Unban(other)].into_iter().nth(self.random.below(3));
+            [RoomCommand::Ban(other), RoomCommand::Unban(other)].into_iter().nth(self.random.index(3));
         self.asking.spawn(async move {
             match command {
                 Some(command) => shared.command(node, ANN, command).await,
@@ -271,8 +272,8 @@ impl Run {
     fn pause(&mut self, node: usize) {
         self.seen.pauses += 1;
         let (shared, peers) = (Arc::clone(&self.shared), self.shared.cluster.peers());
-        let (away, unaware) = (self.random.next() % 15_000, self.random.next() % 2_000);
-        let is_noticed = away > 4_000 || self.random.one_in(2);
+        let (away, unaware) = (self.random.below(15_000), self.random.below(2_000));
+        let is_noticed = away > 4_000 || self.random.once_in(2);
         self.asking.spawn(async move {
             let (net, me) = (&shared.cluster.net, peers[node]);
             let others: Vec<PeerId> = peers.iter().copied().filter(|peer| *peer != me).collect();
@@ -295,10 +296,10 @@ impl Run {
     /// A node joins or leaves, the nodes split evenly, or one is taken for dead because it has refused a connection.
     fn change_views(&mut self) {
         let (shared, peers) = (Arc::clone(&self.shared), self.shared.cluster.peers());
-        let one = peers[self.random.below(peers.len())];
+        let one = peers[self.random.index(peers.len())];
         let without: Vec<PeerId> = peers.iter().copied().filter(|peer| *peer != one).collect();
-        let kind = self.random.below(3);
-        let pause = Duration::from_millis(self.random.next() % 2_000);
+        let kind = self.random.index(3);
+        let pause = Duration::from_millis(self.random.below(2_000));
         match kind {
             0 => self.seen.joins += 1,
             1 => self.seen.splits += 1,

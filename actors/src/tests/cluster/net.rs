@@ -12,6 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use protocol::{Millis, RoomId, UserId, client::PresenceStatus};
+use rookery_test_support::Random;
 use store::{RoomLog, memory::MemoryStore};
 use telemetry::{TraceContext, Tracer};
 use tokio::sync::{mpsc, watch};
@@ -22,7 +23,7 @@ use crate::{
     peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
     remote::wire::PeerMessage,
     start::Actors,
-    test_support::{PlainFrames, SeededRandom, TestClock},
+    test_support::{PlainFrames, TestClock},
 };
 
 /// Messages on one link. More are refused.
@@ -61,7 +62,7 @@ pub(super) struct Net {
     /// The node whose requests to the store wait, and its answers.
     without_database: watch::Sender<Option<PeerId>>,
     /// Chooses how many milliseconds a request to the store takes, and the same for its answer.
-    latency: Mutex<(SeededRandom, Range<u64>)>,
+    latency: Mutex<(Random, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
 }
@@ -87,7 +88,7 @@ impl Net {
             shown: Mutex::default(),
             paused: watch::Sender::default(),
             without_database: watch::Sender::default(),
-            latency: Mutex::new((SeededRandom(0), 0..1)),
+            latency: Mutex::new((Random(0), 0..1)),
             delays: AtomicUsize::new(0),
         })
     }
@@ -110,7 +111,7 @@ impl Net {
 
     /// Delays requests to the store, and its answers, by so many milliseconds from now on.
     pub(super) fn slow_down(&self, seed: u64, millis: Range<u64>) {
-        *self.latency.lock().unwrap() = (SeededRandom(seed), millis);
+        *self.latency.lock().unwrap() = (Random(seed), millis);
     }
 
     /// How often nodes have asked the store to claim, confirm or extend a log.
@@ -148,7 +149,7 @@ impl Net {
             net.delays.fetch_add(1, Ordering::Relaxed);
             let millis = {
                 let (random, millis) = &mut *net.latency.lock().unwrap();
-                millis.start + random.next() % (millis.end - millis.start)
+                millis.start + random.below(millis.end - millis.start)
             };
             Box::pin(async move {
                 if millis > 0 {

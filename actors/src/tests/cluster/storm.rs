@@ -4,6 +4,7 @@
 mod encrypted;
 
 use protocol::{Body, Kind, Seq, client::HistoryFrom, entry::Durability};
+use rookery_test_support::Random;
 use store::{history, reader::ReadAs};
 use telemetry::TraceContext;
 use tokio::time::{Duration, sleep};
@@ -15,7 +16,7 @@ use crate::{
     messages::{NewEntry, OpenRequest, RoomCommand},
     peers::PeerId,
     session::{Notice, Outbox},
-    test_support::{ROOM, SeededRandom, public_room},
+    test_support::{ROOM, public_room},
     tests::simulation::client::{Client, Said},
 };
 
@@ -27,7 +28,7 @@ const SEEDS: u64 = 60;
 const WINDOW: usize = 6;
 
 struct Storm {
-    random: SeededRandom,
+    random: Random,
     cluster: Cluster,
     clients: Vec<Client>,
     /// The node that each client is connected to.
@@ -61,7 +62,7 @@ impl Storm {
         }
         let at = (0..CLIENTS).map(|who| who % NODES as usize).collect();
         let mut storm = Self {
-            random: SeededRandom(seed),
+            random: Random(seed),
             cluster,
             clients,
             at,
@@ -93,15 +94,15 @@ impl Storm {
     }
 
     async fn step(&mut self) {
-        let who = self.random.below(CLIENTS);
-        match self.random.below(34) {
+        let who = self.random.index(CLIENTS);
+        match self.random.index(34) {
             0..=9 => self.say(who),
             10..=17 => _ = self.clients[who].read(),
             18..=25 => self.session_turn(who).await,
-            26..=29 => sleep(Duration::from_millis(self.random.next() % 40)).await,
+            26..=29 => sleep(Duration::from_millis(self.random.below(40))).await,
             30 => self.links(),
             31 => self.placement(),
-            32 if self.random.one_in(3) => self.kill().await,
+            32 if self.random.once_in(3) => self.kill().await,
             33 => self.reconnect(who, None).await,
             _ => {}
         }
@@ -114,7 +115,7 @@ impl Storm {
         }
         let n = client.next;
         client.next += 1;
-        let text = format!("{who}-{n}-{}", self.random.next());
+        let text = format!("{who}-{n}-{}", self.random.draw());
         let said = Said { kind: Kind::Message, target: None, text, attempt: 1 };
         client.say(n, said.clone());
         self.send(who, n, said);
@@ -187,12 +188,12 @@ impl Storm {
     }
 
     fn links(&mut self) {
-        let (one, other) = (self.random.below(NODES as usize), self.random.below(NODES as usize));
+        let (one, other) = (self.random.index(NODES as usize), self.random.index(NODES as usize));
         let (one, other) = (self.cluster.nodes[one].0, self.cluster.nodes[other].0);
-        if one == other || self.random.one_in(2) {
+        if one == other || self.random.once_in(2) {
             return self.heal();
         }
-        let how = if self.random.one_in(2) { Cut::Down } else { Cut::Loses };
+        let how = if self.random.once_in(2) { Cut::Down } else { Cut::Loses };
         match how {
             Cut::Down => self.seen.cut += 1,
             Cut::Loses => self.seen.lost += 1,
@@ -210,27 +211,27 @@ impl Storm {
     /// Changes the view of one node or of all. Now and then a node abandons the rooms that it has to hand over.
     fn placement(&mut self) {
         let peers = self.cluster.peers();
-        let mut view: Vec<PeerId> = peers.iter().copied().filter(|_| !self.random.one_in(3)).collect();
+        let mut view: Vec<PeerId> = peers.iter().copied().filter(|_| !self.random.once_in(3)).collect();
         if view.is_empty() {
-            view.push(peers[self.random.below(peers.len())]);
+            view.push(peers[self.random.index(peers.len())]);
         }
-        if self.random.one_in(2) {
+        if self.random.once_in(2) {
             self.seen.split += 1;
-            let me = peers[self.random.below(peers.len())];
+            let me = peers[self.random.index(peers.len())];
             self.cluster.net.see(me, &view);
         } else {
             self.seen.moved += 1;
             self.cluster.place(&view);
         }
-        if self.random.one_in(3) {
-            self.cluster.nodes[self.random.below(peers.len())].1.inbound.database_lost();
+        if self.random.once_in(3) {
+            self.cluster.nodes[self.random.index(peers.len())].1.inbound.database_lost();
         }
     }
 
     /// Kills a node and restarts it. Its clients connect to another one.
     async fn kill(&mut self) {
         self.seen.killed += 1;
-        let place = self.random.below(NODES as usize);
+        let place = self.random.index(NODES as usize);
         let (dead, actors) = self.cluster.nodes.remove(place);
         self.cluster.net.kill(dead);
         actors.kill();
@@ -257,7 +258,7 @@ impl Storm {
         self.generation += 1;
         // What was on its way to the old session is lost.
         client.reconnect(who as u128 + 1, self.generation);
-        self.at[who] = to.unwrap_or_else(|| self.random.below(NODES as usize));
+        self.at[who] = to.unwrap_or_else(|| self.random.index(NODES as usize));
         self.connect(who).await;
         self.repeat(who);
     }

@@ -8,6 +8,7 @@ use protocol::{
     entry::Durability,
     server::{Closed, Entries},
 };
+use rookery_test_support::Random;
 use store::{
     RoomLog, Store, deleted, history,
     memory::MemoryStore,
@@ -29,7 +30,7 @@ use crate::{
         io::{RoomInput, RoomOutput, TargetEntry, Unconfirmed},
     },
     session::{FrameClass, FrameEncoder, Notice, Outbox, PushOutcome, Refusal, Session},
-    test_support::{PlainFrames, ROOM, SeededRandom, public_room},
+    test_support::{PlainFrames, ROOM, public_room},
 };
 
 const CLIENTS: u128 = 4;
@@ -83,7 +84,7 @@ impl Seen {
 }
 
 pub(crate) struct Node {
-    random: SeededRandom,
+    random: Random,
     runtime: Runtime,
     store: Arc<MemoryStore>,
     room: RoomState,
@@ -101,7 +102,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub(crate) fn new(random: SeededRandom) -> Self {
+    pub(crate) fn new(random: Random) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let store = Arc::new(MemoryStore::new());
         let (room, ownership) = claim(&runtime, &store);
@@ -153,9 +154,9 @@ impl Node {
 
     /// Does something at random.
     pub(crate) fn step(&mut self) {
-        self.now += self.random.next() % 5;
-        let who = self.random.below(self.clients.len());
-        match self.random.below(24) {
+        self.now += self.random.below(5);
+        let who = self.random.index(self.clients.len());
+        match self.random.index(24) {
             0..=3 => self.room_turn(),
             4 => self.confirm(),
             5..=8 => self.audience_turn(),
@@ -252,9 +253,9 @@ impl Node {
         }
         let n = client.next;
         client.next += 1;
-        let own = client.newest_message().filter(|_| self.random.one_in(6));
+        let own = client.newest_message().filter(|_| self.random.once_in(6));
         let kind = if own.is_some() { Kind::Deletion } else { Kind::Message };
-        let text = format!("{kind}-{who}-{n}-{}", self.random.next());
+        let text = format!("{kind}-{who}-{n}-{}", self.random.draw());
         let said = Said { kind, target: own, text, attempt: 1 };
         self.seen.deletions += usize::from(own.is_some());
         client.say(n, said.clone());
@@ -310,7 +311,7 @@ impl Node {
             return;
         }
         let (owner, user) = (self.clients[0].user, self.clients[who].user);
-        match self.random.below(6) {
+        match self.random.index(6) {
             0 => self.command(owner, RoomCommand::Ban(user)),
             1 | 2 => self.command(owner, RoomCommand::Unban(user)),
             3 => self.command(user, RoomCommand::Leave),
@@ -327,7 +328,7 @@ impl Node {
     }
 
     fn calamity(&mut self, who: usize) {
-        match self.random.below(8) {
+        match self.random.index(8) {
             0 => self.restart_room(),
             1 => {
                 if let Some(audience) = self.audience.take() {
@@ -461,7 +462,7 @@ impl Node {
             RoomOutput::LoadBlock { .. } => unreachable!("the simulation has no bots"),
             RoomOutput::RequestAppendPermit => self.to_room.push_back(RoomInput::AppendPermitted),
             RoomOutput::Append { rows, derived, .. } => {
-                let write_id = u128::from(self.random.next());
+                let write_id = u128::from(self.random.draw());
                 self.append = Some(AppendBatch { rows, write_id, derived: *derived });
             }
             RoomOutput::LoadWriter(writer) => {
@@ -529,7 +530,7 @@ impl Node {
         match message {
             ToAudience::Deliver(epoch, delivery) => {
                 audience.collect(epoch, delivery);
-                if self.random.one_in(2) {
+                if self.random.once_in(2) {
                     return; // another group may come before the flush
                 }
             }
@@ -546,7 +547,7 @@ impl Node {
                 audience.snapshot(snapshot);
             }
         }
-        if self.to_audience.is_empty() || self.random.one_in(2) {
+        if self.to_audience.is_empty() || self.random.once_in(2) {
             self.audience.iter_mut().for_each(AudienceState::flush);
         }
     }
@@ -569,7 +570,7 @@ impl Node {
         self.seen.room_restarts += 1;
         if let Some(batch) = self.append.take() {
             let ownership = self.ownership.take().expect("owned between two appends");
-            if self.random.one_in(2) {
+            if self.random.once_in(2) {
                 self.runtime.block_on(ownership.append(&*self.store, batch));
             } else {
                 self.seen.lost_appends += 1;

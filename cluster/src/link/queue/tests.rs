@@ -1,3 +1,5 @@
+use rookery_test_support::Random;
+
 use super::*;
 use crate::link::frame::{Frame, MAX_PAYLOAD_BYTES, VERSION, decode, next_entry};
 
@@ -124,25 +126,24 @@ fn order_and_limits_hold_for_any_sequence_of_acknowledgements() {
 }
 
 fn run(seed: u64) {
-    let mut random = pseudo_random(seed);
+    let mut random = Random(seed);
     let mut queue = queue(SMALL);
     let (mut now, mut number, mut handled) = (Duration::ZERO, 0_u32, 0);
     let mut accepted = Vec::new();
     let mut received: Vec<u32> = Vec::new();
     for _ in 0..300 {
-        match random() % 4 {
+        match random.below(4) {
             0 | 1 => {
-                let mut payload = vec![0; (random() % 1500) as usize + 4];
+                let mut payload = vec![0; random.index(1500) + 4];
                 payload[..4].copy_from_slice(&number.to_le_bytes());
-                let priority =
-                    if random().is_multiple_of(3) { Priority::BestEffort } else { Priority::Required };
+                let priority = if random.once_in(3) { Priority::BestEffort } else { Priority::Required };
                 if push(&mut queue, priority, &payload).is_ok() {
                     accepted.push((number, priority));
                 }
                 number += 1;
             }
-            2 => now += Duration::from_micros(random() % 2000),
-            _ => queue.acked(handled - handled.min(random() % 3000)),
+            2 => now += Duration::from_micros(random.below(2000)),
+            _ => queue.acked(handled - handled.min(random.below(3000))),
         }
         while let NextBatch::Batch(frame) = queue.next(now) {
             handled += frame.len() as u64;
@@ -168,15 +169,4 @@ fn run(seed: u64) {
         assert!(received.binary_search(number).is_ok(), "seed {seed}: {number} was accepted and lost");
     }
     assert_eq!(received.len() + usize::try_from(queue.evicted).unwrap(), accepted.len(), "seed {seed}");
-}
-
-/// A pseudo-random number generator.
-fn pseudo_random(seed: u64) -> impl FnMut() -> u64 {
-    let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-    move || {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state >> 11
-    }
 }

@@ -1,5 +1,7 @@
 use std::collections::{BTreeSet, HashMap};
 
+use rookery_test_support::Random;
+
 use super::*;
 
 mod silence;
@@ -316,7 +318,7 @@ struct Connection {
 
 struct Simulation {
     seed: u64,
-    random: u64,
+    random: Random,
     now: u64,
     nodes: Vec<LinkTable>,
     connections: Vec<Connection>,
@@ -336,7 +338,7 @@ impl Simulation {
         let nodes = NAMES.map(|id| LinkTable::new(name(id), LinkTimeouts::default())).into_iter().collect();
         Self {
             seed,
-            random: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
+            random: Random(seed),
             now: 0,
             nodes,
             connections: Vec::new(),
@@ -348,21 +350,10 @@ impl Simulation {
         }
     }
 
-    fn random(&mut self) -> u64 {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        self.random >> 11
-    }
-
-    fn one_in(&mut self, n: u64) -> bool {
-        self.random().is_multiple_of(n)
-    }
-
     fn run(mut self) {
         for node in 0..NAMES.len() {
             let live = NAMES.map(|id| (name(id), address())).to_vec();
-            let late = self.random() % 500;
+            let late = self.random.below(500);
             self.schedule(late, node, LinkInput::Live(live));
         }
         self.run_for(4_000);
@@ -395,7 +386,7 @@ impl Simulation {
             if self.connections[index].closed {
                 continue;
             }
-            if !self.healthy && self.one_in(60) {
+            if !self.healthy && self.random.once_in(60) {
                 self.disconnect(index);
                 continue;
             }
@@ -435,14 +426,14 @@ impl Simulation {
     fn disconnect(&mut self, index: usize) {
         if !std::mem::replace(&mut self.connections[index].closed, true) {
             for (node, connection) in self.connections[index].ends {
-                let late = self.random() % 300;
+                let late = self.random.below(300);
                 self.schedule(late, node, LinkInput::Disconnected { connection });
             }
         }
     }
 
     fn input(&mut self, node: usize, input: LinkInput) {
-        let random = self.random();
+        let random = self.random.draw();
         for output in self.nodes[node].handle(Duration::from_millis(self.now), random, input) {
             self.act(node, output);
         }
@@ -498,8 +489,8 @@ impl Simulation {
         // A closed connection may still be open from the other end's view, and often is.
         assert!(self.connections.iter().all(free), "seed {}: there is a second connection", self.seed);
         let reachable = relayed || !self.is_partitioned([node, peer]);
-        if !reachable || (!self.healthy && self.one_in(3)) {
-            let unreachable = !reachable || self.one_in(2);
+        if !reachable || (!self.healthy && self.random.once_in(3)) {
+            let unreachable = !reachable || self.random.once_in(2);
             return self.schedule(50, node, LinkInput::DialFailed { connection, unreachable });
         }
         let accepted = self.connections.len() as ConnectionId * 2 + 1;
@@ -513,7 +504,7 @@ impl Simulation {
                 LinkInput::Authenticated { connection, name: other, certificate_matches: true, relayed },
                 LinkInput::Ready { connection },
             ] {
-                at += self.random() % 300;
+                at += self.random.below(300);
                 self.schedule(at, node, input);
             }
         }
@@ -526,7 +517,7 @@ impl Simulation {
             return;
         };
         let other = if connection.ends[0] == from { connection.ends[1].0 } else { connection.ends[0].0 };
-        if connection.closed && self.one_in(2) {
+        if connection.closed && self.random.once_in(2) {
             return;
         }
         let hello = LinkInput::HelloReceived {
@@ -534,7 +525,7 @@ impl Simulation {
             remote_session: session,
             local_session: to,
         };
-        let slow = !self.healthy && self.one_in(4);
+        let slow = !self.healthy && self.random.once_in(4);
         self.schedule(if slow { 900 } else { 100 }, other, hello);
     }
 

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use protocol::{UserId, cards::CardMessage, limits::BODY_BYTES, markup, mentions::MAX_USERS};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
 use super::{JSON, post};
@@ -62,41 +63,34 @@ const KEYS: &str = "text text text title value name label url blocks attachments
 const TYPES: &str = "section context actions button table video card image input markdown rich_text rich_text_section user \
     AdaptiveCard TextBlock RichTextBlock Container Table FactSet Action.ShowCard 1 2 10 new";
 
-/// Xorshift.
-struct Random(u64);
+/// Generates texts and payloads.
+struct Inputs(Random);
 
-impl Random {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 16) as usize % bound
-    }
-
+impl Inputs {
     fn text(&mut self, pieces: &[&str]) -> String {
-        (0..self.below(12)).map(|_| pieces[self.below(pieces.len())]).collect()
+        (0..self.0.index(12)).map(|_| pieces[self.0.index(pieces.len())]).collect()
     }
 
     /// Mostly a short text; sometimes a long one, or another type.
     fn value(&mut self) -> Value {
-        match self.below(100) {
+        match self.0.index(100) {
             0 => json!(self.text(&PIECES).repeat(500)),
-            1..10 => json!([null, 1.5, true, [], {}])[self.below(5)].take(),
+            1..10 => json!([null, 1.5, true, [], {}])[self.0.index(5)].take(),
             _ => json!(self.text(&PIECES)),
         }
     }
 
     fn word(&mut self, words: &'static str) -> &'static str {
         let words: Vec<&str> = words.split(' ').collect();
-        words[self.below(words.len())]
+        words[self.0.index(words.len())]
     }
 
     /// An object with members and types of all formats, in any place.
     fn tree(&mut self, depth: usize) -> Value {
         let mut object = json!({ "type": self.word(TYPES) });
-        for _ in 0..self.below(8) {
+        for _ in 0..self.0.index(8) {
             let key = self.word(KEYS);
-            object[key] = match self.below(4) {
+            object[key] = match self.0.index(4) {
                 0 if depth > 0 => self.tree(depth - 1),
                 1 if depth > 0 => json!([self.tree(depth - 1), self.tree(depth - 1)]),
                 _ => json!(self.text(&Vec::from_iter(MORE_PIECES.split(',')))),
@@ -117,7 +111,7 @@ impl Random {
         });
         json!({
             "text": self.value(), "username": self.value(), "icon_emoji": self.value(),
-            "attachments": vec![attachment; self.below(3)],
+            "attachments": vec![attachment; self.0.index(3)],
             "action": "opened", "issue": { "title": self.value(), "body": self.value() },
         })
     }
@@ -136,25 +130,25 @@ fn check(bytes: &[u8]) {
 
 #[test]
 fn any_request_is_refused_or_fits_into_an_entry() {
-    let mut random = Random(0x5eed_0001);
+    let mut inputs = Inputs(Random(0x5eed_0001));
     for _ in 0..150 {
-        let mut bytes = random.payload().to_string().into_bytes();
+        let mut bytes = inputs.payload().to_string().into_bytes();
         check(&bytes);
-        let at = random.below(bytes.len());
-        bytes[at] = b"\"\\{[,u\xff"[random.below(7)];
+        let at = inputs.0.index(bytes.len());
+        bytes[at] = b"\"\\{[,u\xff"[inputs.0.index(7)];
         check(&bytes);
     }
 }
 
 #[test]
 fn any_mixture_of_formats_is_posted_and_notifies_only_wanted_members() {
-    let mut random = Random(0x5eed_0003);
+    let mut inputs = Inputs(Random(0x5eed_0003));
     let (fern, mut people) = (UserId::from_u128(1), People::default());
     people.insert(fern, "fern", true);
     people.insert(UserId::from_u128(2), "otto", false);
     for _ in 0..600 {
-        let mut payload = random.tree(2);
-        payload[random.word("blocks attachments embeds sections body")] = random.tree(2);
+        let mut payload = inputs.tree(2);
+        payload[inputs.word("blocks attachments embeds sections body")] = inputs.tree(2);
         check(payload.to_string().as_bytes());
         payload["text"] = json!("Oven");
         let wanted = post(&payload).wanted;
@@ -167,11 +161,11 @@ fn any_mixture_of_formats_is_posted_and_notifies_only_wanted_members() {
 
 #[test]
 fn no_sign_of_a_literal_text_is_lost_or_added() {
-    let mut random = Random(0x5eed_0002);
+    let mut inputs = Inputs(Random(0x5eed_0002));
     let pieces = [&PIECES[..9], &PIECES[12..17], &PIECES[20..26], &PIECES[27..33]].concat();
     let inked = |text: &str| String::from_iter(text.chars().filter(|char| !markup::is_invisible(*char)));
     for _ in 0..5_000 {
-        let text = random.text(&pieces) + "z";
+        let text = inputs.text(&pieces) + "z";
         let markdown = post(&json!({ "text": text, "mrkdwn": false })).message.text;
         // An asterisk with a space behind it is a bullet.
         if !text.trim_start().starts_with("* ") {

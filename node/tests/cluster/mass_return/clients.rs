@@ -21,6 +21,7 @@ use client::{
 };
 use load::WebPage;
 use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame, server::Head};
+use rookery_test_support::Random;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -31,7 +32,7 @@ use tokio::{
 };
 
 use super::layout::{ROOMS, Room, user};
-use crate::support::{Server, TestRandom};
+use crate::support::Server;
 
 /// Clients in one process, which has one thread. Real clients have processors of their own. With more, these would get too small
 /// a share of a busy machine to identify themselves and answer pings in time.
@@ -157,7 +158,7 @@ async fn a_process() {
                         resumed: Notify::new(),
                     });
                     pages.spawn(load_pages(tab.clone(), rest.clone()));
-                    let settings = Settings::new(rest, TestRandom(person as u64).writer());
+                    let settings = Settings::new(rest, Random(person as u64).writer());
                     let observer = observer(tab, round.clone());
                     let client = Client::start_observed(settings, Instant::now(), observer);
                     client.open(Room::opened_by(person).id());

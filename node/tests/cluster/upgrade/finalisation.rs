@@ -1,11 +1,12 @@
 //! An update is finalised only when no server of the previous release can be running.
 
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 
 use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     nodes::Nodes,
-    support::{Release, Server, TestRandom, browser::get, programs::say, until},
+    support::{Release, Server, browser::get, programs::say, until},
 };
 
 const DELAY: &str = "ROOKERY__CLUSTER__FINALISE_AFTER_S";
@@ -54,7 +55,7 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
     assert_eq!(get(&boss, "/v1/admin/health").await["update"]["state"], "finalised");
     assert!(first.admin_error(&["hold-update"], "").contains("already finalised"));
     assert!(third.error(&["serve"], "").contains("use a newer program"));
-    assert_eq!(say(&boss, room, &mut TestRandom(1)).await, 3);
+    assert_eq!(say(&boss, room, &mut Random(1)).await, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

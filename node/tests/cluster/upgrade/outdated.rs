@@ -16,12 +16,13 @@ use cluster::{
 };
 use protocol::Millis;
 use rookery_test_cassandra::shared;
+use rookery_test_support::Random;
 use scylla::client::session_builder::SessionBuilder;
 
 use super::{NO_STOP_DELAY, present, start, stop};
 use crate::{
     nodes::{Nodes, secret},
-    support::{Release, Server, TestRandom, free_port, on, programs::say, within},
+    support::{Release, Server, free_port, on, programs::say, within},
 };
 
 async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
@@ -38,7 +39,7 @@ pub(super) async fn update_after_a_full_stop(release: Release) {
     let released = release.program();
     let mut nodes = Nodes::three_of(&released, &[NO_STOP_DELAY]).await;
     let alice = nodes.servers[0].user("alice").await;
-    let (room, mut random) = (alice.create_room("kept").await.unwrap(), TestRandom(1));
+    let (room, mut random) = (alice.create_room("kept").await.unwrap(), Random(1));
     let last = &mut nodes.servers[2];
     stop(last).await;
     last.set_program(present());

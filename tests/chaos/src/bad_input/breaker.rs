@@ -1,9 +1,8 @@
 //! Takes valid input and breaks it: wrong types, huge numbers, deep nesting, repeated and missing fields, invalid UTF-8, cut or
 //! flipped bytes, and much more than is allowed.
 
+use rookery_test_support::Random;
 use serde_json::{Map, Value, json};
-
-use crate::random::Random;
 
 /// Frames of clients, which the protocol's tests use too.
 const FRAMES: &[&str] = &[

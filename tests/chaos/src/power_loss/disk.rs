@@ -10,9 +10,9 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
+use rookery_test_support::Random;
 
 use super::trace::{Event, is_index};
-use crate::random::Random;
 
 /// What a disk writes whole.
 const SECTOR: usize = 512;

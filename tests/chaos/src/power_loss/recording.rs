@@ -14,6 +14,7 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Rest, Settings, net::Server};
 use protocol::{Body, Encoding, Kind, RoomId};
+use rookery_test_support::Random;
 use rusqlite::Connection;
 use tokio::{
     sync::mpsc,
@@ -21,7 +22,6 @@ use tokio::{
 };
 
 use super::{Phase, Scenario, trace};
-use crate::random::Random;
 
 /// Longest wait for anything: a traced test build on a busy machine is slow.
 const PATIENCE: Duration = Duration::from_secs(120);

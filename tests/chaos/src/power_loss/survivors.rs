@@ -8,6 +8,7 @@ use std::{
 
 use anyhow::{Context, Result};
 use protocol::{Entry, RoomId, Seq};
+use rookery_test_support::Random;
 use rusqlite::{Connection, OpenFlags};
 
 use super::{
@@ -16,7 +17,6 @@ use super::{
 };
 use crate::{
     history::{Received, RoomInfo, StoredEntry},
-    random::Random,
     stored,
 };
 

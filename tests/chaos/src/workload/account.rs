@@ -13,11 +13,12 @@ use client::{
     rest::{Answer, HttpMethod},
 };
 use protocol::{Encoding, RoomId, UserId};
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::Access;
-use crate::{random::Random, relay::RoutedRelay};
+use crate::relay::RoutedRelay;
 
 /// Longest time for a request with all its repetitions.
 const PATIENCE: Duration = Duration::from_secs(60);

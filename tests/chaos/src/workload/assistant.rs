@@ -22,6 +22,7 @@ use client::{
 };
 use futures_util::{StreamExt, stream};
 use protocol::Seq;
+use rookery_test_support::Random;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::{
@@ -35,7 +36,7 @@ use self::{
     promise::{Exercised, RoomHistory},
 };
 use super::{Access, account::entrance};
-use crate::{progress::say, random::Random};
+use crate::progress::say;
 
 /// The name of the backend.
 pub(crate) const BACKEND: &str = "assistant";

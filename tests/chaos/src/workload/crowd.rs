@@ -16,10 +16,11 @@ use client::{
 };
 use futures_util::future::try_join_all;
 use protocol::{Body, Kind, RoomId, Seq, ServerFrame, server::Page};
+use rookery_test_support::Random;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Access, PREPARATION, account::Account};
-use crate::{random::Random, relay::RoutedRelay};
+use crate::relay::RoutedRelay;
 
 /// People, besides the speaker. Each costs 60 requests before the run, so there are few, with a device on every server.
 const PEOPLE: usize = 10;

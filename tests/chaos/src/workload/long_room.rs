@@ -3,13 +3,13 @@
 use anyhow::{Context, Result, ensure};
 use client::{Client, Rest, Settings, rest::HttpMethod};
 use protocol::{Body, Kind, RoomId, server::Page};
+use rookery_test_support::Random;
 use tokio::time::{Instant, timeout};
 
 use super::{
     Access, PREPARATION,
     account::{Account, entrance, sign_in},
 };
-use crate::random::Random;
 
 /// More than a bucket of 4,096 and the 1,024 entries by which derived tables may lag. Until they have a bucket, it is kept.
 const MESSAGES: usize = 5_200;

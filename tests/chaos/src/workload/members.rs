@@ -3,10 +3,11 @@
 use std::{sync::Arc, time::Duration};
 
 use client::rest::HttpMethod;
+use rookery_test_support::Random;
 use tokio::{sync::watch, time::timeout};
 
 use super::{participant::Participant, recording::Rooms};
-use crate::{history::ClientEvent, random::Random};
+use crate::history::ClientEvent;
 
 /// Between two removals.
 const PACE: Duration = Duration::from_secs(2);

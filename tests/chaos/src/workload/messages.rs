@@ -5,13 +5,13 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use client::record::Outcome;
 use protocol::{Body, Kind, Seq};
+use rookery_test_support::Random;
 use tokio::{
     sync::watch,
     time::{Instant, sleep_until},
 };
 
 use super::{participant::Participant, recording::Rooms};
-use crate::random::Random;
 
 /// Own earlier messages that a client may still reply to, edit or delete.
 const REMEMBERED: usize = 20;

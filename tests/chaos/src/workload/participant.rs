@@ -15,6 +15,7 @@ use protocol::{
     Body, ClientFrame, Kind, RoomId, Seq, UserId,
     client::{History, HistoryFrom, Read, RequestId, Typing, Watch},
 };
+use rookery_test_support::Random;
 use rookery_test_support::relay::Gate;
 use tokio::{
     sync::watch,
@@ -28,7 +29,6 @@ use super::{
 };
 use crate::{
     history::{ClientEvent, Recorder, SentMessage, SentOutcome},
-    random::Random,
     relay::RoutedRelay,
 };
 

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use client::{record::Fingerprint, rest::HttpMethod};
 use protocol::{Body, ErrorCode, Kind, Millis, Seq, WriterId};
+use rookery_test_support::Random;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::{
@@ -15,10 +16,7 @@ use super::{
     account::{Account, is_transient},
     recording::Rooms,
 };
-use crate::{
-    history::{ClientEvent, Recorder, SentMessage, SentOutcome},
-    random::Random,
-};
+use crate::history::{ClientEvent, Recorder, SentMessage, SentOutcome};
 
 /// Between two messages.
 const PACE: Duration = Duration::from_millis(250);

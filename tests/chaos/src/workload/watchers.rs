@@ -12,6 +12,7 @@ use client::{
     observe::{Observed, Observer},
 };
 use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::Read, server::Head};
+use rookery_test_support::Random;
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -20,7 +21,6 @@ use tokio::{
 use super::{Access, account::Account, recording::Rooms};
 use crate::{
     history::{ClientEvent, Recorder},
-    random::Random,
     relay::RoutedRelay,
 };
 

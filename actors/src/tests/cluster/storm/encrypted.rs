@@ -73,10 +73,10 @@ async fn attempt(
 }
 
 async fn act(storm: &mut Storm, id: u64, running: &mut JoinSet<Option<Attempt>>) {
-    let (peer, node) = &storm.cluster.nodes[storm.random.below(NODES as usize)];
-    let (peer, rooms, user) = (*peer, node.rooms.clone(), [ANN, BOB][storm.random.below(2)]);
-    let delay = Duration::from_millis(storm.random.next() % 10);
-    let commands = match storm.random.below(40) {
+    let (peer, node) = &storm.cluster.nodes[storm.random.index(NODES as usize)];
+    let (peer, rooms, user) = (*peer, node.rooms.clone(), [ANN, BOB][storm.random.index(2)]);
+    let delay = Duration::from_millis(storm.random.below(10));
+    let commands = match storm.random.index(40) {
         choice @ 0..=15 => {
             let action = [Action::Commit, Action::Seal, Action::Seal, Action::WriteInTheClear][choice % 4];
             return drop(running.spawn(attempt(storm, rooms, (action, user, id), delay).await));

@@ -1,20 +1,21 @@
 //! Whatever happens to rooms, links and nodes, sessions are shown what the store would count.
 
+use rookery_test_support::Random;
 use store::{Members, RoomLog, log::BUCKET_ROWS, retention::RetentionPolicy};
 
 use super::*;
-use crate::{test_support::SeededRandom, tests::cluster::net::Cut};
+use crate::tests::cluster::net::Cut;
 
 #[tokio::test(start_paused = true)]
 async fn first_counts_are_those_of_the_store_after_any_entries_marks_and_moves() {
     for seed in 0..4 {
-        let (cluster, mut random) = (Cluster::with_rooms(2).await, SeededRandom(seed));
+        let (cluster, mut random) = (Cluster::with_rooms(2).await, Random(seed));
         let (stays, mut sent) = (cluster.device(1, BOB).await, [Vec::new(), Vec::new()]);
         for step in 0..300 {
-            let (node, number) = (1 + random.next() % 3, random.below(2));
+            let (node, number) = (1 + random.below(3), random.index(2));
             let (room, sent) = (room(number), &mut sent[number]);
-            let earlier: Option<Seq> = sent.get(random.below(sent.len() + 1)).copied();
-            match (random.below(12), earlier) {
+            let earlier: Option<Seq> = sent.get(random.index(sent.len() + 1)).copied();
+            match (random.index(12), earlier) {
                 (0, _) => sent.push(cluster.say(room, mention(BOB)).await),
                 (1, _) => {
                     sent.push(cluster.say(room, json!({ "text": "all", "mentions": { "room": true } })).await)
@@ -29,9 +30,9 @@ async fn first_counts_are_those_of_the_store_after_any_entries_marks_and_moves()
                     cluster.post(node, room, reply).await;
                 }
                 (4, Some(seq)) => cluster.read(node, room, seq).await,
-                (5, _) if random.one_in(4) => _ = cluster.post(node, room, draft(BOB, 1, "mine")).await,
-                (6, _) if random.one_in(3) => cluster.place(&cluster.peers()[random.below(3)..]),
-                (7, _) => sleep(Duration::from_millis(random.next() % 3_000)).await,
+                (5, _) if random.once_in(4) => _ = cluster.post(node, room, draft(BOB, 1, "mine")).await,
+                (6, _) if random.once_in(3) => cluster.place(&cluster.peers()[random.index(3)..]),
+                (7, _) => sleep(Duration::from_millis(random.below(3_000))).await,
                 (8 | 9, _) => {
                     let told = cluster.first_counts(2 + node % 2).await;
                     assert_eq!(told, cluster.stored_counts().await, "seed {seed}, step {step}");

@@ -1,10 +1,11 @@
 //! What the list of rooms costs the store, and that it shows what the store would, although it comes from memory.
 
 use protocol::entry::HistoryAccess;
+use rookery_test_support::Random;
 use store::{Members, RoomLog};
 
 use super::*;
-use crate::{SecureRandom, rooms::ListedRoom, test_support::SeededRandom};
+use crate::{SecureRandom, rooms::ListedRoom};
 
 const CAROL: UserId = UserId::from_u128(3);
 /// A user's memberships twice, read marks and mentions.
@@ -33,11 +34,11 @@ impl Cluster {
     }
 
     /// Somebody does something in a room. Much of it is refused.
-    async fn act(&self, room: RoomId, random: &mut SeededRandom) {
-        let (rooms, users) = (&self.at(1 + random.next() % 3).rooms, [ANN, BOB, CAROL]);
-        let (user, other) = (users[random.below(3)], users[1 + random.below(2)]);
+    async fn act(&self, room: RoomId, random: &mut Random) {
+        let (rooms, users) = (&self.at(1 + random.below(3)).rooms, [ANN, BOB, CAROL]);
+        let (user, other) = (users[random.index(3)], users[1 + random.index(2)]);
         let head = self.net.store.heads(&[room]).await.unwrap()[0];
-        let target = Some(head.saturating_sub(random.next() % 4).max(1));
+        let target = Some(head.saturating_sub(random.below(4)).max(1));
         let writer = WriterId::from_u128(self.net.clock.bits());
         let entry = |kind, target, body: Value| NewEntry {
             writer,
@@ -47,11 +48,11 @@ impl Cluster {
             ..draft(user, 1, "-")
         };
         let text = json!({ "text": format!("after {head}") });
-        let history = [HistoryAccess::All, HistoryAccess::SinceJoined][random.below(2)];
+        let history = [HistoryAccess::All, HistoryAccess::SinceJoined][random.index(2)];
         let (name, topic) = (Some(format!("name {head}")), None);
         let update =
             RoomCommand::Update { name, topic, visibility: None, history: Some(history), slow_mode_s: None };
-        match random.below(15) {
+        match random.index(15) {
             0 | 1 => drop(rooms.post(room, entry(Kind::Message, None, text)).await),
             2 => drop(rooms.post(room, entry(Kind::Message, None, mention(other))).await),
             3 => drop(
@@ -107,15 +108,15 @@ async fn deleted_rooms_take_no_place_in_a_page() {
 #[tokio::test(start_paused = true)]
 async fn lists_agree_with_the_store_whatever_happens() {
     for seed in 0..4 {
-        let (cluster, mut random) = (Cluster::with_rooms(2).await, SeededRandom(seed));
+        let (cluster, mut random) = (Cluster::with_rooms(2).await, Random(seed));
         for step in 0..150 {
-            cluster.act(room(random.below(2)), &mut random).await;
+            cluster.act(room(random.index(2)), &mut random).await;
             if step % 50 == 49 {
-                cluster.place(&cluster.peers()[random.below(3)..]);
+                cluster.place(&cluster.peers()[random.index(3)..]);
                 sleep(SETTLE).await;
             }
             for user in [ANN, BOB, CAROL] {
-                let listed = cluster.list(1 + random.next() % 3, user, 100).await;
+                let listed = cluster.list(1 + random.below(3), user, 100).await;
                 assert_eq!(listed, cluster.stored_list(user).await, "seed {seed}, step {step}");
             }
         }

@@ -11,11 +11,11 @@ use client::{Client, Rest, WaitError, rest::HttpMethod, streamed::UnfinishedMess
 use data_encoding::BASE64URL_NOPAD;
 use protocol::{Encoding, Entry, RoomId};
 use ring::hmac;
+use rookery_test_support::Random;
 use serde_json::{Value, json};
 use tokio::time::{Instant, interval};
 
 use super::{Assistant, BACKEND, patiently, promise::Shown};
-use crate::random::Random;
 
 /// Mean number of seconds after which a customer's connection breaks, besides the faults.
 const CUT_EVERY: u64 = 20;
