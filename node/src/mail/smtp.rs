@@ -167,43 +167,11 @@ fn tls(config: &MailConfig) -> anyhow::Result<TlsParameters> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::{
-        io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader},
-        net::{TcpListener, TcpStream},
-    };
+    use rookery_test_support::mail::{GREETING, HANDSHAKE, Session};
+    use tokio::net::{TcpListener, TcpStream};
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-
-    /// Serves a session from `first` on, until it ends or TLS begins. Gives `reply` at `step`: a command, `greeting` or `.`.
-    /// Returns the commands that it got.
-    async fn converse(
-        stream: impl AsyncRead + AsyncWrite + Unpin,
-        first: &str,
-        (step, reply): (&str, &str),
-    ) -> Vec<String> {
-        let mut lines = BufReader::new(stream).lines();
-        let mut commands = vec![first.to_owned()];
-        loop {
-            let command = commands.last().unwrap().as_str();
-            let answer = match command {
-                _ if command == step => reply,
-                "greeting" => "220 mail.test\r\n",
-                "EHLO" => "250-mail.test\r\n250 AUTH PLAIN\r\n",
-                "STARTTLS" => "220 go on\r\n",
-                "AUTH" => "235 welcome\r\n",
-                "DATA" => "354 go on\r\n",
-                "handshake" | "text" => "",
-                _ => "250 fine\r\n",
-            };
-            let _ = lines.get_mut().write_all(answer.as_bytes()).await;
-            if command == "STARTTLS" {
-                return commands;
-            }
-            let Ok(Some(line)) = lines.next_line().await else { return commands };
-            commands.push(line.split(' ').next().unwrap().to_owned());
-        }
-    }
 
     /// Sends a mail over a connection that `serve` answers.
     async fn send_to(
@@ -227,7 +195,7 @@ mod tests {
     }
 
     async fn send(encryption: Encryption, step: &str, reply: &str) -> (Result<(), SmtpError>, Vec<String>) {
-        send_to(encryption, async |stream| converse(stream, "greeting", (step, reply)).await).await
+        send_to(encryption, async |stream| Session::replying(step, reply).serve(stream, GREETING).await).await
     }
 
     /// Both ends of TLS, with a new certificate.
@@ -251,17 +219,17 @@ mod tests {
         let session = ["EHLO", "AUTH", "MAIL", "RCPT", "DATA", "text", ".", "QUIT"];
         let (client, server) = tls_ends();
         let (sent, commands) = send_to(Encryption::Tls(client.clone()), async |stream| {
-            converse(server.accept(stream).await.unwrap(), "greeting", ("", "")).await
+            Session::default().serve(server.accept(stream).await.unwrap(), GREETING).await
         })
         .await;
         sent.unwrap();
         assert_eq!(commands[1..], session);
 
         let (sent, commands) = send_to(Encryption::StartTls(client), async |mut stream| {
-            let plain =
-                converse(&mut stream, "greeting", ("EHLO", "250-mail.test\r\n250 STARTTLS\r\n")).await;
+            let offers_tls = Session::replying("EHLO", "250-mail.test\r\n250 STARTTLS\r\n");
+            let plain = offers_tls.serve(&mut stream, GREETING).await;
             assert_eq!(plain, ["greeting", "EHLO", "STARTTLS"]);
-            converse(server.accept(stream).await.unwrap(), "handshake", ("", "")).await
+            Session::default().serve(server.accept(stream).await.unwrap(), HANDSHAKE).await
         })
         .await;
         sent.unwrap();

@@ -3,18 +3,12 @@
 #[path = "../../../crates/outbound/tests/support/mod.rs"]
 mod https;
 
-use std::{
-    io,
-    sync::{Arc, Mutex},
-};
+use std::sync::{Arc, Mutex};
 
 use http::Response;
+use rookery_test_support::mail::MailSink;
 use serde_json::Value;
-use tokio::{
-    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-    net::{TcpListener, TcpStream},
-    sync::RwLock,
-};
+use tokio::sync::RwLock;
 
 use self::https::HttpsServer;
 use crate::support::until;
@@ -24,7 +18,7 @@ pub(crate) const FEED: &str = "/feed";
 /// The path of the backend's message hook.
 pub(crate) const MESSAGE_HOOK: &str = "/check";
 
-/// Both servers stop with the test's runtime.
+/// The HTTPS server stops with the test's runtime, and the mail server when this is dropped.
 pub(crate) struct Receivers {
     https: HttpsServer,
     /// The path and body of each request. A body that is not JSON is null.
@@ -32,14 +26,14 @@ pub(crate) struct Receivers {
     /// Responses wait while this is locked for writing.
     gate: Arc<RwLock<()>>,
     mail_port: String,
-    mails: Arc<Mutex<Vec<String>>>,
+    mail_sink: MailSink,
 }
 
 impl Receivers {
     pub(crate) async fn start() -> Self {
-        let (requests, mails) = (Arc::new(Mutex::new(Vec::new())), Arc::new(Mutex::new(Vec::new())));
+        let requests = Arc::new(Mutex::new(Vec::new()));
         let gate = Arc::new(RwLock::new(()));
-        let (log, mailbox, shared_gate) = (Arc::clone(&requests), Arc::clone(&mails), Arc::clone(&gate));
+        let (log, shared_gate) = (Arc::clone(&requests), Arc::clone(&gate));
         let https = HttpsServer::start(move |request| {
             let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();
             log.lock().unwrap().push((request.uri().path().to_owned(), body));
@@ -50,14 +44,8 @@ impl Receivers {
             }
         })
         .await;
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mail_port = listener.local_addr().unwrap().port().to_string();
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(receive_mails(stream, Arc::clone(&mailbox)));
-            }
-        });
-        Self { https, requests, gate, mail_port, mails }
+        let mail_sink = MailSink::start().unwrap();
+        Self { https, requests, gate, mail_port: mail_sink.port().to_string(), mail_sink }
     }
 
     pub(crate) fn variables(&self) -> Vec<(&str, &str)> {
@@ -96,29 +84,11 @@ impl Receivers {
     /// Waits for a mail with a link to a page of the web client, and returns the link's secret.
     pub(crate) async fn mailed_token(&self, email: &str, page: &str) -> String {
         let find = || {
-            let mails = self.mails.lock().unwrap();
+            let mails = self.mail_sink.mails();
             let mut lines = mails.iter().filter(|mail| mail.contains(email)).flat_map(|mail| mail.lines());
             lines.find_map(|line| Some(line.split_once(&format!("/#/{page}/"))?.1.to_owned()))
         };
         until("a mail", || find().is_some()).await;
         find().unwrap()
     }
-}
-
-async fn receive_mails(mut stream: TcpStream, mails: Arc<Mutex<Vec<String>>>) -> io::Result<()> {
-    let (reader, mut writer) = stream.split();
-    let mut lines = BufReader::new(reader).lines();
-    writer.write_all(b"220 mail.test\r\n").await?;
-    while let Some(command) = lines.next_line().await? {
-        if command == "DATA" {
-            writer.write_all(b"354 go on\r\n").await?;
-            let mut mail = Vec::new();
-            while let Some(line) = lines.next_line().await?.filter(|line| line != ".") {
-                mail.push(line);
-            }
-            mails.lock().unwrap().push(mail.join("\n"));
-        }
-        writer.write_all(b"250 ok\r\n").await?;
-    }
-    Ok(())
 }

@@ -3,8 +3,10 @@
 //! * [`Random`]: random numbers that a seed repeats;
 //! * [`relay`]: a TCP relay that holds, delays or cuts connections;
 //! * [`switch`]: a network between nodes that can be partitioned;
+//! * [`mail`]: an SMTP server that collects mails;
 //! * [`BackgroundRuntime`]: runs servers for tests that block or have no runtime.
 
+pub mod mail;
 mod random;
 pub mod relay;
 mod runtime;
