@@ -27,9 +27,6 @@
 
 mod admission;
 pub mod counters;
-#[cfg(test)]
-#[path = "../../crates/operations/src/fakes.rs"]
-mod fakes;
 pub mod frames;
 pub mod gateway;
 mod heartbeat;

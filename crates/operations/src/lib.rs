@@ -37,8 +37,6 @@ pub mod deletion;
 pub mod digest;
 mod encrypted_rooms;
 mod error;
-#[cfg(test)]
-mod fakes;
 pub mod file_service;
 mod job_runner;
 pub mod jobs;

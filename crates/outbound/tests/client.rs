@@ -1,8 +1,6 @@
 //! The guarded client with real connections, all of them to servers that the test has started on loopback.
 #![allow(clippy::unwrap_used, reason = "a test that panics says where")]
 
-mod support;
-
 use std::{
     net::{IpAddr, SocketAddr},
     sync::{
@@ -15,13 +13,12 @@ use std::{
 use bytes::Bytes;
 use http::{Request, Response, StatusCode, header};
 use rookery_outbound::{GuardedClient, OutboundSettings, Proxy, RequestError};
+use rookery_test_support::https::HttpsServer;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional},
     net::{TcpListener, TcpStream},
     sync::{Notify, Semaphore},
 };
-
-use self::support::HttpsServer;
 
 /// For whom the requests are.
 const USER: u8 = 1;

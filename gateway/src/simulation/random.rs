@@ -4,10 +4,9 @@ use std::{sync::Mutex, time::Duration};
 
 use actors::{Clock, SecureRandom};
 use protocol::Millis;
+use rookery_test_fakes::START;
 use rookery_test_support::Random;
 use tokio::time::Instant;
-
-use crate::fakes::START;
 
 /// The ids of a server.
 pub(super) struct Ids(pub(super) Mutex<Random>);

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use cluster::NodeName;
 use operations::auth::{Credential, Identifier, Identity};
 use protocol::{DeviceId, Encoding, ErrorCode, Millis, UserId};
+use rookery_test_fakes::START;
 use rookery_test_support::Random;
 use tokio::time::Instant;
 use tokio_tungstenite::{
@@ -31,7 +32,6 @@ use super::{
 use crate::{
     Counters, Frames, SocketSettings,
     admission::AdmissionQueue,
-    fakes::START,
     heartbeat::TimerWheel,
     limits::{AddressLimiter, Rate},
     send_tracer::SendTracer,

@@ -12,12 +12,11 @@ use operations::auth::{
     Auth, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
 };
 use protocol::{ErrorCode, Millis, UserId};
+use rookery_test_fakes::{FakeClock, FakeRandom};
 use store::{
     accounts::{AccountKind, AccountState, Accounts, SigningKey, UserRecord},
     memory::MemoryStore,
 };
-
-use crate::support::fakes::{FakeClock, FakeRandom};
 
 /// A key of these tests signs this long, in milliseconds: less than a token lives.
 const KEY_MS: Millis = 100_000;

@@ -11,6 +11,7 @@ use std::{
 use axum::response::IntoResponse;
 use http::StatusCode;
 use integrations::signature;
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::notifications::RoomNotifications;
 use tokio::time::timeout;
@@ -20,7 +21,6 @@ use crate::support::{
     PATIENCE,
     backends::TestBackend,
     eventually,
-    fakes::START,
     other_servers::{MOST_FAILURES, OtherServer, Received},
     rest::{RestServer, server},
 };

@@ -8,12 +8,12 @@ use operations::{
 };
 use protocol::CloseCode;
 use rookery_gateway::rest::routes::Permission;
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::backends::KeyScope;
 
 use crate::support::{
     backends::{only, sign},
-    fakes::START,
     rest::{PASSWORD, ROUTES, lenient, server, server_on, signed_in},
 };
 

@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
+use rookery_test_fakes::START;
 use serde_json::json;
 use store::{memory::MemoryStore, updates::Release};
 
-use crate::support::{
-    fakes::START,
-    rest::{lenient, server_on},
-};
+use crate::support::rest::{lenient, server_on};
 
 #[tokio::test]
 async fn the_features_of_0_3_0_work_during_the_next_update() {

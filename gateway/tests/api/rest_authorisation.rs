@@ -12,6 +12,7 @@ use std::time::Duration;
 use http::Method;
 use protocol::{FileId, InviteId, RoomId};
 use rookery_gateway::rest::routes::{Permission, Route};
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::{
     accounts::AccountState,
@@ -20,7 +21,6 @@ use store::{
 
 use crate::support::{
     Caller,
-    fakes::START,
     rest::{PASSWORD, PICTURE, ROUTES, RestServer, SignedInUser, TestRequest, TestResponse, server},
 };
 

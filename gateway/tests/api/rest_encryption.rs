@@ -15,13 +15,11 @@ use encryption::Draft;
 use http::header;
 use http_body_util::BodyExt;
 use protocol::{Kind, RoomId, Seq, UserId};
+use rookery_test_fakes::devices::{TestDevice, Transport};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use crate::support::{
-    devices::{TestDevice, Transport},
-    rest::{RestServer, SignedInUser, server},
-};
+use crate::support::rest::{RestServer, SignedInUser, server};
 
 fn transport(server: &RestServer, person: &SignedInUser) -> Transport {
     let (router, token) = (server.router.clone(), format!("Bearer {}", person.token));

@@ -8,13 +8,13 @@ use std::sync::{
 use axum::response::IntoResponse;
 use http::StatusCode;
 use protocol::RoomId;
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use tokio::time::{Duration, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::support::{
     PATIENCE,
-    fakes::START,
     other_servers::{MOST_FAILURES, OtherServer, Received},
     rest::{RestServer, SignedInUser, server},
 };

@@ -1,6 +1,7 @@
 //! Messages and reminders for later. Nothing is sent before a test starts the jobs, so most items are due at once.
 
 use protocol::RoomId;
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::{
     accounts::AccountState::{Active, Suspended},
@@ -10,7 +11,6 @@ use store::{
 use crate::support::{
     administrators::column,
     eventually_async,
-    fakes::START,
     rest::{RestServer, SignedInUser, TestResponse, server},
 };
 

@@ -1,8 +1,6 @@
 //! What the tests of this crate share.
 //!
-//! * [`fakes`]: a clock and a source of randomness, shared with the unit tests of `operations`;
 //! * [`backends`]: API keys, and the tokens that they sign;
-//! * [`devices`]: devices with keys; [`leaks`]: finds their secrets;
 //! * [`empty_index`]: for servers on which nobody searches;
 //! * [`other_servers`]: receivers and pages on loopback, and the clients that may reach them;
 //! * [`programs`]: bots and incoming webhooks;
@@ -17,11 +15,7 @@ use tokio::time::timeout;
 
 pub mod administrators;
 pub mod backends;
-pub mod devices;
 pub mod empty_index;
-#[path = "../../../crates/operations/src/fakes.rs"]
-pub mod fakes;
-pub mod leaks;
 pub mod other_servers;
 pub mod programs;
 mod requests;

@@ -14,13 +14,11 @@ use integrations::{
     RetryPolicy, previews::BlockedDomains,
 };
 use outbound::{GuardedClient, OutboundSettings};
+use rookery_test_fakes::{FakeClock, FakeRandom};
 use store::Store;
 use tokio::net::TcpListener;
 
-use super::{
-    PATIENCE, eventually,
-    fakes::{FakeClock, FakeRandom},
-};
+use super::{PATIENCE, eventually};
 
 /// Failures after which an outgoing webhook stops.
 pub const MOST_FAILURES: u32 = 6;

@@ -21,6 +21,7 @@ use rookery_gateway::{
     limits::Rate,
     rest::{Advice, Health, MessageSearch, RestParts, RestSettings, route_list, router, routes::Route},
 };
+use rookery_test_fakes::{FakeClock, FakeRandom};
 use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
 use serde_json::{Value, json};
 use store::{Store, memory::MemoryStore};
@@ -28,11 +29,7 @@ use tokio::sync::mpsc;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub use super::requests::*;
-use super::{
-    empty_index::EmptyIndex,
-    fakes::{FakeClock, FakeRandom},
-    other_servers::integrations,
-};
+use super::{empty_index::EmptyIndex, other_servers::integrations};
 
 pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(route_list);
 

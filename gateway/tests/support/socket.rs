@@ -16,6 +16,7 @@ use protocol::{
     entry::{Durability, HistoryAccess, Visibility},
 };
 use rookery_gateway::{ClientAddress, Frames, Gateway, GatewayParts, SocketSettings, limits::Rate};
+use rookery_test_fakes::{FakeClock, FakeRandom, START};
 use serde_json::{Value, json};
 use store::{Store, memory::MemoryStore};
 use tokio::{
@@ -29,11 +30,7 @@ use tokio_tungstenite::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    PATIENCE,
-    fakes::{FakeClock, FakeRandom, START},
-    rest::RestServer,
-};
+use super::{PATIENCE, rest::RestServer};
 
 /// A sign-in that has ended.
 pub const ENDED: DeviceId = DeviceId::from_u128(99);

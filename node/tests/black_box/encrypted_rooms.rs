@@ -1,8 +1,5 @@
 //! Encrypted rooms and their operator: what the server has of them, and that they outlast what operators do.
 
-#[path = "../../../crates/push/tests/notifications/browser.rs"]
-mod browser;
-
 use std::{
     fs,
     path::Path,
@@ -13,15 +10,14 @@ use http::Response;
 use protocol::{Body, Encoding, Kind, RoomId, WriterId};
 use rookery_test_cassandra::shared;
 use rookery_test_collector::Collector;
+use rookery_test_fakes::web_push;
+use rookery_test_support::https::HttpsServer;
 use serde_json::{Value, json};
 
-use crate::{
-    push::https::HttpsServer,
-    support::{
-        HIGH_LIMITS, PASSWORD, POLL, Server, connect,
-        keys::{Secrets, TestDevice, device},
-        until, within,
-    },
+use crate::support::{
+    HIGH_LIMITS, PASSWORD, POLL, Server, connect,
+    keys::{Secrets, TestDevice, device},
+    until, within,
 };
 
 const HIDDEN: &str = "qzhiddenword";
@@ -66,7 +62,7 @@ async fn neither_a_text_nor_a_key_is_in_the_database_index_log_traces_or_notific
     let (collector, pushed) = (Collector::start(), Arc::new(Mutex::new(Vec::<Value>::new())));
     let payloads = Arc::clone(&pushed);
     let service = HttpsServer::start(move |request| {
-        payloads.lock().unwrap().push(browser::decrypt(request.body()));
+        payloads.lock().unwrap().push(web_push::decrypt(request.body()));
         async { Response::default() }
     })
     .await;
@@ -79,7 +75,7 @@ async fn neither_a_text_nor_a_key_is_in_the_database_index_log_traces_or_notific
         ("LOG__LEVEL", "debug"),
     ]);
     let (mut ann, mut bob) = (person(&server, "ann").await, person(&server, "bob").await);
-    let keys = json!({ "p256dh": browser::PUBLIC, "auth": browser::SECRET });
+    let keys = json!({ "p256dh": web_push::PUBLIC, "auth": web_push::SECRET });
     bob.call("PUT", "/v1/me/push", json!({ "endpoint": service.url("/bob"), "keys": keys })).await.unwrap();
     bob.call("PUT", "/v1/me/notifications", json!({ "show_text": true })).await.unwrap();
     let room = ann.direct_room(bob.user).await;

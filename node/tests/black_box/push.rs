@@ -4,12 +4,10 @@ use std::sync::{Arc, Mutex};
 
 use client::rest::HttpMethod;
 use http::{HeaderMap, Response};
+use rookery_test_support::https::HttpsServer;
 use serde_json::{Value, json};
 
 use crate::support::{Server, until};
-
-#[path = "../../../crates/outbound/tests/support/mod.rs"]
-pub(crate) mod https;
 
 const PUSH: &str = "/v1/me/push";
 
@@ -21,7 +19,7 @@ async fn public_key(rest: &client::Rest) -> Value {
 async fn a_message_reaches_the_configured_push_service_also_after_a_restart() {
     let requests = Arc::new(Mutex::new(Vec::<(String, HeaderMap)>::new()));
     let log = Arc::clone(&requests);
-    let service = https::HttpsServer::start(move |request| {
+    let service = HttpsServer::start(move |request| {
         log.lock().unwrap().push((request.uri().path().to_owned(), request.headers().clone()));
         async { Response::default() }
     })

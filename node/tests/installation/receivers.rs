@@ -1,16 +1,12 @@
 //! The services that the server calls: a mail server, and one HTTPS server for webhooks, commands and push notifications.
 
-#[path = "../../../crates/outbound/tests/support/mod.rs"]
-mod https;
-
 use std::sync::{Arc, Mutex};
 
 use http::Response;
-use rookery_test_support::mail::MailSink;
+use rookery_test_support::{https::HttpsServer, mail::MailSink};
 use serde_json::Value;
 use tokio::sync::RwLock;
 
-use self::https::HttpsServer;
 use crate::support::until;
 
 /// The path of the backend's webhook.

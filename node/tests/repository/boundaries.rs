@@ -79,6 +79,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     ("rookery-test-cassandra", &[]),
     ("rookery-test-collector", &[]),
+    ("rookery-test-fakes", &["rookery-protocol", "rookery-actors", "rookery-encryption"]),
     ("rookery-test-opensearch", &[]),
     ("rookery-test-randomness", &[]),
     ("rookery-test-runner", &[]),

@@ -11,12 +11,12 @@ const MADE: &[&str] = &["target", "node_modules", "dist", "data"];
 /// Endings of files that speak of pages by their path from the root.
 const SPEAKING: &[&str] = &["rs", "ts", "toml", "yml", "yaml", "sh", "md"];
 
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
 /// Every file below a folder that somebody has written.
-fn written(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn written(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();

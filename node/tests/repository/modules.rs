@@ -1,11 +1,15 @@
 //! Modules of one parent import each other in one direction only, so that a crate can be read from one end to the other.
 //! A module and its parts count as one towards others; tests may import what they like.
+//!
+//! No crate includes a module of another crate by its path: the module would be compiled twice, past the rules for dependencies.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::Path,
+    path::{Path, PathBuf},
 };
+
+use crate::documentation::{root, written};
 
 /// The folders of the crates that are checked. The others still have import cycles.
 const CRATES: &[&str] = &[
@@ -28,6 +32,7 @@ const CRATES: &[&str] = &[
     "store",
     "tests/cassandra",
     "tests/collector",
+    "tests/fakes",
     "tests/opensearch",
     "tests/randomness",
     "tests/s3",
@@ -168,6 +173,37 @@ fn sources_of(folder: &str) -> Sources {
     let mut sources = Sources::new();
     read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder).join("src"), &[], &mut sources);
     without_tests(sources)
+}
+
+/// The folder of the crate that contains a file.
+fn crate_of(file: &Path) -> PathBuf {
+    let file = file.canonicalize().unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+    file.ancestors().find(|folder| folder.join("Cargo.toml").exists()).unwrap().to_owned()
+}
+
+/// The values of a source's `path` attributes that lead out of its crate.
+fn foreign_paths<'a>(file: &Path, text: &'a str) -> Vec<&'a str> {
+    let values = text.lines().filter_map(|line| line.trim_start().strip_prefix("#[path")?.split('"').nth(1));
+    values.filter(|path| crate_of(&file.with_file_name(path)) != crate_of(file)).collect()
+}
+
+#[test]
+fn no_crate_includes_a_module_of_another() {
+    let mut files = written(&root());
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "rs"));
+    assert!(files.len() > 100, "{files:?}");
+    for file in files {
+        let text = fs::read_to_string(&file).unwrap();
+        let advice = "move the module to tests/support or tests/fakes";
+        assert_eq!(foreign_paths(&file, &text), [] as [&str; 0], "in {}: {advice}", file.display());
+    }
+}
+
+#[test]
+fn a_module_of_another_crate_is_named() {
+    let (own, foreign) = ("../support/mod.rs", "../../../gateway/src/lib.rs");
+    let text = format!("#[path = {own:?}]\nmod own;\n#[path = {foreign:?}]\nmod foreign;");
+    assert_eq!(foreign_paths(&root().join("node/tests/repository/main.rs"), &text), [foreign]);
 }
 
 #[test]

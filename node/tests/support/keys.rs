@@ -1,16 +1,10 @@
 //! Devices with keys for encrypted rooms.
 
-#[path = "../../../gateway/tests/support/devices.rs"]
-mod devices;
-#[path = "../../../gateway/tests/support/leaks.rs"]
-mod leaks;
-
 use std::{sync::Arc, time::UNIX_EPOCH};
 
 use client::Rest;
-
-use self::devices::Transport;
-pub(crate) use self::{devices::TestDevice, leaks::Secrets};
+use rookery_test_fakes::devices::Transport;
+pub(crate) use rookery_test_fakes::{devices::TestDevice, leaks::Secrets};
 
 pub(crate) fn transport(person: Rest) -> Transport {
     Arc::new(move |request| {

@@ -4,8 +4,13 @@
 //! * [`relay`]: a TCP relay that holds, delays or cuts connections;
 //! * [`switch`]: a network between nodes that can be partitioned;
 //! * [`mail`]: an SMTP server that collects mails;
+//! * [`https`]: an HTTPS server with its own certificate authority;
 //! * [`BackgroundRuntime`]: runs servers for tests that block or have no runtime.
+//!
+//! Of Rookery's crates, it depends only on `protocol`, so that the unit tests of all others can use it. Support that needs more
+//! belongs in `rookery-test-fakes`.
 
+pub mod https;
 pub mod mail;
 mod random;
 pub mod relay;

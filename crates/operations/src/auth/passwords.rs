@@ -198,8 +198,9 @@ fn compare(argon2: &Argon2<'_>, password: &[u8], hash: &str) -> PasswordMatch {
 
 #[cfg(test)]
 mod tests {
+    use rookery_test_fakes::FakeRandom;
+
     use super::*;
-    use crate::fakes::FakeRandom;
 
     fn cheap(passes: u32, threads: usize, waiting: usize) -> Passwords {
         let settings = PasswordSettings { memory_kib: 8, passes, lanes: 1, threads, waiting };

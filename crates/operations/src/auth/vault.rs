@@ -77,8 +77,9 @@ impl Auth {
 
 #[cfg(test)]
 mod tests {
+    use rookery_test_fakes::FakeRandom;
+
     use super::*;
-    use crate::fakes::FakeRandom;
 
     #[test]
     fn a_secret_opens_only_for_its_user_and_with_its_key() {

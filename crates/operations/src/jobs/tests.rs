@@ -6,6 +6,7 @@ use std::{
 };
 
 use protocol::{ErrorCode, RoomId, UserId};
+use rookery_test_fakes::{FakeRandom, START};
 use store::{
     encryption::{CheckSubject, KeyCheck},
     kinds::{Kind, SLOTS},
@@ -15,7 +16,6 @@ use store::{
 use tokio::task::JoinHandle;
 
 use super::*;
-use crate::fakes::{FakeRandom, START};
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

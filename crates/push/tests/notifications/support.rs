@@ -23,6 +23,8 @@ use protocol::{
 };
 use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use rookery_push::{Notifier, NotifierSettings, VapidKey, WebPush};
+use rookery_test_fakes::web_push::{PUBLIC, SECRET, bytes, decrypt};
+use rookery_test_support::https::HttpsServer;
 use serde_json::{Value, json};
 use store::{
     Store,
@@ -32,12 +34,6 @@ use store::{
 };
 use telemetry::{TraceContext, Tracer};
 use tokio_util::sync::CancellationToken;
-
-use self::https::HttpsServer;
-use crate::browser::{PUBLIC, SECRET, bytes, decrypt};
-
-#[path = "../../../outbound/tests/support/mod.rs"]
-mod https;
 
 pub(crate) const NOW: Millis = 1_800_000_000_000;
 /// An address that the server may not reach.

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use actors::Clock;
 use operations::digest::Digests;
 use protocol::{Entry, RoomId, Seq, mentions::Mentions, threads::ThreadReply};
+use rookery_test_fakes::FakeClock;
 use serde_json::Value;
 use store::{
     emails::{Digest, DigestChoice},
@@ -15,10 +16,7 @@ use store::{
     reader::ReadAs,
 };
 
-use crate::support::{
-    fakes::FakeClock,
-    rest::{ORIGIN, RestServer, SignedInUser},
-};
+use crate::support::rest::{ORIGIN, RestServer, SignedInUser};
 
 const DAY: u64 = 24 * 60 * 60_000;
 

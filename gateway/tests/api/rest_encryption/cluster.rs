@@ -11,15 +11,13 @@ use actors::{
 };
 use bytes::Bytes;
 use protocol::{Millis, UserId, client::PresenceStatus};
+use rookery_test_fakes::leaks::Secrets;
 use serde_json::json;
 use store::memory::MemoryStore;
 use telemetry::TraceContext;
 
 use super::{ann_and_bob, sign_outs::CHECKED};
-use crate::support::{
-    leaks::Secrets,
-    rest::{RestServer, server_sharing},
-};
+use crate::support::rest::{RestServer, server_sharing};
 
 #[derive(Default)]
 struct Link {

@@ -5,15 +5,13 @@ use std::{collections::BTreeSet, sync::Arc};
 use actors::rooms::RoomCommand;
 use futures_util::future::join_all;
 use protocol::RoomId;
+use rookery_test_fakes::devices::TestDevice;
 use serde_json::{Value, json};
 use store::{documents::DocumentKey, encryption::commit_parent, kinds::Kind};
 use tokio::sync::mpsc;
 
 use super::{ann_and_bob, device, person};
-use crate::support::{
-    devices::TestDevice,
-    rest::{RestServer, server},
-};
+use crate::support::rest::{RestServer, server};
 
 pub(super) async fn stored(
     server: &RestServer,

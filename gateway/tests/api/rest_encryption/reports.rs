@@ -1,10 +1,11 @@
 //! Reports that prove what an encrypted message said.
 
 use protocol::{RoomId, Seq};
+use rookery_test_fakes::devices::TestDevice;
 use serde_json::{Value, json};
 
 use super::{ann_and_bob, device, files::upload, person, send};
-use crate::support::{devices::TestDevice, rest::server};
+use crate::support::rest::server;
 
 async fn keys_of(device: &mut TestDevice, room: RoomId, seq: Seq) -> Vec<Value> {
     let evidence = device.keys.evidence(room, seq).await.unwrap();

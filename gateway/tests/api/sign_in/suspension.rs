@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use actors::Clock;
 use operations::Policy;
+use rookery_test_fakes::START;
 use serde_json::json;
 use store::{
     accounts::AccountState::{Active, Suspended},
@@ -21,7 +22,6 @@ use crate::{
     support::{
         administrators::{column, invite_in},
         eventually_async,
-        fakes::START,
         rest::{RestServer, SignedInUser, TestResponse},
     },
 };

@@ -138,9 +138,9 @@ fn cipher(secret: &[u8]) -> Result<XChaCha20Poly1305, ShortSecret> {
 #[cfg(test)]
 mod tests {
     use data_encoding::HEXLOWER;
+    use rookery_test_fakes::FakeRandom;
 
     use super::*;
-    use crate::fakes::FakeRandom;
 
     fn seal(current: u8, previous: Option<u8>) -> Seal {
         Seal::new(&[current; 32], previous.map(|byte| [byte; 32]).as_ref().map(|secret| &secret[..])).unwrap()

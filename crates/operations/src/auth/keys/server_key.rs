@@ -55,10 +55,10 @@ pub(crate) async fn load(
 
 #[cfg(test)]
 mod tests {
+    use rookery_test_fakes::FakeRandom;
     use store::{Notifications, memory::MemoryStore};
 
     use super::*;
-    use crate::fakes::FakeRandom;
 
     fn seal(current: u8, previous: Option<u8>) -> Seal {
         Seal::new(&[current; 32], previous.map(|byte| [byte; 32]).as_ref().map(|secret| &secret[..])).unwrap()

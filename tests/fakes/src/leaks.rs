@@ -1,6 +1,5 @@
 //! Looks for what a server must not have. Devices give no key away, so each is picked from their storage by its public half or
-//! its id. The tests of the program include this file, too.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
+//! its id.
 
 use data_encoding::{BASE64, HEXLOWER};
 use encryption::api::{GroupState, OwnKeys};
@@ -11,7 +10,7 @@ use ring::{
     signature::{Ed25519KeyPair, KeyPair},
 };
 
-use super::devices::TestDevice;
+use crate::devices::TestDevice;
 
 /// Secrets with what they are.
 pub struct Secrets(Vec<(&'static str, Vec<u8>)>);

@@ -1,5 +1,5 @@
 //! An HTTPS server on loopback with a certificate authority of its own.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
+#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::{
     convert::Infallible,
@@ -21,8 +21,11 @@ use rustls::{ServerConfig, pki_types::PrivateKeyDer};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
+use crate::ANY_LOOPBACK_PORT;
+
 /// The server. It ends with the test's runtime.
 pub struct HttpsServer {
+    /// The address on which it listens.
     pub address: SocketAddr,
     /// The certificate authority that has issued the server's certificate, as a PEM file.
     pub ca_file: PathBuf,
@@ -55,7 +58,7 @@ impl HttpsServer {
             )
             .unwrap();
         let tls = TlsAcceptor::from(Arc::new(tls));
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind(ANY_LOOPBACK_PORT).await.unwrap();
         let address = listener.local_addr().unwrap();
         let connections = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&connections);

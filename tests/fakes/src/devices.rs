@@ -1,5 +1,4 @@
-//! Devices with keys, which reach a server in any way. The tests of the program include this file, too.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
+//! Devices with keys, which reach a server in any way.
 
 use std::{
     collections::BTreeMap,
@@ -14,6 +13,7 @@ use serde_json::{Value, json};
 /// Gives the status and the JSON of the answer.
 pub type Transport = Arc<dyn Fn(Request) -> Pin<Box<dyn Future<Output = (u16, Value)> + Send>> + Send + Sync>;
 
+/// A device's storage in memory, its transport, and a clock that stands still.
 #[derive(Clone)]
 pub struct TestHost {
     transport: Arc<Mutex<Transport>>,
@@ -46,9 +46,13 @@ impl Host for TestHost {
     }
 }
 
+/// One device of a user. Methods that return no `Result` panic if the server refuses a request.
 pub struct TestDevice {
+    /// The user who is signed in.
     pub user: UserId,
+    /// The id of the login session.
     pub device: DeviceId,
+    /// The client of the encryption library.
     pub keys: Box<Device<TestHost>>,
     /// Empty unless this device has made the keys.
     pub recovery_code: String,
@@ -56,12 +60,14 @@ pub struct TestDevice {
 }
 
 impl TestDevice {
+    /// A device without keys, whose clock always shows `now`.
     pub fn new(transport: Transport, user: UserId, device: DeviceId, now: Millis) -> Self {
         let host = TestHost { transport: Arc::new(Mutex::new(transport)), records: Arc::default(), now };
         let keys = Box::new(Device::new(host.clone(), user, device));
         Self { user, device, keys, recovery_code: String::new(), host }
     }
 
+    /// Creates the user's keys on this device.
     pub async fn with_new_keys(mut self) -> Self {
         let AccountStatus::Ready { recovery_code, .. } = self.keys.create_keys().await.unwrap() else {
             panic!("new keys are not ready")
@@ -102,6 +108,7 @@ impl TestDevice {
         answer.map(|text| serde_json::from_str(&text).unwrap()).map_err(|error| error.code().to_owned())
     }
 
+    /// The response to a GET request.
     pub async fn get(&self, path: &str) -> Value {
         self.call("GET", path, Value::Null).await.unwrap()
     }
@@ -117,6 +124,7 @@ impl TestDevice {
         room
     }
 
+    /// An encrypted private room with these members.
     pub async fn create_encrypted_room(&mut self, others: &[&Self]) -> RoomId {
         let room = self.create_room(others).await;
         let users: Vec<_> = others.iter().map(|other| other.user).collect();
@@ -124,15 +132,18 @@ impl TestDevice {
         room
     }
 
+    /// Opens the direct room with another user.
     pub async fn direct_room(&self, with: UserId) -> RoomId {
         let room = self.call("PUT", &format!("/v1/direct/{with}"), Value::Null).await.unwrap();
         room["id"].as_str().unwrap().parse().unwrap()
     }
 
+    /// Applies an action such as `invite` to a user. The error is the code of the refusal.
     pub async fn moderate(&self, room: RoomId, user: UserId, action: &str) -> Result<Value, String> {
         self.call("POST", &format!("/v1/rooms/{room}/members/{user}/{action}"), Value::Null).await
     }
 
+    /// Whether the room's MLS group waits for an MLS commit.
     pub async fn needs_commit(&self, room: RoomId) -> bool {
         self.get(&format!("/v1/rooms/{room}/group")).await["needs_commit"].as_bool().unwrap()
     }
@@ -144,11 +155,13 @@ impl TestDevice {
         json!(self.keys.seal(room, &draft, true).await.unwrap())
     }
 
+    /// Posts a message and returns its sequence number, or the code of the refusal.
     pub async fn post(&self, room: RoomId, body: Value) -> Result<u64, String> {
         let entry = json!({ "kind": "message", "body": body });
         Ok(self.call("POST", &format!("/v1/rooms/{room}/entries"), entry).await?["seq"].as_u64().unwrap())
     }
 
+    /// Encrypts and posts a text, and returns its sequence number.
     pub async fn say(&mut self, room: RoomId, text: &str) -> u64 {
         let body = self.seal(room, text).await;
         self.post(room, body).await.unwrap()

@@ -1,5 +1,4 @@
-//! Time and randomness that tests control: those of this crate, and those of the gateway, which include this file.
-#![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
+//! Time and randomness that tests control.
 
 use std::{
     sync::atomic::{AtomicI64, AtomicU64, Ordering},
@@ -20,6 +19,7 @@ pub struct FakeClock {
 }
 
 impl FakeClock {
+    /// Advances the wall clock and the uptime.
     pub fn advance(&self, millis: Millis) {
         self.uptime.fetch_add(millis, Ordering::SeqCst);
     }

@@ -1,4 +1,4 @@
-//! Decrypts notifications, as a browser does. The tests of the program include this file, too.
+//! Decrypts notifications, as a browser does.
 
 use data_encoding::BASE64URL_NOPAD;
 use p256::{PublicKey, SecretKey};
@@ -8,13 +8,16 @@ use ring::{
 };
 use serde_json::Value;
 
-/// The keys of the receiver in the example of RFC 8291.
+/// The private key of the receiver in the example of RFC 8291.
 const PRIVATE: &str = "q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94";
-pub(crate) const PUBLIC: &str =
+/// The receiver's public key: `p256dh` of a subscription.
+pub const PUBLIC: &str =
     "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
-pub(crate) const SECRET: &str = "BTBZMqHH6r4Tts7J_aSIgg";
+/// The receiver's authentication secret: `auth` of a subscription.
+pub const SECRET: &str = "BTBZMqHH6r4Tts7J_aSIgg";
 
-pub(crate) fn bytes(text: &str) -> Vec<u8> {
+/// Decodes a key from Base64url.
+pub fn bytes(text: &str) -> Vec<u8> {
     BASE64URL_NOPAD.decode(text.as_bytes()).unwrap()
 }
 
@@ -32,7 +35,8 @@ fn derive<const N: usize>(from: &Prk, info: &[&[u8]]) -> [u8; N] {
     key
 }
 
-pub(crate) fn decrypt(body: &[u8]) -> Value {
+/// The JSON payload of a notification. Panics unless it is encrypted for this receiver.
+pub fn decrypt(body: &[u8]) -> Value {
     let (salt, rest) = body.split_at(16);
     let (sender, record) = rest[5..].split_at(usize::from(rest[4]));
     let private = SecretKey::from_slice(&bytes(PRIVATE)).unwrap();
