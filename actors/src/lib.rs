@@ -75,5 +75,5 @@ pub use remote::{
 pub use rooms::Rooms;
 pub use session::{FrameEncoder, Notice, Outbox, Session};
 pub use start::Actors;
-use store::groups;
+use store::records::groups;
 pub use users::Users;

@@ -4,6 +4,7 @@
 use protocol::{DeviceId, Millis, RoomId, Seq, UserId, WriterId};
 use serde::{Deserialize, Serialize};
 
+pub use crate::records::bots::{bot_id, is_bot};
 use crate::{
     Store, StoreError,
     documents::{Record, Records},
@@ -12,19 +13,6 @@ use crate::{
 
 /// The id of a message that answers an entry or an event begins with this.
 pub const ANSWER_PREFIX: &str = "answer-";
-/// The first 48 bits of a bot's id.
-const MARK: u128 = 0xb07a_cc00_17ed;
-const RANDOM_BITS: u32 = 80;
-
-/// The id of a new bot.
-pub const fn bot_id(random: u128) -> UserId {
-    UserId::from_u128(MARK << RANDOM_BITS | random & ((1 << RANDOM_BITS) - 1))
-}
-
-/// Whether an account is a bot.
-pub const fn is_bot(user: UserId) -> bool {
-    user.as_u128() >> RANDOM_BITS == MARK
-}
 
 /// Who manages a bot. Its profile is an ordinary account, with a password that nobody knows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 //!
 //! **A file is removed when nothing shows it any more.** Whoever takes away a reason to keep files asks for a check
 //! ([`Files::put_file_checks`]), and each new file gets one for the day after its upload. The check looks into the log
-//! ([`is_shown`]), so that a superfluous one does no harm, and a repeated one neither.
+//! ([`is_shown`](crate::shown_files::is_shown)), so that a superfluous one does no harm, and a repeated one neither.
 //!
 //! **Equal bytes are kept once.** [`Files::share_content`] names the files that use them. Whoever wants to use the bytes of
 //! another file
@@ -19,11 +19,7 @@ use protocol::{FileId, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
 pub use crate::records::derived::FileUse;
-use crate::{
-    Listing, Store, StoreError, deleted,
-    enum_names::NamedEnum,
-    log::{Row, newest_bucket},
-};
+use crate::{Listing, StoreError, enum_names::NamedEnum};
 
 /// After this time, in milliseconds, an upload that is not finished is removed, and so is a file that no message shows.
 pub const UNUSED: Millis = 24 * 60 * 60 * 1000;
@@ -303,44 +299,6 @@ pub trait Files: Send + Sync {
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError>;
 }
 
-/// Whether anything shows a file: a message or edit of the user who has uploaded it, that can be read and was not deleted; or an
-/// account or room whose picture it is.
-///
-/// # Errors
-/// When the store fails.
-pub async fn is_shown(store: &dyn Store, file: &FileRecord) -> Result<bool, StoreError> {
-    if file.purpose == FilePurpose::UserAvatar {
-        let user = store.user(file.user).await?;
-        return Ok(user.is_some_and(|user| user.avatar == Some(file.file)));
-    }
-    let Some(room) = store.room(file.room).await?.filter(|room| !room.deleted) else { return Ok(false) };
-    if file.purpose == FilePurpose::RoomAvatar {
-        return Ok(room.avatar == Some(file.file));
-    }
-    // Read first: it says up to which entry the table is complete.
-    let Some((_, header)) = newest_bucket(store, file.room).await? else { return Ok(false) };
-    let mut entries = store.file_uses(file.room, file.file).await?;
-    let mut after = header.marks_upto;
-    while after < header.last_seq {
-        let rows = store.rows_after(file.room, after, header.last_seq, REPLAY_ROWS).await?;
-        let Some(last) = rows.last() else { break };
-        after = last.seq;
-        entries.extend(
-            rows.iter().flat_map(FileUse::of).filter(|used| used.file == file.file).map(|used| used.seq),
-        );
-    }
-    for seq in entries {
-        let rows = store.rows_after(file.room, seq - 1, seq, 1).await?;
-        let shows = rows.iter().any(|row| shows(row, file));
-        // It may name other entries, too.
-        if shows && !deleted::deleted_entries(store, file.room, &rows, header.last_seq).await?.contains(&seq)
-        {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
 /// Hashes as 64 hexadecimal digits.
 mod hexadecimal {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
@@ -358,11 +316,4 @@ mod hexadecimal {
         let bytes = bytes.map_err(D::Error::custom)?;
         bytes.try_into().map_err(|_| D::Error::custom("a hash has 32 bytes"))
     }
-}
-
-/// Rows per query for entries that the table may lack.
-const REPLAY_ROWS: usize = 256;
-
-fn shows(row: &Row, file: &FileRecord) -> bool {
-    row.from == file.user && FileUse::of(row).any(|used| used.file == file.file)
 }

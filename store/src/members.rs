@@ -15,7 +15,10 @@ pub use crate::records::{
     rooms::{MemberRecord, MemberState, RoomRecord},
     rows::DeletionRecord,
 };
-use crate::{Listing, Store, StoreError, records::derived::Opening, retention::RetentionPolicy};
+use crate::{
+    Listing, Store, StoreError,
+    records::{derived::Opening, rooms::RetentionPolicy},
+};
 
 /// An invitation link. Its secret is stored only as a hash.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

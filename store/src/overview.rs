@@ -8,11 +8,11 @@ use protocol::{
 
 use crate::{
     Store, StoreError,
-    groups::is_group,
     log::newest_bucket,
     members::{AccessRules, MemberRecord, MemberState, RoomRecord},
     openings::first_for_member,
     readable::Readable,
+    records::groups::is_group,
 };
 
 /// Memberships of a conversation that are read, those of former members included.

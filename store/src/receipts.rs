@@ -9,9 +9,9 @@ use crate::{
     backends::BackendId,
     bots::is_bot,
     documents::{Record, Records},
-    groups::is_group,
     kinds::{Kind, SLOTS},
     members::{MemberRecord, MemberState},
+    records::groups::is_group,
 };
 
 /// The preference with which clients show and change a [`ReceiptConsent`].

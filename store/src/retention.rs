@@ -21,21 +21,13 @@
 
 use protocol::{FileId, Millis, RoomId, Seq};
 
+pub use crate::records::rooms::RetentionPolicy;
 use crate::{
     Store, StoreError,
     log::{BUCKET_ROWS, BucketHeader, RetentionState, newest_bucket},
 };
 
 const DAY_MS: Millis = 24 * 60 * 60 * 1000;
-
-/// How much of a room's log to keep. Entries beyond either limit are removed; without limits, everything is kept.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct RetentionPolicy {
-    /// Removes entries older than this. The age of a bucket is that of its newest entry.
-    pub max_age_days: Option<u32>,
-    /// Keeps at least this many of the newest entries, and less than one bucket more.
-    pub max_entries: Option<u64>,
-}
 
 impl RetentionPolicy {
     /// Whether it keeps everything.

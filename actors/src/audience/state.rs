@@ -200,7 +200,7 @@ impl AudienceState {
     /// Removes what this user has written from memory and from what is not flushed yet.
     pub(crate) fn erase_user(&mut self, user: UserId) {
         self.replay.erase(user);
-        if store::groups::is_group(self.frames.room) {
+        if store::records::groups::is_group(self.frames.room) {
             // Its names in the log change, too.
             self.replay = ReplayBuffer::new();
         }

@@ -169,7 +169,7 @@ impl RoomState {
         let head = if durable { recovery.log_head } else { 0 };
         Self {
             id,
-            is_group: store::groups::is_group(id),
+            is_group: store::records::groups::is_group(id),
             incarnation_offset: recovery.incarnation_offset,
             epoch: recovery.epoch,
             record,

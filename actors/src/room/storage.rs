@@ -12,9 +12,9 @@ use store::{
     Store, StoreError,
     erasure::{self, EraseError},
     group_names,
-    groups::is_group,
     log::AppendPermit,
     owner::{AppendBatch, AppendResult},
+    records::groups::is_group,
     retention::{self, RunTime},
 };
 use telemetry::TraceContext;

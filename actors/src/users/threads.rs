@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use dashmap::{DashMap, DashSet};
 use futures_util::{StreamExt, future::join, stream};
 use protocol::{Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
-use store::{StoreError, threads::followers_who_may_read};
+use store::{StoreError, thread_readers::followers_who_may_read};
 use tokio::time::interval;
 
 use super::Users;

@@ -142,7 +142,7 @@ pub(crate) async fn transcript(user: &Rest) -> String {
     let mut rooms = Vec::new();
     for room in get(user, "/v1/me/rooms").await["items"].as_array().unwrap() {
         let id: RoomId = room["id"].as_str().unwrap().parse().unwrap();
-        let name = if store::groups::is_group(id) { &json!("(group)") } else { &room["name"] };
+        let name = if store::records::groups::is_group(id) { &json!("(group)") } else { &room["name"] };
         let (archived, unread) = (room["archived"] == true, &room["unread"]);
         let head =
             format!("{name} {} {} archived={archived} unread={unread}\n", room["visibility"], room["topic"]);

@@ -24,7 +24,7 @@ impl State {
                     || (kept.applied_seq == record.applied_seq && !kept.deleted)
             })
         {
-            let history = crate::groups::history_of(room, record.history);
+            let history = crate::records::groups::history_of(room, record.history);
             self.rooms.insert(room, RoomRecord { history, ..record.clone() });
         }
         for member in &derived.members {

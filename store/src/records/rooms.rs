@@ -8,7 +8,17 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::{StoreError, bots::is_bot, groups};
+use super::{bots::is_bot, groups};
+use crate::StoreError;
+
+/// How much of a room's log to keep. Entries beyond either limit are removed; without limits, everything is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RetentionPolicy {
+    /// Removes entries older than this. The age of a bucket is that of its newest entry.
+    pub max_age_days: Option<u32>,
+    /// Keeps at least this many of the newest entries, and less than one bucket more.
+    pub max_entries: Option<u64>,
+}
 
 /// A room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -172,7 +172,7 @@ impl Decode for RoomRecord {
             room,
             visibility: NamedEnum::from_name(&row.visibility)?,
             durability: NamedEnum::from_name(&row.durability)?,
-            history: crate::groups::history_of(room, NamedEnum::from_name(&row.history)?),
+            history: crate::records::groups::history_of(room, NamedEnum::from_name(&row.history)?),
             name: row.name,
             topic: row.topic,
             slow_mode_s: small(row.slow_mode_s & !ARCHIVED_BIT)?,

@@ -261,7 +261,7 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         room,
         visibility: row.named(1)?,
         durability: row.named(2)?,
-        history: crate::groups::history_of(room, row.named(3)?),
+        history: crate::records::groups::history_of(room, row.named(3)?),
         name: row.value(4)?,
         topic: row.value(5)?,
         slow_mode_s: row.value(6)?,

@@ -8,11 +8,12 @@ use rookery_store::{
     erasure::run_deleted,
     files::{
         Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
-        PictureInfo, SharedContent, is_shown,
+        PictureInfo, SharedContent,
     },
     log::{BUCKET_ROWS, Row},
     members::{DerivedUpdates, RoomRecord},
     retention::{self, RetentionPolicy},
+    shown_files::is_shown,
 };
 use rookery_test_support::Random;
 use serde_json::json;

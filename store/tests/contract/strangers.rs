@@ -9,8 +9,8 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    groups::group_room,
     members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
+    records::groups::group_room,
     strangers::{
         MAX_REQUESTS, NOTIFICATION_BURST, NOTIFICATION_INTERVAL, Request, RequestOutcome, StrangerLimits,
         know_each_other,

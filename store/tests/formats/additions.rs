@@ -10,7 +10,7 @@ use rookery_store::{
     emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
     files::{
         Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
-        FileUse, PictureInfo, SharedContent, is_shown,
+        FileUse, PictureInfo, SharedContent,
     },
     log::{CasOutcome, MessageCounts, Row},
     members::{DerivedUpdates, Mention, RoomRecord},
@@ -22,6 +22,7 @@ use rookery_store::{
     owner::{AppendBatch, AppendResult},
     people::{Report, SERVER_REPORTS, StatusText},
     pins,
+    shown_files::is_shown,
     threads::{FollowedThread, Participants, ThreadEntry},
 };
 

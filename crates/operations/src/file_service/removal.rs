@@ -13,8 +13,9 @@ use std::{
 use protocol::{FileId, Millis, RoomId, UserId};
 use store::{
     evidence::is_evidence,
-    files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED, is_shown},
+    files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED},
     paging::Pager,
+    shown_files::is_shown,
 };
 use tokio_util::sync::CancellationToken;
 

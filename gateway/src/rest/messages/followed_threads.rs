@@ -17,7 +17,8 @@ use store::{
     paging::MAX_EXAMINED,
     readable::Readable,
     reader::ReadAs,
-    threads::{self, FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    thread_readers::without_deleted,
+    threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
     timeline::thread_replies,
     unread::erased,
 };
@@ -261,7 +262,7 @@ async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<S
     let marks: HashMap<Seq, Seq> = threads.iter().map(|thread| (thread.root, thread.read)).collect();
     let mut replies = replies_in(store, &threads).await?;
     replies.retain(|reply| readable.contains(reply.seq));
-    let replies = threads::without_deleted(store, room, replies).await?;
+    let replies = without_deleted(store, room, replies).await?;
     let is_new = |reply: &&ThreadEntry| marks.get(&reply.root).is_some_and(|read| reply.seq > *read);
     let first_new = replies.iter().filter(is_new).map(|reply| reply.seq).min();
     let mut never_unread = match first_new {

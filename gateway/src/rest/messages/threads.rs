@@ -9,7 +9,8 @@ use store::{
     bots::Scope,
     readable::Readable,
     reader::ReadAs,
-    threads::{self, FollowedThread, ThreadEntry},
+    thread_readers::without_deleted,
+    threads::{FollowedThread, ThreadEntry},
     timeline::thread_replies,
 };
 use utoipa::{IntoParams, ToSchema};
@@ -110,7 +111,7 @@ async fn in_range(
         return Ok(Answer(All { items: Vec::new() }));
     };
     let replies = thread_replies(&*rest.store, room, from, to).await?;
-    Ok(Answer(All { items: sizes(&threads::without_deleted(&*rest.store, room, replies).await?) }))
+    Ok(Answer(All { items: sizes(&without_deleted(&*rest.store, room, replies).await?) }))
 }
 
 fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
@@ -142,7 +143,7 @@ async fn show(
     let next = wanted.last().copied().filter(|_| has_more);
     let entries = rest.messages(caller.user, room, &wanted).await?;
     let FollowedThread { following, read, .. } = rest.store.thread_of(caller.user, room, seq).await?;
-    let replies = threads::without_deleted(&*rest.store, room, all).await?.len() as u64;
+    let replies = without_deleted(&*rest.store, room, all).await?.len() as u64;
     Ok(Answer(Thread { root, entries, replies, following: following.unwrap_or(false), read_seq: read, next }))
 }
 

@@ -16,13 +16,13 @@ use protocol::{
 };
 use store::{
     backends::BackendId,
-    groups::is_group,
     log::newest_bucket,
     members::{MemberRecord, MemberState},
     openings::first_for_member,
     pins,
     readable::Readable,
     reader::{RoomMembers, room_members},
+    records::groups::is_group,
     timeline,
 };
 
