@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use dashmap::DashMap;
 use store::{
     Store, StoreError,
-    backends::{Backend, BackendId},
-    documents::Records,
+    rules::programs::backends::{Backend, BackendId},
+    traits::documents::Records,
 };
 use tokio::time::Instant;
 

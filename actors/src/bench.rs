@@ -8,9 +8,11 @@ use protocol::{
     entry::{Durability, HistoryAccess, Role, Visibility},
 };
 use store::{
-    log::MessageCounts,
-    members::{MemberRecord, MemberState, RoomRecord},
-    reader::RoomMembers,
+    rules::reading::reader::RoomMembers,
+    traits::{
+        log::MessageCounts,
+        members::{MemberRecord, MemberState, RoomRecord},
+    },
 };
 use telemetry::TraceContext;
 

@@ -4,9 +4,11 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{UserId, entry::Visibility};
 use store::{
     Store, StoreError,
-    bots::{is_bot, owner_of},
-    members::MemberState,
-    reader::RoomMembers,
+    rules::{
+        programs::bots::{is_bot, owner_of},
+        reading::reader::RoomMembers,
+    },
+    traits::members::MemberState,
 };
 
 use crate::messages::{BotOwners, RoomCommand};
@@ -78,10 +80,12 @@ mod tests {
     use protocol::entry::Durability;
     use store::{
         Accounts, RoomLog,
-        bots::{Bot, bot_id},
-        documents::Records,
-        members::{DerivedUpdates, MemberRecord, RoomRecord},
-        memory::MemoryStore,
+        drivers::memory::MemoryStore,
+        rules::programs::bots::{Bot, bot_id},
+        traits::{
+            documents::Records,
+            members::{DerivedUpdates, MemberRecord, RoomRecord},
+        },
     };
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use store::owner::AppendResult;
+use store::rules::owner::AppendResult;
 use telemetry::metrics::{Counter, Histogram};
 
 /// What the rooms and audiences of this node have done.

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use protocol::Millis;
-use store::{Store, retention::RetentionPolicy};
+use store::{Store, rules::removal::retention::RetentionPolicy};
 use telemetry::Tracer;
 
 use crate::{peers::Peers, session::FrameEncoder};

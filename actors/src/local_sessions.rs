@@ -7,7 +7,7 @@ use std::sync::{
 
 use dashmap::{DashMap, mapref::entry::Entry::Occupied};
 use protocol::{CloseCode, DeviceId, Millis, SessionId, UserId, client::PresenceStatus, limits};
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 use tokio::sync::oneshot;
 
 use crate::session::{Notice, Refusal, Session};

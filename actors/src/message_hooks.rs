@@ -7,7 +7,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use protocol::{Body, Kind, RoomId};
 use serde::Deserialize;
-use store::{
+use store::rules::programs::{
     backends::{Backend, BackendId},
     integrations::RecordId,
 };

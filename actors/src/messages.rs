@@ -14,7 +14,7 @@ use protocol::{
     threads::ThreadReply,
 };
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     log::{LogCounts, MessageCounts},
     members::{InviteRecord, RoomRecord},
 };

@@ -31,11 +31,17 @@ use protocol::{RoomId, Seq, UserId, WriterId, entry::Durability};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef};
 use store::{
     StoreError,
-    erasure::{EraseError, Erased},
-    log::{AppendPermit, WriterMark},
-    members::MemberState,
-    owner::{AppendResult, HandOver, Ownership},
-    retention::RemovedEntries,
+    rules::{
+        owner::{AppendResult, HandOver, Ownership},
+        removal::{
+            erasure::{EraseError, Erased},
+            retention::RemovedEntries,
+        },
+    },
+    traits::{
+        log::{AppendPermit, WriterMark},
+        members::MemberState,
+    },
 };
 use telemetry::TraceContext;
 use tokio::{
@@ -252,8 +258,8 @@ pub(crate) struct RoomActorState {
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
     typists: Typists,
-    bucket_indexer: store::log_index::BucketIndexer,
-    bucket_watch: store::timeline::BucketWatch,
+    bucket_indexer: store::traits::log_index::BucketIndexer,
+    bucket_watch: store::rules::reading::timeline::BucketWatch,
     /// Set while the room is being handed over.
     handover: Option<Handover>,
     /// Another node owns the room. Set while the append that was under way has no outcome yet.
@@ -292,8 +298,8 @@ impl Actor for RoomActor {
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
             typists: Typists::default(),
-            bucket_indexer: store::log_index::BucketIndexer::default(),
-            bucket_watch: store::timeline::BucketWatch::default(),
+            bucket_indexer: store::traits::log_index::BucketIndexer::default(),
+            bucket_watch: store::rules::reading::timeline::BucketWatch::default(),
             handover: None,
             is_replaced: false,
             confirmations: Confirmations::default(),

@@ -1,7 +1,7 @@
 //! The counts of a room, from which the unread counts of all its members follow, and how its owner reports them.
 
 use protocol::{Entry, Seq, UserId};
-use store::log::MessageCounts;
+use store::traits::log::MessageCounts;
 
 /// Most mentions of one room in a second that are passed on.
 pub(crate) const MAX_MENTIONED: usize = 1_000;

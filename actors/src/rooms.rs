@@ -24,10 +24,14 @@ use protocol::{
 };
 use ractor::MessagingErr;
 use store::{
-    erasure::Erased,
-    history,
-    members::RoomRecord,
-    reader::{self, ReadAs, ReadError},
+    rules::{
+        reading::{
+            history,
+            reader::{self, ReadAs, ReadError},
+        },
+        removal::erasure::Erased,
+    },
+    traits::members::RoomRecord,
 };
 use telemetry::TraceContext;
 use tokio::{

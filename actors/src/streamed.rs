@@ -11,7 +11,7 @@ use protocol::{
     streamed::{EndReason, StreamedMessage},
 };
 use serde::{Deserialize, Serialize};
-use store::streamed::UnfinishedMessage;
+use store::rules::programs::streamed::UnfinishedMessage;
 use telemetry::TraceContext;
 
 use crate::messages::{NewEntry, Responder};

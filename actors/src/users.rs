@@ -21,7 +21,7 @@ use std::sync::Arc;
 use protocol::{
     CloseCode, ErrorCode, Millis, RoomId, Seq, SessionId, UserId, client::PresenceStatus, limits,
 };
-use store::{marks::ReadMark, members::MemberState};
+use store::traits::{marks::ReadMark, members::MemberState};
 use tokio::{sync::oneshot, time::Instant};
 
 pub use self::socket_reports::{NoSocketReport, SocketReporter};

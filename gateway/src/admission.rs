@@ -8,7 +8,7 @@ use std::{
 };
 
 use protocol::UserId;
-use store::backends::is_system_user;
+use store::rules::programs::backends::is_system_user;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, sleep_until, timeout},

@@ -90,7 +90,7 @@ pub fn router(parts: RestParts) -> Router {
             parts.settings.read_wait,
             Arc::clone(&parts.read_counters),
         ),
-        stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
+        stranger_limits: store::rules::people::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         web_client: WebClient::new(parts.web_assets),
         parts,
         pins: tokio::sync::RwLock::default(),

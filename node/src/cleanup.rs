@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actors::Clock;
 use protocol::Millis;
-use store::{Store, StoreError, sqlite::update_copies};
+use store::{Store, StoreError, drivers::sqlite::update_copies};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use crate::context::NodeContext;

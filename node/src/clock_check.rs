@@ -15,7 +15,7 @@ use std::{
 use actors::{Clock, Now};
 use anyhow::{Result, bail};
 use protocol::Millis;
-use store::{Store, notifications::CLOCK_NOTE};
+use store::{Store, traits::notifications::CLOCK_NOTE};
 use time::OffsetDateTime;
 use tokio::{sync::Mutex, time::sleep};
 

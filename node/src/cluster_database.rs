@@ -8,7 +8,7 @@ use cluster::Cluster;
 use protocol::RoomId;
 use store::{
     Store,
-    scylla::{ScyllaStats, ScyllaStore},
+    drivers::scylla::{ScyllaStats, ScyllaStore},
 };
 use tokio::{
     task::JoinSet,

@@ -12,7 +12,7 @@ use cluster::{
 use credentials::SharedSecret;
 use store::{
     StoreError,
-    scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},
+    drivers::scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 

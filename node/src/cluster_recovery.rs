@@ -13,8 +13,10 @@ use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use store::{
     StoreError,
-    documents::{Lifetime, Record, Records},
-    kinds::Kind,
+    traits::{
+        documents::{Lifetime, Record, Records},
+        kinds::Kind,
+    },
 };
 use tokio::time::sleep;
 

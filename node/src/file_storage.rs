@@ -9,7 +9,7 @@ use operations::{
     auth::{Auth, ServerKeyError},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
 };
-use store::notifications::FILES_KEY;
+use store::traits::notifications::FILES_KEY;
 use tokio::time::sleep;
 
 use crate::{

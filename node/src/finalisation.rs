@@ -1,4 +1,4 @@
-//! Finalises an update once no server of an earlier release can be running. [`store::updates`] says what that allows.
+//! Finalises an update once no server of an earlier release can be running. [`store::traits::updates`] says what that allows.
 //!
 //! Those servers check the schema version only when they start, and don't register in the database. So each new server records the old
 //! ones that gossip shows it, by the [`rules`]. The record outlasts restarts, and the short memory of gossip.
@@ -19,7 +19,7 @@ use operations::{
     audit::Action,
     server::health::{UpdateState, UpdateStatus},
 };
-use store::scylla::{LEASE_DURATION, PendingUpdate, UpdateDecision, UpdateOutcome};
+use store::drivers::scylla::{LEASE_DURATION, PendingUpdate, UpdateDecision, UpdateOutcome};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{context::NodeContext, stores::OpenStore};

@@ -11,7 +11,7 @@ use operations::{
     server::health::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
 };
 use protocol::Millis;
-use store::folder;
+use store::drivers::folder;
 use telemetry::LoggedProblem;
 
 use crate::{cluster_view::own_load, config::StoreKind, mail, metrics::Metrics};

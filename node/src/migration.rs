@@ -6,8 +6,9 @@ use actors::{Clock, SecureRandom};
 use anyhow::{Result, bail};
 use clap::Args;
 use store::{
-    StoreError, restores,
-    scylla::{self, MigrationOptions, MigrationReport, ScyllaOptions, ScyllaStore},
+    StoreError,
+    drivers::scylla::{self, MigrationOptions, MigrationReport, ScyllaOptions, ScyllaStore},
+    rules::recovery::restores,
 };
 
 use crate::{

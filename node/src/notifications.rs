@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use operations::auth::{Auth, ServerKeyError};
 use outbound::{GuardedClient, OutboundSettings};
 use push::{Notifier, NotifierSettings, VapidKey, WebPush};
-use store::notifications::PUSH_KEY;
+use store::traits::notifications::PUSH_KEY;
 
 use crate::{config::Config, context::NodeContext, settings};
 

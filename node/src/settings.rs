@@ -18,9 +18,11 @@ use operations::{
     auth::{AuthSettings, Seal},
 };
 use store::{
-    retention::RetentionPolicy,
-    scylla::{Credentials, ScyllaOptions, TlsOptions},
-    sqlite::{SqliteOptions, Synchronous},
+    drivers::{
+        scylla::{Credentials, ScyllaOptions, TlsOptions},
+        sqlite::{SqliteOptions, Synchronous},
+    },
+    rules::removal::retention::RetentionPolicy,
 };
 use telemetry::{Collector, Protocol, SamplingConfig, names};
 

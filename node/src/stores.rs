@@ -3,7 +3,10 @@
 use std::{os::unix::net::UnixStream, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
-use store::{Store, StoreError, folder::FolderLock, scylla::ScyllaStore, sqlite::SqliteStore};
+use store::{
+    Store, StoreError,
+    drivers::{folder::FolderLock, scylla::ScyllaStore, sqlite::SqliteStore},
+};
 use tokio::time::sleep;
 
 use crate::{

@@ -15,10 +15,9 @@ use criterion::{
 use protocol::{Body, Kind, RoomId, UserId, WriterId};
 use rookery_store::{
     RoomLog,
-    log::Row,
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership, claim},
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
+    rules::owner::{AppendBatch, AppendResult, Ownership, claim},
+    traits::{log::Row, members::DerivedUpdates},
 };
 use tokio::{runtime::Runtime, task::JoinSet};
 

@@ -23,10 +23,12 @@ use std::{
 use protocol::{Body, Kind, RoomId, UserId, WriterId};
 use rookery_store::{
     RoomLog,
-    log::{AppendPermit, MAX_APPEND_ROWS, Row},
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership, claim},
-    scylla::{Replication, ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{Replication, ScyllaOptions, ScyllaStore, migrate},
+    rules::owner::{AppendBatch, AppendResult, Ownership, claim},
+    traits::{
+        log::{AppendPermit, MAX_APPEND_ROWS, Row},
+        members::DerivedUpdates,
+    },
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 use rookery_test_support::Random;

@@ -9,9 +9,9 @@ use std::{net::SocketAddr, sync::Arc};
 use bytes::{BufMut, BytesMut};
 use rookery_store::{
     Marks, RoomLog,
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership},
-    scylla::{ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{ScyllaOptions, ScyllaStore, migrate},
+    rules::owner::{AppendBatch, AppendResult, Ownership},
+    traits::members::DerivedUpdates,
 };
 use scylla::errors::DbError;
 use scylla_proxy::{

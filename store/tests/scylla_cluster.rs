@@ -4,7 +4,7 @@
 use std::{sync::Mutex, time::Duration};
 
 use crate::support::talk::{Talker, Told, assert_log, for_a_while};
-use rookery_store::scylla::{Replication, ScyllaOptions, ScyllaStore, migrate};
+use rookery_store::drivers::scylla::{Replication, ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 
 /// Longer than all timeouts involved, so that the owner notices the outage.

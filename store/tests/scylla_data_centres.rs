@@ -9,7 +9,7 @@ use crate::support::keyspaces::session;
 use crate::support::talk::{Talker, Told, assert_log, for_a_while};
 use rookery_store::{
     StoreError,
-    scylla::{Replication, Risk, ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{Replication, Risk, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 use scylla::client::session::Session;

@@ -7,7 +7,7 @@ use protocol::{
     Encoding, Entry, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, SessionId, UserId,
     server::{Ack, Entries},
 };
-use store::readable::oldest_revealed;
+use store::rules::reading::readable::oldest_revealed;
 use telemetry::Span;
 
 use crate::{

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use protocol::{Encoding, Entry, Kind, Seq, UserId, entry::Mask};
-use store::readable::oldest_revealed;
+use store::rules::reading::readable::oldest_revealed;
 
 use super::batch::{EncodedFrame, FrameBuilder};
 use crate::recent::{RecentEntries, amended_by};

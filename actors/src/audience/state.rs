@@ -3,7 +3,7 @@
 //! Contiguity is kept here, since nothing behind this point looks at the stream of a session. A member gets a batch
 //! only if it continues where that member is. Otherwise, or when its outbox is full, the member is *behind*: its
 //! session reads the log and rejoins. So does a member that may have to get an entry
-//! [restricted](store::readable::restricted): frames are the same for all.
+//! [restricted](store::rules::reading::readable::restricted): frames are the same for all.
 
 mod joining;
 mod streamed;

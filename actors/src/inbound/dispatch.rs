@@ -4,7 +4,7 @@ use protocol::{
     CloseCode,
     server::{ReadReceipt, ThreadHead},
 };
-use store::{backends::BackendId, marks::ReadMark};
+use store::{rules::programs::backends::BackendId, traits::marks::ReadMark};
 use telemetry::TraceContext;
 
 use super::Inbound;

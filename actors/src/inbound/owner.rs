@@ -121,7 +121,7 @@ impl Inbound {
                 self.resume_stream(room, listener);
             }
         }
-        let from = store::owner::HandOver {
+        let from = store::rules::owner::HandOver {
             room,
             bucket: handed.bucket,
             epoch: handed.epoch,

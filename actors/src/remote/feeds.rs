@@ -8,7 +8,7 @@ use std::{
 
 use dashmap::DashMap;
 use protocol::RoomId;
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 use tokio::{sync::watch, time::Instant};
 
 use super::{

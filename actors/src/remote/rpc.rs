@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use dashmap::DashMap;
 use protocol::{ErrorCode, Millis, Seq, UserId, client::HistoryFrom, server::Page};
 use serde::{Deserialize, Serialize};
-use store::{erasure::Erased, members::RoomRecord};
+use store::{rules::removal::erasure::Erased, traits::members::RoomRecord};
 use telemetry::TraceContext;
 use tokio::sync::oneshot;
 

@@ -10,7 +10,7 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 
 use crate::{
     peers::PeerId,

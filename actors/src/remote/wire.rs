@@ -14,7 +14,7 @@ use protocol::{
     server::{Ack, Gap, Opened, Reset},
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use store::members::MemberState;
+use store::traits::members::MemberState;
 
 use crate::{peers::PeerId, session::Refusal};
 
@@ -188,7 +188,7 @@ pub(crate) enum WireCounts {
     Pending,
     Deleted,
     Ephemeral,
-    /// A [`store::log::LogCounts`]. Totals are the messages, and those of them that mention everybody.
+    /// A [`store::traits::log::LogCounts`]. Totals are the messages, and those of them that mention everybody.
     Durable {
         head: Seq,
         total: (u64, u64),

@@ -9,7 +9,7 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use protocol::{ErrorCode, Seq};
 use ractor::ActorRef;
-use store::{StoreError, owner};
+use store::{StoreError, rules::owner};
 use tokio::time::{Instant, timeout};
 
 use super::{

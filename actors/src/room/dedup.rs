@@ -10,7 +10,7 @@ use std::{
 };
 
 use protocol::{Kind, Millis, Seq, UserId, WriterId};
-use store::log::{Row, WriterMark};
+use store::traits::log::{Row, WriterMark};
 
 use super::originals::Originals;
 use crate::messages::NewEntry;

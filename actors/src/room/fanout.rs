@@ -6,12 +6,14 @@ use bytes::Bytes;
 use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, unread::marks_read};
 use ractor::ActorRef;
 use store::{
-    backends::BackendId,
-    erasure::Erased,
-    log_index::BucketIndexer,
-    members::{DerivedUpdates, MemberState},
-    owner::Ownership,
-    timeline::BucketWatch,
+    rules::{
+        owner::Ownership, programs::backends::BackendId, reading::timeline::BucketWatch,
+        removal::erasure::Erased,
+    },
+    traits::{
+        log_index::BucketIndexer,
+        members::{DerivedUpdates, MemberState},
+    },
 };
 use tokio::time::Instant;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use protocol::{ErrorCode, RoomId};
 use ractor::ActorRef;
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 
 use super::{RoomActor, RoomActorState, RoomContext, RoomMessage, ownership::room_moves};
 use crate::{

@@ -6,10 +6,11 @@ use protocol::{Body, RoomId, current::REPLACED};
 use serde_json::Value;
 use store::{
     Store, StoreError,
-    backends::{Backend, BackendId},
-    documents::Records,
-    integrations::RecordId,
-    log::Row,
+    rules::programs::{
+        backends::{Backend, BackendId},
+        integrations::RecordId,
+    },
+    traits::{documents::Records, log::Row},
 };
 
 use crate::{message_hooks::fingerprint, messages::NewEntry};

@@ -5,11 +5,16 @@ use std::{sync::Arc, time::Duration};
 use protocol::{ErrorCode, RoomId, Seq};
 use ractor::ActorRef;
 use store::{
-    Store, StoreError, deleted,
-    members::DerivedUpdates,
-    owner::{self, ClaimError, HandOver, Ownership, RecoveredRoom},
-    reader::{self, RoomMembers},
-    retention,
+    Store, StoreError,
+    rules::{
+        owner::{self, ClaimError, HandOver, Ownership, RecoveredRoom},
+        reading::{
+            deleted,
+            reader::{self, RoomMembers},
+        },
+        removal::retention,
+    },
+    traits::members::DerivedUpdates,
 };
 use tokio::sync::OwnedSemaphorePermit;
 

@@ -8,9 +8,11 @@ use protocol::{
     server::Ack,
 };
 use store::{
-    log::{BUCKET_ROWS, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row},
-    members::{DerivedUpdates, MemberRecord, RoomRecord},
-    openings::Opening,
+    rules::reading::openings::Opening,
+    traits::{
+        log::{BUCKET_ROWS, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row},
+        members::{DerivedUpdates, MemberRecord, RoomRecord},
+    },
 };
 use telemetry::Span;
 

@@ -5,9 +5,8 @@ use protocol::{
     entry::{HistoryAccess, Role, Visibility},
 };
 use store::{
-    backends::is_system_user,
-    bots::is_bot,
-    members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
+    rules::programs::{backends::is_system_user, bots::is_bot},
+    traits::members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
 };
 
 use crate::{

@@ -1,6 +1,6 @@
 //! What a trace shows of a room: how long a send waited there, and the append that it shared with others.
 
-use store::owner::AppendResult;
+use store::rules::owner::AppendResult;
 use telemetry::{Span, SpanKind, TraceContext, names};
 
 use super::RoomActor;

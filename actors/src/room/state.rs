@@ -33,10 +33,14 @@ use protocol::{
     server::{Gap, Opened, Page, Reset},
 };
 use store::{
-    log::{DURABLE_INCARNATION, MessageCounts, Row, WriterMark},
-    members::{MemberRecord, RoomRecord},
-    openings::{self, Opening},
-    reader::RoomMembers,
+    rules::reading::{
+        openings::{self, Opening},
+        reader::RoomMembers,
+    },
+    traits::{
+        log::{DURABLE_INCARNATION, MessageCounts, Row, WriterMark},
+        members::{MemberRecord, RoomRecord},
+    },
 };
 
 use self::{
@@ -163,7 +167,10 @@ impl RoomState {
             deleted_content = DeletedContent::recovered(&recovery.rows);
             writers = Writers::recovered(&recovery.rows, &recovery.marks);
             writers.originals = recovery.originals;
-            recovery.rows.iter().for_each(|row| recent_entries.push(store::reader::to_entry(row, None)));
+            recovery
+                .rows
+                .iter()
+                .for_each(|row| recent_entries.push(store::rules::reading::reader::to_entry(row, None)));
             recovery.deleted.iter().for_each(|target| recent_entries.mask(*target));
         }
         let head = if durable { recovery.log_head } else { 0 };
@@ -412,7 +419,9 @@ impl RoomState {
                 incarnation: self.incarnation(),
                 head: self.head,
                 first,
-                entries: entries.map(|entry| store::readable::restricted(entry, allowed)).collect(),
+                entries: entries
+                    .map(|entry| store::rules::reading::readable::restricted(entry, allowed))
+                    .collect(),
             })
         });
         out.push(RoomOutput::AnswerReader { to: recent.reply, page });

@@ -10,12 +10,16 @@ use protocol::{RoomId, Seq, UserId, WriterId};
 use ractor::ActorRef;
 use store::{
     Store, StoreError,
-    erasure::{self, EraseError},
-    group_names,
-    log::AppendPermit,
-    owner::{AppendBatch, AppendResult},
     records::groups::is_group,
-    retention::{self, RunTime},
+    rules::{
+        owner::{AppendBatch, AppendResult},
+        people::group_names,
+        removal::{
+            erasure::{self, EraseError},
+            retention::{self, RunTime},
+        },
+    },
+    traits::log::AppendPermit,
 };
 use telemetry::TraceContext;
 
@@ -56,7 +60,7 @@ impl RoomActor {
         &self,
         myself: &ActorRef<RoomMessage>,
         actor: &mut RoomActorState,
-        (rows, derived): (Vec<store::log::Row>, store::members::DerivedUpdates),
+        (rows, derived): (Vec<store::traits::log::Row>, store::traits::members::DerivedUpdates),
         traces: &[TraceContext],
     ) {
         let Phase::Serving { ownership, .. } = &mut actor.phase else { return };
@@ -224,7 +228,7 @@ async fn erase_part(
     upto: Seq,
 ) -> Result<ErasedPart, EraseError> {
     let names = if is_group(id) { group_names::erase(store, id, upto, None).await? } else { None };
-    store::unread::erased::record(store, id, user, after, upto).await?;
+    store::rules::read_marks::unread::erased::record(store, id, user, after, upto).await?;
     let rows = erasure::run(store, id, epoch, user, after, upto).await?;
     Ok(ErasedPart { rows, names: names.map(Box::new) })
 }
@@ -232,7 +236,7 @@ async fn erase_part(
 /// Reads what has to be known of an entry to edit or delete it.
 async fn target_of(store: &dyn Store, id: RoomId, target: Seq) -> Result<Option<TargetEntry>, StoreError> {
     let rows = store.rows_after(id, target - 1, target, 1).await?;
-    let deleted = store::deleted::deleted_entries(store, id, &rows, Seq::MAX).await?;
-    let is_masked = |row: &store::log::Row| deleted.contains(&row.seq) || row.body.is_none();
+    let deleted = store::rules::reading::deleted::deleted_entries(store, id, &rows, Seq::MAX).await?;
+    let is_masked = |row: &store::traits::log::Row| deleted.contains(&row.seq) || row.body.is_none();
     Ok(rows.first().map(|row| TargetEntry::new(row.from, &row.kind, row.body.as_ref(), is_masked(row))))
 }

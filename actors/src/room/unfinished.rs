@@ -6,7 +6,7 @@ use protocol::{
     ErrorCode,
     streamed::{EndReason, StreamedMessage},
 };
-use store::streamed::UnfinishedMessage;
+use store::rules::programs::streamed::UnfinishedMessage;
 
 use crate::{
     environment::Now,

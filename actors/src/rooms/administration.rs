@@ -1,7 +1,7 @@
 //! Requests of the server's administrators, and of backends.
 
 use protocol::{Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId};
-use store::members::RoomRecord;
+use store::traits::members::RoomRecord;
 use telemetry::TraceContext;
 
 use super::Rooms;

@@ -8,7 +8,10 @@ use protocol::{
     threads::ThreadReply,
     timeline::{TimelinePage, TimelineQuery},
 };
-use store::{members::UserRoom, readable::Readable, reader::ReadAs, timeline};
+use store::{
+    rules::reading::{readable::Readable, reader::ReadAs, timeline},
+    traits::members::UserRoom,
+};
 
 use super::{Rooms, unreadable};
 use crate::{

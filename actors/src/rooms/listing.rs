@@ -6,10 +6,14 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, UserId, current::CurrentMessage, entry::Durability};
 use store::{
     Listing, StoreError,
-    bots::is_bot,
-    members::{MemberRecord, MemberState, UserRoom},
-    overview::{RoomOverview, read_people},
-    paging::{Listed, MAX_EXAMINED},
+    rules::{
+        programs::bots::is_bot,
+        reading::overview::{RoomOverview, read_people},
+    },
+    traits::{
+        members::{MemberRecord, MemberState, UserRoom},
+        paging::{Listed, MAX_EXAMINED},
+    },
 };
 
 use super::Rooms;
@@ -36,7 +40,7 @@ pub struct ListedRoom {
     pub position: Option<ReadPosition>,
     /// The newest message that the room shows and the user may read.
     pub last: Option<CurrentMessage>,
-    /// See [`store::overview::people_of`].
+    /// See [`store::rules::reading::overview::people_of`].
     pub people: Vec<UserId>,
 }
 

@@ -4,7 +4,10 @@
 //! mark is valid within one incarnation.
 
 use protocol::{Entry, ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
-use store::{StoreError, marks, members::UserRoom};
+use store::{
+    StoreError,
+    traits::{marks, members::UserRoom},
+};
 
 use super::Rooms;
 use crate::{

@@ -9,7 +9,7 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
 use protocol::{CloseCode, ErrorCode, Kind, ServerFrame, UserId, client::PresenceStatus, entry::Durability};
-use store::{Marks, RoomLog, memory::MemoryStore};
+use store::{Marks, RoomLog, drivers::memory::MemoryStore};
 use telemetry::Tracer;
 
 use crate::{

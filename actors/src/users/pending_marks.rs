@@ -8,7 +8,7 @@ use std::{
 };
 
 use protocol::{RoomId, Seq, UserId};
-use store::{StoreError, marks::ReadMark};
+use store::{StoreError, traits::marks::ReadMark};
 use tokio::{
     sync::Notify,
     time::{Instant, sleep_until, timeout},

@@ -12,11 +12,11 @@ use futures_util::{StreamExt, stream};
 use protocol::{RoomId, Seq, UserId, server::ReadReceipt};
 use store::{
     StoreError,
-    backends::BackendId,
-    documents::Records,
-    kinds::SLOTS,
-    marks::ReadMark,
-    receipts::{self, ReceiptConsent},
+    rules::{
+        programs::backends::BackendId,
+        read_marks::receipts::{self, ReceiptConsent},
+    },
+    traits::{documents::Records, kinds::SLOTS, marks::ReadMark},
 };
 use tokio::sync::Notify;
 

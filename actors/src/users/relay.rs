@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use protocol::UserId;
-use store::marks::ReadMark;
+use store::traits::marks::ReadMark;
 
 use super::Users;
 use crate::{

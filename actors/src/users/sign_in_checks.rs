@@ -11,7 +11,13 @@ use std::{
 };
 
 use protocol::CloseCode;
-use store::{StoreError, account_policy::Issued, backends::BackendId, bots::owner_of};
+use store::{
+    StoreError,
+    rules::{
+        people::account_policy::Issued,
+        programs::{backends::BackendId, bots::owner_of},
+    },
+};
 use tokio::time::sleep;
 
 use super::Users;

@@ -1,11 +1,11 @@
-//! Tells the followers of threads of new and deleted replies. The store derives from the log who follows: see [`store::threads::Participants`].
+//! Tells the followers of threads of new and deleted replies. The store derives from the log who follows: see [`store::traits::threads::Participants`].
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use dashmap::{DashMap, DashSet};
 use futures_util::{StreamExt, future::join, stream};
 use protocol::{Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
-use store::{StoreError, thread_readers::followers_who_may_read};
+use store::{StoreError, rules::reading::thread_readers::followers_who_may_read};
 use tokio::time::interval;
 
 use super::Users;

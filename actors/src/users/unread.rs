@@ -36,9 +36,11 @@ use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
 use store::{
     StoreError,
-    marks::ReadMark,
-    members::{MemberRecord, MemberState},
-    overview::RoomOverview,
+    rules::reading::overview::RoomOverview,
+    traits::{
+        marks::ReadMark,
+        members::{MemberRecord, MemberState},
+    },
 };
 use tokio::{sync::oneshot, time::Instant};
 

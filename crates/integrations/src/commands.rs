@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Response;
 use outbound::RequestError;
-use store::integrations::{Command, CommandRun};
+use store::rules::programs::integrations::{Command, CommandRun};
 use telemetry::TraceContext;
 use tokio::time::timeout;
 use url::form_urlencoded;

@@ -1,10 +1,10 @@
 //! The feeds of backends: the entries of all their rooms from one cursor, by request or by webhook.
 //!
-//! A room only reports that it has changed, to the one server that writes the backend's [journal](store::feed). That server adds the
+//! A room only reports that it has changed, to the one server that writes the backend's [journal](store::rules::programs::feed). That server adds the
 //! new range, so a reader's cost follows the entries and not the number of rooms.
 //!
 //! ```text
-//!   room ──┬─▶ journal ─▶ writers ─▶ store::feed ─▶ events ─┬─▶ GET /v1/backend/feed
+//!   room ──┬─▶ journal ─▶ writers ─▶ store::rules::programs::feed ─▶ events ─┬─▶ GET /v1/backend/feed
 //!   scans ─┘      └─▶ unread ──▲                            └─▶ webhook
 //! ```
 
@@ -22,7 +22,7 @@ use std::time::Duration;
 use actors::{ChangedRooms, FeedVersions};
 pub use event::FeedEvent;
 pub use events::{FeedBatch, read_events, read_room};
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 use tokio::{
     sync::{Notify, watch},
     time::timeout,

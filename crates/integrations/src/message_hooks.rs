@@ -20,10 +20,11 @@ use protocol::{Body, ErrorCode, Kind, RoomId, current::REPLACED, files::files_of
 use serde_json::{Value, json};
 use store::{
     Store, StoreError,
-    backends::{Backend, BackendId, DataObject, RoomDetails},
-    documents::Records,
-    files::FileRecord,
-    integrations::RecordId,
+    rules::programs::{
+        backends::{Backend, BackendId, DataObject, RoomDetails},
+        integrations::RecordId,
+    },
+    traits::{documents::Records, files::FileRecord},
 };
 
 use crate::receivers::{Receivers, SignedRequest, reason};

@@ -12,7 +12,7 @@ mod worker;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use store::{StoreError, documents::Records, integrations::ListedHook};
+use store::{StoreError, rules::programs::integrations::ListedHook, traits::documents::Records};
 use tokio::{sync::Notify, time::timeout};
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 

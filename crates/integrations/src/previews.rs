@@ -19,8 +19,8 @@ use outbound::{GuardedClient, OutboundSettings};
 use protocol::{Millis, RoomId, UserId};
 use store::{
     Store, StoreError,
-    documents::{Lifetime, Record, Records},
-    integrations::{CachedPreview, PagePreview, PreviewPicture, PreviewState, RecordId},
+    rules::programs::integrations::{CachedPreview, PagePreview, PreviewPicture, PreviewState, RecordId},
+    traits::documents::{Lifetime, Record, Records},
 };
 use tokio::time::{sleep, timeout};
 use url::Url;

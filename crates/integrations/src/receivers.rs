@@ -8,7 +8,7 @@ use data_encoding::BASE64;
 use http::{Request, Response, Uri, header};
 use outbound::{AddressFilter, GuardedClient, OutboundSettings, RequestError};
 use percent_encoding::percent_decode_str;
-use store::integrations::Receiver;
+use store::rules::programs::integrations::Receiver;
 use telemetry::TraceContext;
 use url::Url;
 

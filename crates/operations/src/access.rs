@@ -7,9 +7,11 @@ use protocol::{
     moderation::{Permitted, RoomPermissions},
 };
 use store::{
-    bots::owner_of,
-    log::newest_bucket,
-    members::{MemberRecord, MemberState, RoomRecord},
+    rules::programs::bots::owner_of,
+    traits::{
+        log::newest_bucket,
+        members::{MemberRecord, MemberState, RoomRecord},
+    },
 };
 
 use crate::{context::Operations, error::Error};

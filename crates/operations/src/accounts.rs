@@ -20,7 +20,7 @@ mod suspension;
 
 use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, UserId, limits};
-use store::{
+use store::traits::{
     accounts::{AccountKind, AccountState, NewUser, ProfileChange, UserRecord},
     people::StatusText,
 };

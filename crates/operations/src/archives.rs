@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use archive::ArchiveError;
 use protocol::ErrorCode;
-use store::backends::Backend;
+use store::rules::programs::backends::Backend;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 

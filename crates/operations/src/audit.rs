@@ -1,7 +1,7 @@
 //! The activity log: who did what, when, and from which IP address.
 
 use protocol::ErrorCode;
-use store::audit::AuditRecord;
+use store::traits::audit::AuditRecord;
 
 use crate::{
     context::Operations,

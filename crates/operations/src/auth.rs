@@ -34,9 +34,11 @@ use async_trait::async_trait;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
     Store,
-    accounts::{SignIn, Ticket, UserRecord},
-    backends::{Backend, BackendId},
-    notifications::{BACKENDS_KEY, SIGN_IN_KEY},
+    rules::programs::backends::{Backend, BackendId},
+    traits::{
+        accounts::{SignIn, Ticket, UserRecord},
+        notifications::{BACKENDS_KEY, SIGN_IN_KEY},
+    },
 };
 use tokio::sync::OnceCell;
 

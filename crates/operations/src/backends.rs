@@ -24,7 +24,7 @@ pub use attachments::Attachments;
 pub use keys::{KeyWish, NewKey};
 pub use messages::{MessageChange, NewMessage};
 pub use rooms::{BackendRoom, RoomChange, UnreadRoom};
-use store::backends::{Backend, DataObject};
+use store::rules::programs::backends::{Backend, DataObject};
 pub use users::{BackendUser, UserChange};
 
 use crate::{principal::Principal, validate::Validator};

@@ -10,12 +10,16 @@ mod tokens;
 use actors::{rooms::RoomCommand, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, RoomId, UserId};
 use store::{
-    accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
-    bots::{Bot, DeletedBot, ListedBot, OwnedBot, bot_id},
-    documents::Record,
-    files::FileOwner,
-    ownership,
-    paging::Pager,
+    rules::{
+        programs::bots::{Bot, DeletedBot, ListedBot, OwnedBot, bot_id},
+        removal::ownership,
+    },
+    traits::{
+        accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
+        documents::Record,
+        files::FileOwner,
+        paging::Pager,
+    },
 };
 
 use crate::{

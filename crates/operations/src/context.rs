@@ -12,8 +12,8 @@ use protocol::{Millis, UserId, limits::Rate};
 use search::IndexerHandle;
 use store::{
     Store,
-    documents::{Record, Records},
-    retention::RetentionPolicy,
+    rules::removal::retention::RetentionPolicy,
+    traits::documents::{Record, Records},
 };
 use tokio::sync::{Mutex, Semaphore};
 use tokio_util::task::TaskTracker;
@@ -203,7 +203,7 @@ impl Operations {
 
     /// The user whose quotas an account uses: the owner of a bot, or else the account itself.
     pub async fn quota_holder(&self, account: UserId) -> Result<UserId, Error> {
-        Ok(store::bots::quota_holder(&*self.store, account).await?)
+        Ok(store::rules::programs::bots::quota_holder(&*self.store, account).await?)
     }
 }
 

@@ -18,17 +18,22 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
-    documents::Records,
-    emails::{Digest, DigestChoice, confirmed_email},
-    inbox::{InboxRecord, KEPT_FOR},
-    members::{MemberRecord, RoomRecord, UserRoom},
-    notifications::NotificationLevel,
-    notify::NotificationRule,
-    paging::joined_rooms,
-    read_state::ReadState,
-    readable::Readable,
-    reader::ReadAs,
-    strangers::{is_from_stranger, know_each_other},
+    rules::{
+        notifications::{
+            inbox::{InboxRecord, KEPT_FOR},
+            notify::NotificationRule,
+        },
+        people::strangers::{is_from_stranger, know_each_other},
+        read_marks::read_state::ReadState,
+        reading::{readable::Readable, reader::ReadAs},
+    },
+    traits::{
+        documents::Records,
+        emails::{Digest, DigestChoice, confirmed_email},
+        members::{MemberRecord, RoomRecord, UserRoom},
+        notifications::NotificationLevel,
+        paging::joined_rooms,
+    },
 };
 use tokio_util::sync::CancellationToken;
 
@@ -182,7 +187,7 @@ impl Digests {
         let marks = self.store.read_marks(user, &ids).await?.into_iter().zip(&rooms);
         let marks: Vec<_> =
             marks.map(|(mark, item)| (item.room.room, mark.max(item.unread_after()))).collect();
-        let logs = store::marks::count_unread(&*self.store, user, &marks).await?;
+        let logs = store::traits::marks::count_unread(&*self.store, user, &marks).await?;
         let mut addressed = self.addressed(user, &ids).await?;
         let mut found = Vec::new();
         for (UserRoom { room, member }, (mark, log)) in rooms.into_iter().zip(logs) {
@@ -218,7 +223,7 @@ impl Digests {
         user: UserId,
         rooms: &[RoomId],
     ) -> Result<HashMap<RoomId, BTreeSet<Seq>>, StoreError> {
-        let by_name = store::marks::mentions_in_rooms(&*self.store, user, rooms).await?;
+        let by_name = store::traits::marks::mentions_in_rooms(&*self.store, user, rooms).await?;
         let mut inbox = Records::<InboxRecord>::new(&*self.store).list_all(user.as_u128()).await?;
         let since = self.clock.now().saturating_sub(KEPT_FOR);
         inbox.retain(|record| record.reaction.is_none() && record.at > since);

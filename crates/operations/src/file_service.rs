@@ -33,7 +33,7 @@ use std::{
 use actors::{Clock, Rooms, SecureRandom};
 use files::{ContentKey, FileStorage, UploadId};
 use protocol::FileId;
-use store::{Store, StoreError, files::FileRecord};
+use store::{Store, StoreError, traits::files::FileRecord};
 use telemetry::metrics::{Counter, Gauge, Histogram};
 use tokio_util::task::TaskTracker;
 

@@ -36,8 +36,8 @@ use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use protocol::Millis;
 use store::{
     Store, StoreError,
-    documents::{Record, Records},
-    integrations::RecordId,
+    rules::programs::integrations::RecordId,
+    traits::documents::{Record, Records},
 };
 use telemetry::metrics::Counter;
 use tokio::{

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use actors::{Clock, Rooms};
 use store::{
     Store,
-    documents::{Record, Records},
+    traits::documents::{Record, Records},
 };
 
 mod checks;

@@ -8,11 +8,12 @@ use protocol::{
 use serde::Serialize;
 use serde_json::json;
 use store::{
-    accounts::{AccountKind, UserRecord},
-    bots::bot_id,
-    emails::confirmed_email,
-    integrations::RecordId,
-    notifications::MAX_BROWSERS,
+    rules::programs::{bots::bot_id, integrations::RecordId},
+    traits::{
+        accounts::{AccountKind, UserRecord},
+        emails::confirmed_email,
+        notifications::MAX_BROWSERS,
+    },
 };
 use telemetry::TraceContext;
 

@@ -13,14 +13,14 @@ use std::collections::BTreeMap;
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use store::{
     Store,
-    accounts::SERVER_INVITES,
-    backends::Backend,
-    bots::is_bot,
-    documents::{Record, Records},
-    feed::FeedWebhook,
-    members::InviteRecord,
-    notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY, SIGN_IN_KEY},
-    paging::Pager,
+    rules::programs::{backends::Backend, bots::is_bot, feed::FeedWebhook},
+    traits::{
+        accounts::SERVER_INVITES,
+        documents::{Record, Records},
+        members::InviteRecord,
+        notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY, SIGN_IN_KEY},
+        paging::Pager,
+    },
 };
 
 use crate::{

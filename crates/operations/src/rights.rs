@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use protocol::{ErrorCode, UserId};
 use serde::Serialize;
-use store::{accounts::UserRecord, bots::is_bot};
+use store::{rules::programs::bots::is_bot, traits::accounts::UserRecord};
 
 use crate::{
     context::Operations,

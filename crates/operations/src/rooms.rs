@@ -18,7 +18,7 @@ use protocol::{
     timeline::{TimelinePage, TimelineQuery},
 };
 use serde::Serialize;
-use store::{backends::BackendId, members::RoomRecord};
+use store::{rules::programs::backends::BackendId, traits::members::RoomRecord};
 use telemetry::TraceContext;
 
 use crate::{

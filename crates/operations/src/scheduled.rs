@@ -15,7 +15,10 @@ use protocol::{
     markup::is_blank,
 };
 use serde::{Deserialize, Serialize};
-use store::{documents::Record, integrations::RecordId, kinds::Kind};
+use store::{
+    rules::programs::integrations::RecordId,
+    traits::{documents::Record, kinds::Kind},
+};
 
 use crate::{
     Error, Operations, SignedIn,

@@ -1,23 +1,25 @@
 //! Every kind of document is read and written as the releases have stored it.
 
 use store::{
-    account_policy::Exemption,
-    backends::{Backend, ExternalIdentity, RoomDetails, UserDetails},
-    bots::{Bot, BotToken, DeletedBot, ListedBot, OwnedBot, Position},
-    documents::Record,
-    encryption::{KeyCheck, KeyOwner, OwedKeys},
-    evidence::ReportedFiles,
-    feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, ReportReason, StoredCursors},
-    inbox::InboxRecord,
-    integrations::{
-        CachedPreview, Command, CommandRun, IncomingHook, ListedHook, OutgoingHook, PreviewPicture,
-        PreviewSetting,
+    rules::{
+        encryption::{KeyCheck, KeyOwner, OwedKeys},
+        notifications::inbox::InboxRecord,
+        people::{account_policy::Exemption, evidence::ReportedFiles},
+        programs::{
+            backends::{Backend, ExternalIdentity, RoomDetails, UserDetails},
+            bots::{Bot, BotToken, DeletedBot, ListedBot, OwnedBot, Position},
+            feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, ReportReason, StoredCursors},
+            integrations::{
+                CachedPreview, Command, CommandRun, IncomingHook, ListedHook, OutgoingHook, PreviewPicture,
+                PreviewSetting,
+            },
+            staff::Staff,
+            streamed::UnfinishedMessage,
+        },
+        read_marks::{receipts::ReceiptConsent, unread::erased::ErasedMessages},
+        recovery::restores::{Restore, ResumedSession},
     },
-    receipts::ReceiptConsent,
-    restores::{Restore, ResumedSession},
-    staff::Staff,
-    streamed::UnfinishedMessage,
-    unread::erased::ErasedMessages,
+    traits::documents::Record,
 };
 
 use crate::{

@@ -15,10 +15,14 @@ use protocol::{
     streamed::{EndReason, StreamedMark},
 };
 use store::{
-    backends::{DataObject, is_system_user},
-    documents::Record,
-    readable::Readable,
-    streamed::{UnfinishedMessage, streamed_id},
+    rules::{
+        programs::{
+            backends::{DataObject, is_system_user},
+            streamed::{UnfinishedMessage, streamed_id},
+        },
+        reading::readable::Readable,
+    },
+    traits::documents::Record,
 };
 use telemetry::TraceContext;
 

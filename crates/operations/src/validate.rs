@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use protocol::{limits, markup::is_blank};
-use store::{accounts::ERASED_NAME, fold};
+use store::{fold, traits::accounts::ERASED_NAME};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{

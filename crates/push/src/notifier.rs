@@ -1,6 +1,6 @@
 //! Decides who is notified of a message, and sends that.
 //!
-//! In reading order: [`Notifier`], [`candidates`]: whom a message concerns; [`store::notify`]: who wants to know; [`delivery`]: what
+//! In reading order: [`Notifier`], [`candidates`]: whom a message concerns; [`store::rules::notifications::notify`]: who wants to know; [`delivery`]: what
 //! is sent, and to which browsers.
 //!
 //! A message concerns the other person of a direct room, the people whom it mentions, and those who want to know of all messages of
@@ -19,7 +19,7 @@ use std::{
 use actors::{Clock, Rooms, Users};
 use futures_util::{StreamExt, stream};
 use protocol::{RoomId, UserId};
-use store::{Store, strangers::StrangerLimits};
+use store::{Store, rules::people::strangers::StrangerLimits};
 use tokio::{
     sync::Semaphore,
     task::JoinSet,

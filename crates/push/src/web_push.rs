@@ -6,7 +6,7 @@ use actors::Clock;
 use bytes::Bytes;
 use http::{Request, StatusCode, Uri, header};
 use outbound::{GuardedClient, RequestError, retry_after};
-use store::notifications::PushSubscription;
+use store::traits::notifications::PushSubscription;
 
 use crate::{
     encryption::{Receiver, encrypt},

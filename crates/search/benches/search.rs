@@ -23,10 +23,12 @@ use rookery_test_support::Random;
 use serde::Serialize;
 use store::{
     RoomLog, Store,
-    log::Row,
-    members::{DerivedUpdates, MemberRecord, RoomRecord},
-    owner::{AppendBatch, AppendResult, Ownership, claim},
-    sqlite::{SqliteOptions, SqliteStore, Synchronous},
+    drivers::sqlite::{SqliteOptions, SqliteStore, Synchronous},
+    rules::owner::{AppendBatch, AppendResult, Ownership, claim},
+    traits::{
+        log::Row,
+        members::{DerivedUpdates, MemberRecord, RoomRecord},
+    },
 };
 use tokio_util::sync::CancellationToken;
 

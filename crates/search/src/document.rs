@@ -3,7 +3,7 @@
 use protocol::{Body, Entry, Kind, Millis, Seq, UserId, encryption::is_sealed, markup, mentions::Mentions};
 use serde::Deserialize;
 use serde_json::Value;
-use store::log::Row;
+use store::traits::log::Row;
 
 use crate::words::words;
 

@@ -8,7 +8,10 @@ use std::{
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Entry, Kind, Millis, RoomId, Seq, UserId, limits::MAX_COUNTER, threads::ThreadReply};
-use store::{Store, StoreError, readable::Readable, reader::ReadAs};
+use store::{
+    Store, StoreError,
+    rules::reading::{readable::Readable, reader::ReadAs},
+};
 
 use crate::{
     document::{Content, content, mentions_of},

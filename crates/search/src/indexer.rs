@@ -22,10 +22,12 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
-    log::{BUCKET_ROWS, Row},
-    members::RoomRecord,
-    paging::Pager,
-    retention::first_kept,
+    rules::removal::retention::first_kept,
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        members::RoomRecord,
+        paging::Pager,
+    },
 };
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;

@@ -9,7 +9,7 @@ use axum::body::Bytes;
 use integrations::Integrations;
 use operations::{Operations, file_service::FileAccess};
 use search::{Finder, IndexerHandle};
-use store::strangers::StrangerLimits;
+use store::rules::people::strangers::StrangerLimits;
 use telemetry::Tracer;
 
 use crate::{

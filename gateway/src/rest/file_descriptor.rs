@@ -2,7 +2,7 @@
 
 use protocol::FileId;
 use serde::Serialize;
-use store::files::{FileContent, FileRecord};
+use store::traits::files::{FileContent, FileRecord};
 use utoipa::ToSchema;
 
 /// A file as messages name it: an item of the list `files` in a message's body.

@@ -17,7 +17,7 @@ use operations::{
     rate_limits::network_of,
 };
 use protocol::{ErrorCode, UserId};
-use store::{backends::KeyScope, bots::is_bot};
+use store::rules::programs::{backends::KeyScope, bots::is_bot};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;

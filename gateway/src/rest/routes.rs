@@ -10,7 +10,7 @@ use protocol::{
     ErrorCode, UserId,
     moderation::{Permitted, RoomPermissions},
 };
-use store::{
+use store::rules::programs::{
     backends::{BackendId, KeyScope},
     bots::Scope,
 };

@@ -3,7 +3,7 @@
 use operations::{AdminRole, Permissions, Settings};
 use protocol::FileId;
 use serde::Serialize;
-use store::accounts::UserRecord;
+use store::traits::accounts::UserRecord;
 use utoipa::ToSchema;
 
 use crate::rest::schema;

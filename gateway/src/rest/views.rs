@@ -11,11 +11,15 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
-    accounts::{AccountKind, AccountState, SignIn, UserRecord},
-    backends::{DataObject, UserDetails, is_system_user},
-    bots::{Bot, Scope},
-    documents::{Record, Records},
-    members::{InviteRecord, MemberState, RoomRecord},
+    rules::programs::{
+        backends::{DataObject, UserDetails, is_system_user},
+        bots::{Bot, Scope},
+    },
+    traits::{
+        accounts::{AccountKind, AccountState, SignIn, UserRecord},
+        documents::{Record, Records},
+        members::{InviteRecord, MemberState, RoomRecord},
+    },
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -3,7 +3,7 @@
 use actors::session::Refusal;
 use operations::auth::{Credential, Identifier, Identity, refusals::refusal_text};
 use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 
 use super::{
     messages::{SocketEnd, error_frame},

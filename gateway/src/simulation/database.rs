@@ -1,5 +1,5 @@
 //! The database, as one server reaches it. An operation takes effect now, later, twice or never, its answer may be lost, tables
-//! lag behind the log, and for a while nothing works at all. All of this is allowed by `store/src/log.rs`.
+//! lag behind the log, and for a while nothing works at all. All of this is allowed by `store/src/traits/log.rs`.
 
 use std::{
     collections::BTreeMap,
@@ -13,28 +13,29 @@ use rookery_test_support::Random;
 use store::{
     Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
     People, Preferences, RoomLog, StoreError, Threads, Updates,
-    accounts::{
-        AccountKind, AccountState, Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily,
-        UserRecord,
+    drivers::memory::MemoryStore,
+    rules::{reading::openings::Opening, removal::retention::RetentionPolicy},
+    traits::{
+        accounts::{
+            AccountKind, AccountState, Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+            TokenFamily, UserRecord,
+        },
+        audit::{AuditRecord, Redaction},
+        documents::{DocumentKey, Lifetime},
+        emails::{Digest, EmailConfirmation, MailLink},
+        files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
+        inventory::{RowCounts, StoredDocument},
+        log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
+        log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
+        members::{
+            DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
+        },
+        notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
+        people::{Report, StatusText},
+        preferences::{PreferenceChanges, PreferenceValues},
+        threads::{FollowedThread, ThreadEntry},
+        updates::{Conversion, Release},
     },
-    audit::{AuditRecord, Redaction},
-    documents::{DocumentKey, Lifetime},
-    emails::{Digest, EmailConfirmation, MailLink},
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
-    inventory::{RowCounts, StoredDocument},
-    log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
-    log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
-    members::{
-        DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
-    },
-    memory::MemoryStore,
-    notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
-    openings::Opening,
-    people::{Report, StatusText},
-    preferences::{PreferenceChanges, PreferenceValues},
-    retention::RetentionPolicy,
-    threads::{FollowedThread, ThreadEntry},
-    updates::{Conversion, Release},
 };
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -283,7 +284,7 @@ macro_rules! pass_on {
     }};
     // Deletions of later entries may be missing in the table.
     (@ deletions_upto $self:ident $room:ident) => {{
-        let newest = store::log::newest_bucket(&*$self.database.memory, $room).await?;
+        let newest = store::traits::log::newest_bucket(&*$self.database.memory, $room).await?;
         Ok(newest.map_or(0, |(_, header)| header.marks_upto))
     }};
     (@ $call:ident $self:ident $($argument:ident)*) => {

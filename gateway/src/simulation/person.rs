@@ -19,7 +19,7 @@ use protocol::{
     client::{History, HistoryFrom, PresenceStatus, Read, RequestId, Watch},
 };
 use rookery_test_support::Random;
-use store::{RoomLog, memory::MemoryStore};
+use store::{RoomLog, drivers::memory::MemoryStore};
 use tokio::time::Instant;
 
 use super::{connection::Connection, servers::Servers};

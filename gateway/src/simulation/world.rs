@@ -15,9 +15,11 @@ use protocol::{
 use rookery_test_support::Random;
 use store::{
     Accounts, Marks, Members, RoomLog,
-    accounts::{SignIn, TokenFamily},
-    log::{DURABLE_INCARNATION, Row},
-    reader,
+    rules::reading::reader,
+    traits::{
+        accounts::{SignIn, TokenFamily},
+        log::{DURABLE_INCARNATION, Row},
+    },
 };
 use tokio::{
     task::JoinSet,

@@ -1,7 +1,7 @@
 //! What the previous owner keeps after a hand-over, and what the recipient is told.
 
 use serde_json::json;
-use store::accounts::AccountState;
+use store::traits::accounts::AccountState;
 
 use crate::{admin_integrations::one_of_each, support::rest::server};
 

@@ -4,8 +4,8 @@ use axum::response::Response;
 use protocol::RoomId;
 use serde_json::json;
 use store::{
-    bots::ListedBot,
-    documents::{Record, Records},
+    rules::programs::bots::ListedBot,
+    traits::documents::{Record, Records},
 };
 use tokio_util::sync::CancellationToken;
 

@@ -3,8 +3,8 @@
 use operations::NOTICES_BOT;
 use serde_json::{Value, json};
 use store::{
-    documents::{Record, Records},
-    integrations::{HookState, OutgoingHook},
+    rules::programs::integrations::{HookState, OutgoingHook},
+    traits::documents::{Record, Records},
 };
 
 use crate::support::{

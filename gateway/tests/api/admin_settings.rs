@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use operations::{Allowed, Policy, Registration};
 use serde_json::{Value, json};
-use store::memory::MemoryStore;
+use store::drivers::memory::MemoryStore;
 
 use crate::support::{
     administrators::column,

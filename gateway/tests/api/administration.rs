@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use operations::{Error, Principal, Progress, deletion::erasure::ErasureReport};
 use protocol::{ErrorCode, RoomId, UserId};
 use serde_json::json;
-use store::kinds::{Kind, Owner};
+use store::traits::kinds::{Kind, Owner};
 use tokio::{sync::Notify, time::sleep};
 
 use crate::support::rest::{RestServer, SignedInUser, lenient, server, server_on};

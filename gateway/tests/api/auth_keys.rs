@@ -14,8 +14,8 @@ use operations::auth::{
 use protocol::{ErrorCode, Millis, UserId};
 use rookery_test_fakes::{FakeClock, FakeRandom};
 use store::{
-    accounts::{AccountKind, AccountState, Accounts, SigningKey, UserRecord},
-    memory::MemoryStore,
+    drivers::memory::MemoryStore,
+    traits::accounts::{AccountKind, AccountState, Accounts, SigningKey, UserRecord},
 };
 
 /// A key of these tests signs this long, in milliseconds: less than a token lives.

@@ -13,7 +13,7 @@ use actors::{Clock, SecureRandom};
 use operations::auth::{Auth, AuthSettings, Credential};
 use protocol::Millis;
 use serde_json::Value;
-use store::sqlite::{SqliteOptions, SqliteStore};
+use store::drivers::sqlite::{SqliteOptions, SqliteStore};
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures");

@@ -13,7 +13,7 @@ use http::StatusCode;
 use integrations::signature;
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
-use store::notifications::RoomNotifications;
+use store::traits::notifications::RoomNotifications;
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 

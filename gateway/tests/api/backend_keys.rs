@@ -10,7 +10,7 @@ use protocol::CloseCode;
 use rookery_gateway::rest::routes::Permission;
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
-use store::backends::KeyScope;
+use store::rules::programs::backends::KeyScope;
 
 use crate::support::{
     backends::{only, sign},

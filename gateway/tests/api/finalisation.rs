@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rookery_test_fakes::START;
 use serde_json::json;
-use store::{memory::MemoryStore, updates::Release};
+use store::{drivers::memory::MemoryStore, traits::updates::Release};
 
 use crate::support::rest::{lenient, server_on};
 

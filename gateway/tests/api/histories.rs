@@ -14,10 +14,12 @@ use std::{ops::Range, sync::Arc, time::Duration};
 use rookery_test_cassandra::Scylla;
 use store::{
     Store,
-    log::BUCKET_ROWS,
-    memory::MemoryStore,
-    scylla::{Replication, ScyllaOptions, ScyllaStore, migrate},
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::{
+        memory::MemoryStore,
+        scylla::{Replication, ScyllaOptions, ScyllaStore, migrate},
+        sqlite::{SqliteOptions, SqliteStore},
+    },
+    traits::log::BUCKET_ROWS,
 };
 
 use self::{pages::Follower, steps::History};

@@ -8,7 +8,7 @@ use operations::{
 };
 use protocol::{CloseCode, ErrorCode};
 use serde_json::json;
-use store::accounts::{AccountState, ProfileChange};
+use store::traits::accounts::{AccountState, ProfileChange};
 
 use crate::support::{
     eventually,

@@ -14,7 +14,7 @@ use protocol::{FileId, InviteId, RoomId};
 use rookery_gateway::rest::routes::{Permission, Route};
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
-use store::{
+use store::traits::{
     accounts::AccountState,
     files::{FileContent, FilePurpose, FileRecord, FileState},
 };

@@ -8,7 +8,7 @@ use actors::rooms::RoomCommand;
 use operations::{Principal, file_service::FileSettings};
 use protocol::RoomId;
 use serde_json::{Value, json};
-use store::{bots::Bot, documents::Records};
+use store::{rules::programs::bots::Bot, traits::documents::Records};
 
 use crate::support::rest::{
     RestServer, SignedInUser, TestResponse, lenient, server, server_on, server_with_files,

@@ -7,7 +7,11 @@ use operations::{Allowed, Policy};
 use protocol::RoomId;
 use rookery_gateway::rest::routes::Permission;
 use serde_json::json;
-use store::{accounts::AccountState, bots::Bot, documents::Records, memory::MemoryStore};
+use store::{
+    drivers::memory::MemoryStore,
+    rules::programs::bots::Bot,
+    traits::{accounts::AccountState, documents::Records},
+};
 
 use crate::support::rest::{PASSWORD, ROUTES, RestServer, SignedInUser, server, server_with_policy};
 

@@ -3,7 +3,7 @@
 use actors::Clock;
 use protocol::{RoomId, Seq};
 use serde_json::{Value, json};
-use store::log::BUCKET_ROWS;
+use store::traits::log::BUCKET_ROWS;
 
 use crate::support::{
     PATIENCE,

@@ -4,7 +4,7 @@ use actors::Clock;
 use operations::{digest::Digests, mail::Mail};
 use rookery_gateway::rest::settings::RestSettings;
 use serde_json::{Value, json};
-use store::notifications::RoomNotifications;
+use store::traits::notifications::RoomNotifications;
 
 use crate::{
     rest_mail::{confirmed, sign_up},

@@ -4,7 +4,7 @@ use http::header;
 use operations::file_service::FileSettings;
 use protocol::{FileId, RoomId};
 use serde_json::json;
-use store::files::{FileOwner, FileRecord};
+use store::traits::files::{FileOwner, FileRecord};
 
 use crate::support::rest::{PICTURE, RestServer, SignedInUser, server_with_files};
 

@@ -114,7 +114,7 @@ async fn a_link_says_whether_a_picture_moves_also_if_an_older_server_has_stored_
         server.idle().await;
         let id: FileId = file["id"].as_str().unwrap().parse().unwrap();
         let mut old = server.store.files(&[id]).await.unwrap().remove(0).unwrap();
-        let store::files::FileState::Ready(content) = &mut old.state else { panic!("{old:?}") };
+        let store::traits::files::FileState::Ready(content) = &mut old.state else { panic!("{old:?}") };
         content.picture.as_mut().unwrap().is_animated = None;
         assert!(server.store.change_file(&old).await.unwrap());
         assert_eq!(server.links(&ann, room, &[(seq, &file)]).await[0]["animated"], animated);
@@ -346,7 +346,7 @@ async fn a_server_that_has_lost_its_claim_leaves_the_bytes_to_the_next_one() {
         connection.read_exact(&mut [0; b"zINSTREAM\0....plan....".len()]).await.unwrap();
         // Another server takes the upload over, and gives it up.
         let claimed = server.store.files(&[file]).await.unwrap().remove(0).unwrap();
-        let released = store::files::FileRecord { busy_until: 0, ..claimed };
+        let released = store::traits::files::FileRecord { busy_until: 0, ..claimed };
         assert!(server.store.change_file(&released).await.unwrap());
         connection.write_all(b"stream: OK\0").await.unwrap();
     };

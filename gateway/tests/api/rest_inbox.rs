@@ -3,8 +3,8 @@
 use protocol::{RoomId, Seq};
 use serde_json::{Value, json};
 use store::{
-    documents::{MAX_DOCUMENTS, Records},
-    inbox::{InboxRecord, ReactionChange},
+    rules::notifications::inbox::{InboxRecord, ReactionChange},
+    traits::documents::{MAX_DOCUMENTS, Records},
 };
 
 use crate::support::rest::{RestServer, SignedInUser, server};

@@ -3,10 +3,12 @@
 use protocol::{RoomId, UserId};
 use serde_json::json;
 use store::{
-    accounts::MAX_BLOCKS,
-    members::MAX_INVITES,
-    notifications::{MAX_ROOM_CHOICES, NotificationLevel, RoomNotifications},
-    strangers::{MAX_REQUESTS, MAX_REQUESTS_OF_SENDER},
+    rules::people::strangers::{MAX_REQUESTS, MAX_REQUESTS_OF_SENDER},
+    traits::{
+        accounts::MAX_BLOCKS,
+        members::MAX_INVITES,
+        notifications::{MAX_ROOM_CHOICES, NotificationLevel, RoomNotifications},
+    },
 };
 
 use crate::support::rest::{RestServer, SignedInUser, TestResponse, lenient, server, server_on};

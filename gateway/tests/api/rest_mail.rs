@@ -4,7 +4,7 @@ use actors::Notice;
 use operations::mail::Mail;
 use protocol::CloseCode;
 use serde_json::{Value, json};
-use store::accounts::AccountState;
+use store::traits::accounts::AccountState;
 
 use crate::support::{
     eventually,

@@ -1,7 +1,7 @@
 //! What people say of themselves and of others: status texts, disabled accounts, and reports of messages.
 
 use serde_json::{Value, json};
-use store::accounts::AccountState;
+use store::traits::accounts::AccountState;
 
 use crate::support::rest::{SignedInUser, server};
 
@@ -69,7 +69,8 @@ async fn a_report_reaches_the_administrators_who_decide_about_it() {
     assert_eq!((&told["author"]["name"], &told["reporter"]["name"]), (&json!("eve"), &json!("bob")));
     server.delete(&format!("/v1/rooms/{room}/reports/{seq}")).by(&ann).send().await.expect(204);
     assert_eq!(list(&ann).await.expect(200).json()["items"], json!([]));
-    let for_server = server.store.reports(store::people::SERVER_REPORTS, None, 10).await.unwrap().items;
+    let for_server =
+        server.store.reports(store::traits::people::SERVER_REPORTS, None, 10).await.unwrap().items;
     assert_eq!(for_server.len(), 1, "the others decide for themselves");
 }
 
@@ -84,7 +85,7 @@ async fn a_report_of_a_direct_message_goes_to_the_server_only() {
     let list = server.get(&format!("/v1/rooms/{room}/reports")).by(&ann).send().await.expect(200).json();
     assert_eq!(list["items"], json!([]));
     assert_eq!(
-        server.store.reports(store::people::SERVER_REPORTS, None, 10).await.unwrap().items[0].text,
+        server.store.reports(store::traits::people::SERVER_REPORTS, None, 10).await.unwrap().items[0].text,
         "a threat"
     );
 }

@@ -6,7 +6,7 @@ use protocol::{
     moderation::{PINS, Pins},
 };
 use serde_json::{Value, json};
-use store::pins;
+use store::rules::reading::pins;
 use telemetry::TraceContext;
 
 use crate::support::rest::{RestServer, SignedInUser, server};

@@ -6,8 +6,8 @@ use operations::{Policy, Principal, Registration, accounts::server_invites::Invi
 use protocol::{InviteId, RoomId};
 use serde_json::{Value, json};
 use store::{
-    accounts::{AccountState, SERVER_INVITES},
-    memory::MemoryStore,
+    drivers::memory::MemoryStore,
+    traits::accounts::{AccountState, SERVER_INVITES},
 };
 
 use crate::support::rest::{

@@ -3,7 +3,7 @@
 use protocol::RoomId;
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
-use store::{
+use store::traits::{
     accounts::AccountState::{Active, Suspended},
     documents::DocumentKey,
 };
@@ -155,7 +155,7 @@ async fn what_can_not_work_is_refused_and_changes_leave_no_jobs_behind() {
     server.patch(&path(1)).by(&ann).json(json!({ "at": START + 2 * DAY })).send().await.expect(200);
     server.delete(&path(2)).by(&ann).send().await.expect(204);
     let mut jobs = Vec::new();
-    for slot in 0..store::kinds::SLOTS {
+    for slot in 0..store::traits::kinds::SLOTS {
         jobs.extend(server.store.documents("job", slot, 0).await.unwrap());
     }
     assert_eq!(jobs.iter().filter(|(_, job)| job.contains("send_scheduled")).count(), 199);

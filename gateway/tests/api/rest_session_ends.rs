@@ -3,7 +3,7 @@
 use actors::Clock;
 use protocol::DeviceId;
 use serde_json::{Value, json};
-use store::restores::expire_sessions;
+use store::rules::recovery::restores::expire_sessions;
 
 use crate::support::rest::{ORIGIN, PASSWORD, RestServer, SignedInUser, server, signed_in};
 

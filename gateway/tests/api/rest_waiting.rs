@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use rookery_gateway::rest::RestSettings;
 use serde_json::json;
-use store::memory::{Delay, MemoryStore};
+use store::drivers::memory::{Delay, MemoryStore};
 use tokio::{sync::RwLock, time::sleep};
 
 use crate::support::rest::{RestServer, lenient, server_on};

@@ -20,7 +20,7 @@ use actors::Clock;
 use identity::oidc::Provider;
 use operations::Policy;
 use serde_json::{Value, json};
-use store::{Store, accounts::AccountState, memory::MemoryStore};
+use store::{Store, drivers::memory::MemoryStore, traits::accounts::AccountState};
 
 use crate::support::rest::{PASSWORD, RestServer, SignedInUser, TestResponse, server_with_providers};
 

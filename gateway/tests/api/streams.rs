@@ -6,8 +6,8 @@ use protocol::{LeaseId, RoomId, StreamedId, limits::BODY_BYTES};
 use rookery_gateway::Gateway;
 use serde_json::{Value, json};
 use store::{
-    memory::MemoryStore,
-    streamed::{UnfinishedMessage, streamed_id},
+    drivers::memory::MemoryStore,
+    rules::programs::streamed::{UnfinishedMessage, streamed_id},
 };
 use tokio::time::timeout;
 

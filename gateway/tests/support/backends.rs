@@ -6,7 +6,7 @@ use operations::{Principal, backends::KeyWish};
 use protocol::RoomId;
 use ring::hmac;
 use serde_json::{Value, json};
-use store::backends::{KeyId, KeyScope};
+use store::rules::programs::backends::{KeyId, KeyScope};
 
 use super::{
     requests::TestResponse,

@@ -24,7 +24,7 @@ use rookery_gateway::{
 use rookery_test_fakes::{FakeClock, FakeRandom};
 use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
 use serde_json::{Value, json};
-use store::{Store, memory::MemoryStore};
+use store::{Store, drivers::memory::MemoryStore};
 use tokio::sync::mpsc;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 

@@ -18,7 +18,7 @@ use protocol::{
 use rookery_gateway::{ClientAddress, Frames, Gateway, GatewayParts, SocketSettings, limits::Rate};
 use rookery_test_fakes::{FakeClock, FakeRandom, START};
 use serde_json::{Value, json};
-use store::{Store, memory::MemoryStore};
+use store::{Store, drivers::memory::MemoryStore};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,

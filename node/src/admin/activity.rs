@@ -5,11 +5,12 @@ use operations::administration::names::{Names, ids_in};
 use protocol::{Kind, RoomId, entry::RoomChange};
 use serde_json::{Value, json};
 use store::{
-    Listing,
-    audit::{AuditQuery, AuditRecord, audit_names_of},
-    fold,
-    members::RoomRecord,
-    paging::Pager,
+    Listing, fold,
+    traits::{
+        audit::{AuditQuery, AuditRecord, audit_names_of},
+        members::RoomRecord,
+        paging::Pager,
+    },
 };
 
 use super::{

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail, ensure};
 use files::{FileStorage, ProcessingOptions, StorageOptions};
 use operations::file_service::key_of;
 use serde_json::json;
-use store::sqlite::backup::{self, CopyProgress, UsedContents};
+use store::drivers::sqlite::backup::{self, CopyProgress, UsedContents};
 
 use super::{
     files::{all_contents, copy_contents},
@@ -51,7 +51,7 @@ pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) 
     if missing > 0 {
         warn(&format!("{missing} uploaded files are not in the backup: check files.store and files.folder"));
     }
-    if let Err(error) = store::folder::note_backup(&config.store.folder, now) {
+    if let Err(error) = store::drivers::folder::note_backup(&config.store.folder, now) {
         warn(&format!("the backup is complete, but the administrators' page won't show it: {error}"));
     }
     let bytes = std::fs::metadata(file)?.len();

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use protocol::RoomId;
 use serde_json::json;
-use store::copy::{CopyReport, Progress, copy};
+use store::rules::recovery::copy::{CopyReport, Progress, copy};
 
 use super::files;
 use crate::{

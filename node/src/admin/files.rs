@@ -14,7 +14,7 @@ use operations::{
     file_service::key_of,
 };
 use serde_json::json;
-use store::{
+use store::traits::{
     files::{FileRecord, FileState},
     paging::Pager,
 };

@@ -4,7 +4,7 @@ use anyhow::Result;
 use operations::{Principal::Operator, accounts::server_invites::InviteWish};
 use protocol::RoomId;
 use serde_json::{Value, json};
-use store::members::InviteRecord;
+use store::traits::members::InviteRecord;
 
 use super::service::{AdminService, OutputSender, send_item};
 

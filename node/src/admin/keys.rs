@@ -6,7 +6,7 @@ use operations::{
     backends::{KeyWish, NewKey},
 };
 use serde_json::{Value, json};
-use store::backends::{ApiKey, KeyId};
+use store::rules::programs::backends::{ApiKey, KeyId};
 
 use super::service::{AdminService, OutputSender, send_item};
 

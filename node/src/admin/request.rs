@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, builder::PossibleValuesParser, value_parser};
 use protocol::{InviteId, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::backends::KeyScope;
+use store::rules::programs::backends::KeyScope;
 
 use super::activity_filter::ActivityFilter;
 

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use operations::{Operations, Principal::Operator, Revocations};
 use protocol::UserId;
 use serde_json::{Value, json};
-use store::{copy::ensure_distinct, sqlite::backup::StagedCopy};
+use store::{drivers::sqlite::backup::StagedCopy, rules::recovery::copy::ensure_distinct};
 
 use super::{offline, request::Replaced};
 use crate::{

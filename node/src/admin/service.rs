@@ -12,9 +12,11 @@ use protocol::{Millis, RoomId};
 use serde::Serialize;
 use serde_json::{Value, json};
 use store::{
-    accounts::{AccountKind, Among, SERVER_INVITES, UserRecord},
-    paging::Pager,
-    retention::RetentionPolicy,
+    rules::removal::retention::RetentionPolicy,
+    traits::{
+        accounts::{AccountKind, Among, SERVER_INVITES, UserRecord},
+        paging::Pager,
+    },
 };
 use tokio::sync::mpsc;
 
@@ -313,7 +315,8 @@ impl AdminService {
             after = last.seq;
             for row in &rows {
                 // As the sender sees it, which includes writer id and counter.
-                let line = serde_json::to_value(store::reader::to_entry(row, Some(row.from)))?;
+                let line =
+                    serde_json::to_value(store::rules::reading::reader::to_entry(row, Some(row.from)))?;
                 send_item(output, line).await?;
             }
         }

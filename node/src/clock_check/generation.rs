@@ -34,7 +34,7 @@ impl Generation {
 
 #[cfg(test)]
 mod tests {
-    use store::memory::MemoryStore;
+    use store::drivers::memory::MemoryStore;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
-use store::scylla::Replication;
+use store::drivers::scylla::Replication;
 
 use super::{HiddenText, checks::at_least};
 

@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use cluster::gossip::KnownNode;
 use operations::server::health::{UpdateState, UpdateStatus};
-use store::scylla::{OldServer, PendingUpdate};
+use store::drivers::scylla::{OldServer, PendingUpdate};
 
 /// Records what one server knows. Other servers may have recorded later news.
 pub(super) fn observe(update: &mut PendingUpdate, known: &BTreeSet<KnownNode>) {

@@ -4,7 +4,7 @@ use actors::counters::{MailboxDepth, RoomCounters};
 use gateway::{Counters, counters::UnsentFrames};
 use operations::{auth::events::AuthCounters, file_service::FileCounters, mail::MailCounters};
 use rookery_test_surface::assert_kept;
-use store::{metrics::StoreMetrics, scylla::ScyllaStats, sqlite::SqliteStats};
+use store::drivers::{metrics::StoreMetrics, scylla::ScyllaStats, sqlite::SqliteStats};
 use telemetry::{
     ProblemCounter, SpanExportCounts,
     metrics::{Family, Labels, Values},

@@ -1,6 +1,6 @@
 //! The database.
 
-use store::{
+use store::drivers::{
     metrics::{ErrorClass, StoreMetrics},
     scylla::{Risk, ScyllaStats},
     sqlite::SqliteStats,

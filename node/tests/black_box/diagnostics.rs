@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use protocol::{ClientFrame, CloseCode, Encoding, RoomId, ServerFrame, client::Open};
 use serde_json::{Value, json};
 use store::{
-    audit::Audit as _,
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
+    traits::audit::Audit as _,
 };
 use tokio::{task::block_in_place, time::sleep};
 

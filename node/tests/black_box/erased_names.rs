@@ -5,8 +5,8 @@ use protocol::{Kind, RoomId, UserId};
 use serde_json::{Value, json};
 use store::{
     Accounts, Updates,
-    sqlite::{SqliteOptions, SqliteStore},
-    updates::Conversion,
+    drivers::sqlite::{SqliteOptions, SqliteStore},
+    traits::updates::Conversion,
 };
 
 use crate::support::{POLL, Server, on, within};

@@ -4,7 +4,7 @@ use std::fs;
 
 use rookery_test_support::Random;
 use serde_json::{Value, json};
-use store::kinds::Kind;
+use store::traits::kinds::Kind;
 
 use crate::support::{
     PASSWORD, Server,

@@ -12,7 +12,7 @@ use std::{
 use client::{Rest, rest::HttpMethod};
 use protocol::RoomId;
 use serde_json::{Value, json};
-use store::strangers::MAX_REQUESTS_OF_SENDER;
+use store::rules::people::strangers::MAX_REQUESTS_OF_SENDER;
 use tokio::{task::JoinHandle, time::Instant};
 
 use crate::{support::CANARY, workload::Workload};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use store::kinds::Kind;
+use store::traits::kinds::Kind;
 
 use crate::storage::{Dump, Engine};
 

@@ -15,8 +15,10 @@ use rusqlite::{Connection, OpenFlags, types::ValueRef};
 use serde_json::{Value, json};
 use store::{
     Store,
-    scylla::{ScyllaOptions, ScyllaStore},
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::{
+        scylla::{ScyllaOptions, ScyllaStore},
+        sqlite::{SqliteOptions, SqliteStore},
+    },
 };
 
 use crate::{

@@ -2,7 +2,7 @@
 
 use protocol::{Body, Encoding, Kind};
 use serde_json::json;
-use store::log::BUCKET_ROWS;
+use store::traits::log::BUCKET_ROWS;
 
 use crate::{
     accounts::{BOT, CUSTOMER, Login, SHOP},

@@ -78,7 +78,7 @@ impl Row {
         if self.seq <= seq { self.counts() } else { self.counts().since(self.own_counts()) }
     }
 
-    /// Whether it changes the room's settings, members or keys, so that [`crate::log::BucketHeader::member_seq`] has to
+    /// Whether it changes the room's settings, members or keys, so that [`crate::traits::log::BucketHeader::member_seq`] has to
     /// include it.
     pub fn changes_room(&self) -> bool {
         matches!(self.kind, Kind::Membership | Kind::Room) || changes_keys(&self.kind)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::{DeviceId, UserId};
 use rookery_store::{
     Store,
-    accounts::{
+    traits::accounts::{
         AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
         TokenFamily, UserRecord,
     },

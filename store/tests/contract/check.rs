@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use protocol::{RoomId, WriterId};
-use rookery_store::{Store, log::Row};
+use rookery_store::{Store, traits::log::Row};
 
 /// All rows of a room, read in pages from the end.
 pub(crate) async fn all_rows(store: &dyn Store, room: RoomId) -> Vec<Row> {

@@ -6,18 +6,22 @@ use async_trait::async_trait;
 use protocol::{Body, DeviceId, FileId, InviteId, Kind, RoomId, UserId, entry::Role, moderation::PINS};
 use rookery_store::{
     Store, StoreError,
-    accounts::{AccountState, SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
-    audit::AuditRecord,
-    copy::{CopyReport, Progress, copy},
-    emails::{Digest, DigestChoice},
-    files::{FileRecord, FileState},
-    log::BUCKET_ROWS,
-    members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
-    notifications::{
-        NotificationLevel, PUSH_KEY, PushSubscription, QuietHours, RoomNotifications, UserNotifications,
+    rules::{
+        reading::pins,
+        recovery::copy::{CopyReport, Progress, copy},
     },
-    people::{Report, SERVER_REPORTS, StatusText},
-    pins,
+    traits::{
+        accounts::{AccountState, SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
+        audit::AuditRecord,
+        emails::{Digest, DigestChoice},
+        files::{FileRecord, FileState},
+        log::BUCKET_ROWS,
+        members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
+        notifications::{
+            NotificationLevel, PUSH_KEY, PushSubscription, QuietHours, RoomNotifications, UserNotifications,
+        },
+        people::{Report, SERVER_REPORTS, StatusText},
+    },
 };
 use rookery_test_support::Random;
 

@@ -4,14 +4,21 @@ use std::sync::Arc;
 
 use protocol::{Body, Kind, RoomId, Seq};
 use rookery_store::{
-    Store, erasure,
-    log::{Append, BUCKET_ROWS, LogCounts, MessageCounts, Row},
-    log_summary::{LogSummary, read_tail},
-    marks::count_unread,
-    members::{DerivedUpdates, Mention},
-    owner,
-    scylla::ScyllaStore,
-    unread::erased,
+    Store,
+    drivers::scylla::ScyllaStore,
+    rules::{
+        owner,
+        read_marks::{
+            log_summary::{LogSummary, read_tail},
+            unread::erased,
+        },
+        removal::erasure,
+    },
+    traits::{
+        log::{Append, BUCKET_ROWS, LogCounts, MessageCounts, Row},
+        marks::count_unread,
+        members::{DerivedUpdates, Mention},
+    },
 };
 use rookery_test_support::Random;
 use serde_json::json;

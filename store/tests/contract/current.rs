@@ -8,13 +8,16 @@ use std::{
 use protocol::{Body, Kind, Seq, current::CurrentMessage, entry::Mask};
 use rookery_store::{
     Store,
-    inbox::{self, KEPT_FOR, Reason},
-    log::{BUCKET_ROWS, Row},
-    log_index::{BucketIndex, EditRecord},
-    members::{DerivedUpdates, MemberRecord, MemberState},
-    owner::Ownership,
-    readable::Readable,
-    reader::ReadAs,
+    rules::{
+        notifications::inbox::{self, KEPT_FOR, Reason},
+        owner::Ownership,
+        reading::{readable::Readable, reader::ReadAs},
+    },
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        log_index::{BucketIndex, EditRecord},
+        members::{DerivedUpdates, MemberRecord, MemberState},
+    },
 };
 use rookery_test_support::Random;
 use serde_json::{Value, json};

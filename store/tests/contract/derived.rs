@@ -4,14 +4,21 @@ use std::{sync::Arc, time::Duration};
 
 use protocol::{Body, Kind, Seq, UserId, moderation::PINS};
 use rookery_store::{
-    Store, copy,
-    log::{Append, CasOutcome, MessageCounts, Row},
-    marks::count_unread,
-    members::{DerivedUpdates, MemberRecord, MemberState},
-    memory::MemoryStore,
-    owner::{HandOver, take_over},
-    pins,
-    reader::{current_room, room_members_for_owner},
+    Store,
+    drivers::memory::MemoryStore,
+    rules::{
+        owner::{HandOver, take_over},
+        reading::{
+            pins,
+            reader::{current_room, room_members_for_owner},
+        },
+        recovery::copy,
+    },
+    traits::{
+        log::{Append, CasOutcome, MessageCounts, Row},
+        marks::count_unread,
+        members::{DerivedUpdates, MemberRecord, MemberState},
+    },
 };
 use rookery_test_support::Random;
 use serde_json::json;

@@ -6,9 +6,11 @@ use futures_util::future::join_all;
 use protocol::{RoomId, UserId, WriterId};
 use rookery_store::{
     Store,
-    bots::{OwnedBot, Position},
-    documents::{DocumentKey, Lifetime, Record, Records},
-    integrations::{PreviewPicture, RecordId},
+    rules::programs::{
+        bots::{OwnedBot, Position},
+        integrations::{PreviewPicture, RecordId},
+    },
+    traits::documents::{DocumentKey, Lifetime, Record, Records},
 };
 
 use crate::support::{ALICE, BOB};
@@ -58,7 +60,7 @@ pub(crate) async fn a_document_holds_the_largest_commit(store: Arc<dyn Store>) {
 }
 
 pub(super) async fn a_late_deletion_spares_the_next_document_with_its_key(store: Arc<dyn Store>) {
-    let key = rookery_store::documents::DocumentKey { kind: "job", parent: 1, id: 1 };
+    let key = rookery_store::traits::documents::DocumentKey { kind: "job", parent: 1, id: 1 };
     assert_eq!(store.replace_document(key, None, "1", None).await, Ok(true));
     assert_eq!(store.delete_unchanged_document(key, "1").await, Ok(true));
     assert_eq!(store.replace_document(key, None, "2", None).await, Ok(true));

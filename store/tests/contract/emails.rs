@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::UserId;
 use rookery_store::{
     Store,
-    emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
+    traits::emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
 };
 
 use crate::support::{ALICE, BOB, account};
@@ -17,7 +17,7 @@ async fn holder(store: &Arc<dyn Store>, email: &str) -> Option<UserId> {
 pub(crate) async fn only_confirmed_addresses_find_an_account(store: Arc<dyn Store>) {
     // Both give the same address.
     for (user, name) in [(ALICE, "alice"), (BOB, "bob")] {
-        let user = rookery_store::accounts::UserRecord {
+        let user = rookery_store::traits::accounts::UserRecord {
             email: Some("us@example.org".to_owned()),
             ..account(user, name)
         };

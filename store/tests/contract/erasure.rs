@@ -5,11 +5,15 @@ use std::sync::Arc;
 use protocol::{Body, Kind, Seq, entry::Mask};
 use rookery_store::{
     Store, StoreError,
-    erasure::{EraseError, Erased, run},
-    log::{BUCKET_ROWS, Row},
-    members::{DerivedUpdates, MemberRecord, RoomRecord},
-    owner::Ownership,
-    reader,
+    rules::{
+        owner::Ownership,
+        reading::reader,
+        removal::erasure::{EraseError, Erased, run},
+    },
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        members::{DerivedUpdates, MemberRecord, RoomRecord},
+    },
 };
 use rookery_test_support::Random;
 
@@ -175,7 +179,7 @@ pub(crate) async fn a_run_over_a_faulty_log_is_repeated_until_it_is_through(stor
 
 pub(crate) async fn all_rooms_of_somebody_are_found(store: Arc<dyn Store>) {
     use protocol::RoomId;
-    use rookery_store::members::MemberState::{Banned, Invited, Joined, Kicked, Left};
+    use rookery_store::traits::members::MemberState::{Banned, Invited, Joined, Kicked, Left};
     let rooms: Vec<RoomId> = (1..=5).map(RoomId::from_u128).collect();
     for (room, state) in rooms.iter().zip([Joined, Left, Kicked, Banned, Invited]) {
         let member = MemberRecord { state, changed_seq: 2, ..MemberRecord::non_member(BOB) };

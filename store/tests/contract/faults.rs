@@ -10,8 +10,10 @@ use async_trait::async_trait;
 use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use rookery_store::{
     RoomLog, Store, StoreError,
-    log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
-    members::DerivedUpdates,
+    traits::{
+        log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
+        members::DerivedUpdates,
+    },
 };
 use rookery_test_support::Random;
 

@@ -5,15 +5,21 @@ use std::{sync::Arc, time::Duration};
 use protocol::{Body, FileId, Kind, RoomId, Seq, UserId};
 use rookery_store::{
     Store,
-    erasure::run_deleted,
-    files::{
-        Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
-        PictureInfo, SharedContent,
+    rules::{
+        reading::shown_files::is_shown,
+        removal::{
+            erasure::run_deleted,
+            retention::{self, RetentionPolicy},
+        },
     },
-    log::{BUCKET_ROWS, Row},
-    members::{DerivedUpdates, RoomRecord},
-    retention::{self, RetentionPolicy},
-    shown_files::is_shown,
+    traits::{
+        files::{
+            Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
+            PictureInfo, SharedContent,
+        },
+        log::{BUCKET_ROWS, Row},
+        members::{DerivedUpdates, RoomRecord},
+    },
 };
 use rookery_test_support::Random;
 use serde_json::json;

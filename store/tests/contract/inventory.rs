@@ -4,14 +4,20 @@ use std::sync::Arc;
 
 use rookery_store::{
     Inventory, Store, StoreError,
-    accounts::{AccountKind, AccountState, UserRecord},
-    backends::{Backend, BackendId},
-    copy::copy,
-    documents::{DocumentKey, Lifetime},
-    integrations::RecordId,
-    kinds::Kind,
-    memory::MemoryStore,
-    paging::Pager,
+    drivers::memory::MemoryStore,
+    rules::{
+        programs::{
+            backends::{Backend, BackendId},
+            integrations::RecordId,
+        },
+        recovery::copy::copy,
+    },
+    traits::{
+        accounts::{AccountKind, AccountState, UserRecord},
+        documents::{DocumentKey, Lifetime},
+        kinds::Kind,
+        paging::Pager,
+    },
 };
 
 use super::updates::Silent;

@@ -7,27 +7,28 @@ use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId
 use rookery_store::{
     Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
     People, Preferences, RoomLog, Store, StoreError, Threads, Updates,
-    accounts::{
-        AccountKind, AccountState, Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily,
-        UserRecord,
+    rules::{reading::openings::Opening, removal::retention::RetentionPolicy},
+    traits::{
+        accounts::{
+            AccountKind, AccountState, Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+            TokenFamily, UserRecord,
+        },
+        audit::{AuditRecord, Redaction},
+        documents::{DocumentKey, Lifetime},
+        emails::{Digest, EmailConfirmation, MailLink},
+        files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
+        inventory::{RowCounts, StoredDocument},
+        log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
+        log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
+        members::{
+            DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
+        },
+        notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
+        people::{Report, StatusText},
+        preferences::{PreferenceChanges, PreferenceValues},
+        threads::{FollowedThread, ThreadEntry},
+        updates::{Conversion, Release},
     },
-    audit::{AuditRecord, Redaction},
-    documents::{DocumentKey, Lifetime},
-    emails::{Digest, EmailConfirmation, MailLink},
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
-    inventory::{RowCounts, StoredDocument},
-    log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
-    log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
-    members::{
-        DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
-    },
-    notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
-    openings::Opening,
-    people::{Report, StatusText},
-    preferences::{PreferenceChanges, PreferenceValues},
-    retention::RetentionPolicy,
-    threads::{FollowedThread, ThreadEntry},
-    updates::{Conversion, Release},
 };
 
 /// Hides deletions after `upto`.

@@ -1,6 +1,6 @@
 //! The lease of a cluster on a keyspace.
 
-use rookery_store::scylla::{LeaseMark, ScyllaStore};
+use rookery_store::drivers::scylla::{LeaseMark, ScyllaStore};
 
 use crate::support::keyspaces::Keyspace;
 

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use protocol::{Kind, RoomId, Seq, WriterId};
 use rookery_store::{
     RoomLog, Store, StoreError,
-    log::{Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, Row, WriterMark, newest_bucket},
-    members::{DeletionRecord, DerivedUpdates},
+    traits::{
+        log::{Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, Row, WriterMark, newest_bucket},
+        members::{DeletionRecord, DerivedUpdates},
+    },
 };
 
 use crate::{

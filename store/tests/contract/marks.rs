@@ -5,8 +5,10 @@ use std::sync::Arc;
 use protocol::RoomId;
 use rookery_store::{
     Store,
-    audit::{AuditQuery, AuditRecord},
-    marks::ReadMark,
+    traits::{
+        audit::{AuditQuery, AuditRecord},
+        marks::ReadMark,
+    },
 };
 
 use crate::support::{ALICE, BOB, ROOM};

@@ -8,7 +8,7 @@ use protocol::{
 };
 use rookery_store::{
     Store, StoreError,
-    members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
+    traits::members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
 };
 
 use crate::support::{ALICE, BOB, ROOM, record};

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use protocol::{DeviceId, RoomId, UserId};
 use rookery_store::{
     Store,
-    accounts::{SignIn, TokenFamily},
-    notifications::{
-        NotificationLevel, NotificationSettings, PUSH_KEY, PushSubscription, QuietHours, RoomNotifications,
-        UserNotifications,
+    traits::{
+        accounts::{SignIn, TokenFamily},
+        notifications::{
+            NotificationLevel, NotificationSettings, PUSH_KEY, PushSubscription, QuietHours,
+            RoomNotifications, UserNotifications,
+        },
     },
 };
 

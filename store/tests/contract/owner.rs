@@ -5,9 +5,13 @@ use std::sync::Arc;
 use protocol::{Body, Kind, WriterId};
 use rookery_store::{
     Store, StoreError,
-    log::{Append, BUCKET_ROWS, CasOutcome, MAX_APPEND_ROWS, RECENT_ROWS, Row, WriterMark, newest_bucket},
-    members::DerivedUpdates,
-    owner::{AppendResult, ClaimError, confirm, take_over},
+    rules::owner::{AppendResult, ClaimError, confirm, take_over},
+    traits::{
+        log::{
+            Append, BUCKET_ROWS, CasOutcome, MAX_APPEND_ROWS, RECENT_ROWS, Row, WriterMark, newest_bucket,
+        },
+        members::DerivedUpdates,
+    },
 };
 use rookery_test_support::Random;
 

@@ -4,11 +4,15 @@ use std::sync::Arc;
 
 use rookery_store::{
     Store,
-    documents::DocumentKey,
-    encryption::commit_parent,
-    kinds::{Kind, Owner, Retention, SLOTS},
-    members::{DerivedUpdates, MemberRecord, MemberState},
-    ownership::{delete_of_room, delete_of_user},
+    rules::{
+        encryption::commit_parent,
+        removal::ownership::{delete_of_room, delete_of_user},
+    },
+    traits::{
+        documents::DocumentKey,
+        kinds::{Kind, Owner, Retention, SLOTS},
+        members::{DerivedUpdates, MemberRecord, MemberState},
+    },
 };
 
 use crate::support::{BOB, ROOM, record};

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use protocol::{RoomId, Seq, UserId, entry::Durability};
 use rookery_store::{
     Store,
-    members::{DerivedUpdates, RoomRecord},
-    people::{REPORT_DAYS, Report, SERVER_REPORTS, StatusText},
+    traits::{
+        members::{DerivedUpdates, RoomRecord},
+        people::{REPORT_DAYS, Report, SERVER_REPORTS, StatusText},
+    },
 };
 
 use crate::support::{ALICE, BOB, ROOM, account, record};

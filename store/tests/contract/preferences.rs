@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use rookery_store::{
     Store,
-    preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
+    traits::preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
 };
 
 use crate::support::{ALICE, BOB, account};

@@ -11,14 +11,19 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    erasure::run_deleted,
-    history::{page, page_on_reader},
-    log::Row,
-    members::{DerivedUpdates, MemberRecord, RoomRecord},
-    openings::Opening,
-    owner::{AppendBatch, Ownership},
-    purge,
-    reader::{ReadAs, ReadError, is_member, room_members, room_members_for_owner},
+    rules::{
+        owner::{AppendBatch, Ownership},
+        reading::{
+            history::{page, page_on_reader},
+            openings::Opening,
+            reader::{ReadAs, ReadError, is_member, room_members, room_members_for_owner},
+        },
+        removal::{erasure::run_deleted, purge},
+    },
+    traits::{
+        log::Row,
+        members::{DerivedUpdates, MemberRecord, RoomRecord},
+    },
 };
 use rookery_test_support::Random;
 

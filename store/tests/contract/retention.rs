@@ -8,15 +8,19 @@ use protocol::{
     entry::{Membership, MembershipChange},
 };
 use rookery_store::{
-    Store, StoreError, history,
-    log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState},
-    members::{DerivedUpdates, MemberRecord, RoomRecord},
-    owner::AppendBatch,
-    reader::ReadAs,
-    retention::{
-        RemovedEntries, RetentionPolicy,
-        RunTime::{Trusted, Untrusted},
-        run,
+    Store, StoreError,
+    rules::{
+        owner::AppendBatch,
+        reading::{history, reader::ReadAs},
+        removal::retention::{
+            RemovedEntries, RetentionPolicy,
+            RunTime::{Trusted, Untrusted},
+            run,
+        },
+    },
+    traits::{
+        log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState},
+        members::{DerivedUpdates, MemberRecord, RoomRecord},
     },
 };
 use rookery_test_support::Random;
@@ -72,7 +76,8 @@ pub(crate) async fn rows_below_the_oldest_are_not_read(store: Arc<dyn Store>) {
         RetentionState { oldest: 1, emptied: 0 },
         "never moves back"
     );
-    let seqs = |rows: Vec<rookery_store::log::Row>| rows.iter().map(|row| row.seq).collect::<Vec<_>>();
+    let seqs =
+        |rows: Vec<rookery_store::traits::log::Row>| rows.iter().map(|row| row.seq).collect::<Vec<_>>();
     let first = BUCKET_ROWS + 1;
     assert_eq!(seqs(store.rows_after(ROOM, 0, Seq::MAX >> 1, 2).await.unwrap()), [first, first + 1]);
     assert_eq!(seqs(store.rows_after(ROOM, 7, first, 9).await.unwrap()), [first]);
@@ -196,8 +201,12 @@ pub(crate) async fn nothing_goes_that_the_members_table_does_not_reflect(store: 
     let change =
         MembershipChange { user: ALICE, change: Membership::Joined, role: None, until: None, invite: None };
     let body = Some(protocol::Body::new(&serde_json::to_value(&change).unwrap()).unwrap());
-    let joined =
-        rookery_store::log::Row { kind: Kind::Membership, body, n: 0, ..message(1, owner.epoch(), 0) };
+    let joined = rookery_store::traits::log::Row {
+        kind: Kind::Membership,
+        body,
+        n: 0,
+        ..message(1, owner.epoch(), 0)
+    };
     let first = AppendBatch { rows: vec![joined], write_id: 1, derived: DerivedUpdates::default() };
     let owner = committed(owner.append(&*store, first).await);
     fill(&*store, owner, BUCKET_ROWS, &mut random).await;

@@ -10,8 +10,8 @@ use std::{
 use protocol::{Seq, WriterId};
 use rookery_store::{
     Store,
-    log::{BUCKET_ROWS, Row, WriterMark},
-    owner::{AppendResult, ClaimError, Ownership, claim},
+    rules::owner::{AppendResult, ClaimError, Ownership, claim},
+    traits::log::{BUCKET_ROWS, Row, WriterMark},
 };
 use rookery_test_support::Random;
 

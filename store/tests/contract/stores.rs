@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use rookery_store::{
     Store,
-    memory::MemoryStore,
-    scylla::ScyllaStore,
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::{
+        memory::MemoryStore,
+        scylla::ScyllaStore,
+        sqlite::{SqliteOptions, SqliteStore},
+    },
 };
 
 use crate::support::keyspaces::Keyspace;

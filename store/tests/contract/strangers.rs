@@ -9,12 +9,12 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     records::groups::group_room,
-    strangers::{
+    rules::people::strangers::{
         MAX_REQUESTS, NOTIFICATION_BURST, NOTIFICATION_INTERVAL, Request, RequestOutcome, StrangerLimits,
         know_each_other,
     },
+    traits::members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
 };
 
 use crate::support::{ALICE, BOB, account, record};

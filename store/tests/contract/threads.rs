@@ -5,10 +5,12 @@ use std::{sync::Arc, time::Duration};
 use protocol::{Body, Kind, RoomId, Seq, UserId};
 use rookery_store::{
     Store,
-    log::{BUCKET_ROWS, Row},
-    marks::{MAX_MENTIONS, mentions_in_rooms},
-    members::{DerivedUpdates, Mention},
-    threads::{FollowedThread, Participants, ThreadEntry},
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        marks::{MAX_MENTIONS, mentions_in_rooms},
+        members::{DerivedUpdates, Mention},
+        threads::{FollowedThread, Participants, ThreadEntry},
+    },
 };
 use rookery_test_support::Random;
 use serde_json::json;

@@ -8,10 +8,11 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    log::{BUCKET_ROWS, Row},
-    log_index::{BucketLayout, Change, ChangeList},
-    readable::Readable,
-    timeline,
+    rules::reading::{readable::Readable, timeline},
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        log_index::{BucketLayout, Change, ChangeList},
+    },
 };
 use serde_json::json;
 

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use protocol::UserId;
 use rookery_store::{
     Store,
-    accounts::UserRecord,
-    audit::{AuditRecord, Redaction},
+    traits::{
+        accounts::UserRecord,
+        audit::{AuditRecord, Redaction},
+    },
 };
 
 use crate::support::{ALICE, BOB, ROOM, account};

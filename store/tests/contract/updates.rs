@@ -6,14 +6,18 @@ use async_trait::async_trait;
 use protocol::RoomId;
 use rookery_store::{
     Store, StoreError, Updates,
-    copy::{Progress, copy},
-    memory::MemoryStore,
-    restores,
-    scylla::{
-        MigrationOptions, MigrationReport, PendingUpdate, ScyllaOptions, ScyllaStore, UpdateDecision,
-        UpdateOutcome, migrate,
+    drivers::{
+        memory::MemoryStore,
+        scylla::{
+            MigrationOptions, MigrationReport, PendingUpdate, ScyllaOptions, ScyllaStore, UpdateDecision,
+            UpdateOutcome, migrate,
+        },
     },
-    updates::{
+    rules::recovery::{
+        copy::{Progress, copy},
+        restores,
+    },
+    traits::updates::{
         Conversion::{BotList, ErasedNames},
         Release::{V0_3, V0_4},
     },

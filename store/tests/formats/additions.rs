@@ -6,24 +6,30 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    accounts::{AccountKind, AccountState, NewUser, UserRecord},
-    emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
-    files::{
-        Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
-        FileUse, PictureInfo, SharedContent,
+    rules::{
+        owner::{AppendBatch, AppendResult},
+        reading::{
+            openings::{OpenedTo, Opening},
+            pins,
+            shown_files::is_shown,
+        },
     },
-    log::{CasOutcome, MessageCounts, Row},
-    members::{DerivedUpdates, Mention, RoomRecord},
-    notifications::{
-        NotificationLevel, NotificationSettings, PushSubscription, QuietHours, RoomNotifications,
-        SERVER_KEYS, UserNotifications,
+    traits::{
+        accounts::{AccountKind, AccountState, NewUser, UserRecord},
+        emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
+        files::{
+            Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
+            FileUse, PictureInfo, SharedContent,
+        },
+        log::{CasOutcome, MessageCounts, Row},
+        members::{DerivedUpdates, Mention, RoomRecord},
+        notifications::{
+            NotificationLevel, NotificationSettings, PushSubscription, QuietHours, RoomNotifications,
+            SERVER_KEYS, UserNotifications,
+        },
+        people::{Report, SERVER_REPORTS, StatusText},
+        threads::{FollowedThread, Participants, ThreadEntry},
     },
-    openings::{OpenedTo, Opening},
-    owner::{AppendBatch, AppendResult},
-    people::{Report, SERVER_REPORTS, StatusText},
-    pins,
-    shown_files::is_shown,
-    threads::{FollowedThread, Participants, ThreadEntry},
 };
 
 use crate::{

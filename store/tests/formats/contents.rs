@@ -7,14 +7,19 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    accounts::{
-        AccountKind, AccountState, ERASED_NAME, NewUser, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    rules::{
+        owner::{AppendBatch, AppendResult},
+        removal::retention::RetentionPolicy,
     },
-    audit::AuditRecord,
-    log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState, Row, WriterMark},
-    members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
-    owner::{AppendBatch, AppendResult},
-    retention::RetentionPolicy,
+    traits::{
+        accounts::{
+            AccountKind, AccountState, ERASED_NAME, NewUser, SignIn, SigningKey, Ticket, TokenFamily,
+            UserRecord,
+        },
+        audit::AuditRecord,
+        log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState, Row, WriterMark},
+        members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
+    },
 };
 
 use crate::support::owner_of;

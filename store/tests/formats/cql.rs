@@ -8,7 +8,7 @@ use std::{
 
 use rookery_store::{
     Accounts,
-    scylla::{MigrationOptions, Replication, ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{MigrationOptions, Replication, ScyllaOptions, ScyllaStore, migrate},
 };
 use scylla::{
     client::session::Session,

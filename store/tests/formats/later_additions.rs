@@ -6,12 +6,14 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    documents::{DocumentKey, Lifetime},
-    encryption::RoomEncryption,
-    files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo},
-    log_index::{BucketIndex, EditRecord},
-    members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
-    preferences::{PreferenceChanges, PreferenceValues},
+    rules::encryption::RoomEncryption,
+    traits::{
+        documents::{DocumentKey, Lifetime},
+        files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo},
+        log_index::{BucketIndex, EditRecord},
+        members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
+        preferences::{PreferenceChanges, PreferenceValues},
+    },
 };
 
 use super::contents::NOW;

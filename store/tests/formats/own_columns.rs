@@ -7,10 +7,12 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    accounts::{AccountKind, AccountState, NewUser, UserRecord},
-    log_index::{BucketLayout, Change, ChangeList, Place},
-    members::{DerivedUpdates, RoomRecord},
-    updates::Conversion,
+    traits::{
+        accounts::{AccountKind, AccountState, NewUser, UserRecord},
+        log_index::{BucketLayout, Change, ChangeList, Place},
+        members::{DerivedUpdates, RoomRecord},
+        updates::Conversion,
+    },
 };
 
 use super::contents::NOW;

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use protocol::Seq;
 use rookery_store::{
     Accounts, Members, RoomLog,
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
 };
 use rusqlite::Connection;
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
-use rookery_store::sqlite::{SqliteOptions, SqliteStore};
+use rookery_store::drivers::sqlite::{SqliteOptions, SqliteStore};
 use rusqlite::Connection;
 
 use crate::formats::{Release, assert_same_rows, contents};

@@ -2,8 +2,8 @@
 
 use rookery_store::{
     Documents, StoreError,
-    documents::DocumentKey,
-    scylla::{ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{ScyllaOptions, ScyllaStore, migrate},
+    traits::documents::DocumentKey,
 };
 use rookery_test_cassandra::{Scylla, ScyllaSettings};
 use rookery_test_support::Random;

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use rookery_store::{
     StoreError,
-    scylla::{Credentials, ScyllaOptions, ScyllaStore, TlsOptions, migrate},
+    drivers::scylla::{Credentials, ScyllaOptions, ScyllaStore, TlsOptions, migrate},
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 

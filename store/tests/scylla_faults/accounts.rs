@@ -3,8 +3,8 @@
 use protocol::UserId;
 use rookery_store::{
     Accounts, StoreError,
-    accounts::{NewUser, UserRecord},
-    scylla::{ScyllaOptions, ScyllaStore},
+    drivers::scylla::{ScyllaOptions, ScyllaStore},
+    traits::accounts::{NewUser, UserRecord},
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 

@@ -4,7 +4,7 @@ use std::{sync::Mutex, time::Duration};
 
 use rookery_store::{
     RoomLog,
-    scylla::{ScyllaOptions, ScyllaStore},
+    drivers::scylla::{ScyllaOptions, ScyllaStore},
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 

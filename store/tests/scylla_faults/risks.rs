@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use rookery_store::{
     StoreError,
-    scylla::{Credentials, Risk, ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{Credentials, Risk, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 use scylla::client::session_builder::SessionBuilder;

@@ -2,7 +2,7 @@
 
 use std::{sync::Mutex, time::Duration};
 
-use rookery_store::scylla::ScyllaStore;
+use rookery_store::drivers::scylla::ScyllaStore;
 
 use crate::support::{
     database::Database,

@@ -7,7 +7,7 @@ use std::{
 
 use rookery_store::{
     StoreError,
-    scylla::{MigrationReport, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
+    drivers::scylla::{MigrationReport, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 use tokio::time::{sleep, timeout};

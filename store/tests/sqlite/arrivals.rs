@@ -6,10 +6,9 @@ use std::{fs, path::Path, sync::Arc};
 use protocol::{Body, RoomId, Seq, WriterId};
 use rookery_store::{
     Marks, RoomLog, StoreError,
-    log::Row,
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership},
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
+    rules::owner::{AppendBatch, AppendResult, Ownership},
+    traits::{log::Row, members::DerivedUpdates},
 };
 use rusqlite::Connection;
 use tokio::task::JoinSet;

@@ -10,11 +10,11 @@ use std::{
 use protocol::DeviceId;
 use rookery_store::{
     Accounts, Audit, RoomLog, StoreError,
-    accounts::{SignIn, SigningKey, TokenFamily},
-    sqlite::{
+    drivers::sqlite::{
         SqliteOptions, SqliteStore,
         backup::{CopyProgress, back_up, restore},
     },
+    traits::accounts::{SignIn, SigningKey, TokenFamily},
 };
 use rookery_test_support::Random;
 

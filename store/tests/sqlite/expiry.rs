@@ -3,11 +3,13 @@
 use protocol::DeviceId;
 use rookery_store::{
     Accounts, Documents, Emails, People,
-    accounts::Ticket,
-    documents::{DocumentKey, Lifetime},
-    emails::{LinkPurpose, MailLink},
-    people::{REPORT_DAYS, Report},
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
+    traits::{
+        accounts::Ticket,
+        documents::{DocumentKey, Lifetime},
+        emails::{LinkPurpose, MailLink},
+        people::{REPORT_DAYS, Report},
+    },
 };
 
 use crate::support::{ALICE, ROOM};

@@ -11,11 +11,13 @@ use std::{
 use protocol::{Body, RoomId, UserId};
 use rookery_store::{
     Accounts, Marks, RoomLog, StoreError,
-    accounts::{NewUser, UserRecord},
-    log::Row,
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership, claim},
-    sqlite::{SqliteOptions, SqliteStore, Synchronous},
+    drivers::sqlite::{SqliteOptions, SqliteStore, Synchronous},
+    rules::owner::{AppendBatch, AppendResult, Ownership, claim},
+    traits::{
+        accounts::{NewUser, UserRecord},
+        log::Row,
+        members::DerivedUpdates,
+    },
 };
 
 use crate::support::{ROOM, account, message, owner_of};

@@ -8,7 +8,7 @@ use std::{
 
 use rookery_store::{
     Marks, StoreError,
-    sqlite::{SqliteOptions, SqliteStore},
+    drivers::sqlite::{SqliteOptions, SqliteStore},
 };
 use rusqlite::Connection;
 
@@ -27,12 +27,12 @@ fn version(file: &Path) -> u32 {
 pub(crate) fn age(folder: &Path) {
     let db = Connection::open(folder.join("rookery.db")).unwrap();
     let added = [
-        include_str!("../../src/sqlite/schema/3.sql"),
-        include_str!("../../src/sqlite/schema/4.sql"),
-        include_str!("../../src/sqlite/schema/5.sql"),
-        include_str!("../../src/sqlite/schema/6.sql"),
-        include_str!("../../src/sqlite/schema/8.sql"),
-        include_str!("../../src/sqlite/schema/9.sql"),
+        include_str!("../../src/drivers/sqlite/schema/3.sql"),
+        include_str!("../../src/drivers/sqlite/schema/4.sql"),
+        include_str!("../../src/drivers/sqlite/schema/5.sql"),
+        include_str!("../../src/drivers/sqlite/schema/6.sql"),
+        include_str!("../../src/drivers/sqlite/schema/8.sql"),
+        include_str!("../../src/drivers/sqlite/schema/9.sql"),
     ];
     for table in
         added.iter().flat_map(|step| step.lines()).filter_map(|line| line.strip_prefix("CREATE TABLE "))

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use rookery_store::scylla::{ScyllaOptions, ScyllaStore, migrate};
+use rookery_store::drivers::scylla::{ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions, Node, Proxy};
 use tokio::sync::{Mutex, MutexGuard};
 

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use rookery_store::scylla::{Replication, ScyllaOptions, migrate};
+use rookery_store::drivers::scylla::{Replication, ScyllaOptions, migrate};
 use rookery_test_cassandra::{Scylla, shared};
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 

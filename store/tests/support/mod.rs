@@ -11,10 +11,12 @@ use protocol::{
 };
 use rookery_store::{
     RoomLog,
-    accounts::{AccountKind, AccountState, UserRecord},
-    log::Row,
-    members::{DerivedUpdates, RoomRecord},
-    owner::{AppendBatch, AppendResult, Ownership, RecoveredRoom, claim},
+    rules::owner::{AppendBatch, AppendResult, Ownership, RecoveredRoom, claim},
+    traits::{
+        accounts::{AccountKind, AccountState, UserRecord},
+        log::Row,
+        members::{DerivedUpdates, RoomRecord},
+    },
 };
 use rookery_test_support::Random;
 

@@ -9,10 +9,12 @@ use std::{
 use protocol::{Body, Seq, WriterId};
 use rookery_store::{
     RoomLog,
-    log::{BUCKET_ROWS, Row},
-    members::DerivedUpdates,
-    owner::{AppendBatch, AppendResult, Ownership, claim},
-    scylla::{ScyllaOptions, ScyllaStore},
+    drivers::scylla::{ScyllaOptions, ScyllaStore},
+    rules::owner::{AppendBatch, AppendResult, Ownership, claim},
+    traits::{
+        log::{BUCKET_ROWS, Row},
+        members::DerivedUpdates,
+    },
 };
 
 use crate::support::{ROOM, keyspaces::session, message};

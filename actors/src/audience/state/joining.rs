@@ -130,7 +130,7 @@ mod tests {
         server::Opened,
     };
     use serde_json::{Value, json};
-    use store::log::DURABLE_INCARNATION;
+    use store::traits::log::DURABLE_INCARNATION;
 
     use super::*;
     use crate::{

@@ -9,7 +9,7 @@ use protocol::{
     Entry, Seq, SessionId, StreamedId,
     streamed::{StreamedEnd, StreamedFrame, StreamedMark, StreamedMessage, StreamedText},
 };
-use store::streamed::body_with;
+use store::rules::programs::streamed::body_with;
 use tokio::time::Instant;
 
 use super::{AudienceState, BURST};

@@ -8,8 +8,8 @@ use protocol::{
 };
 use serde_json::json;
 use store::{
-    backends::is_system_user,
-    members::{MemberState, RoomRecord},
+    rules::programs::backends::is_system_user,
+    traits::members::{MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
 

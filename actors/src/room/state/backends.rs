@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, mem};
 
 use protocol::{Body, ErrorCode, Kind, Millis, UserId, WriterId, current::TRUSTED};
 use serde::de::IgnoredAny;
-use store::backends::BackendId;
+use store::rules::programs::backends::BackendId;
 
 use super::{
     RoomState,

@@ -8,8 +8,8 @@ use protocol::{
 use serde_json::Value;
 use store::{
     StoreError,
-    bots::is_bot,
-    members::{MemberRecord, MemberState, RoomRecord},
+    rules::programs::bots::is_bot,
+    traits::members::{MemberRecord, MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
 

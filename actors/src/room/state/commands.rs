@@ -7,8 +7,8 @@ use protocol::{
     moderation::PermissionsEntry,
 };
 use store::{
-    members::{MemberRecord, MemberState, RoomRecord},
-    openings::{MAX_OPENINGS, Opening},
+    rules::reading::openings::{MAX_OPENINGS, Opening},
+    traits::members::{MemberRecord, MemberState, RoomRecord},
 };
 use telemetry::{Span, TraceContext};
 

@@ -8,9 +8,11 @@ use protocol::{
 };
 use store::{
     StoreError,
-    inbox::InboxUpdate,
-    log::Row,
-    members::{MemberRecord, MemberState, RoomRecord},
+    rules::notifications::inbox::InboxUpdate,
+    traits::{
+        log::Row,
+        members::{MemberRecord, MemberState, RoomRecord},
+    },
 };
 use telemetry::TraceContext;
 

@@ -2,7 +2,7 @@
 //! withhold them.
 
 use protocol::{Kind, Seq};
-use store::log::Row;
+use store::traits::log::Row;
 
 use super::io::RoomOutput;
 

@@ -7,7 +7,7 @@ use protocol::{
     Kind, Millis, UserId,
     entry::{Membership, MembershipChange, Role, Visibility},
 };
-use store::members::MemberState;
+use store::traits::members::MemberState;
 
 use super::RoomState;
 use crate::messages::NewEntry;

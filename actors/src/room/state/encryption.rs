@@ -6,7 +6,7 @@ use protocol::{
     encryption::{CommitEntry, MAX_PEOPLE, SealedBody},
     entry::Visibility,
 };
-use store::members::RoomRecord;
+use store::traits::members::RoomRecord;
 
 use super::RoomState;
 use crate::{

@@ -1,5 +1,5 @@
 //! Removes what a user has written from the room: from the log, and from everything that room and audience hold in
-//! memory. A group conversation also loses the names of erased users: see [`store::group_names`].
+//! memory. A group conversation also loses the names of erased users: see [`store::rules::people::group_names`].
 
 use std::collections::VecDeque;
 
@@ -7,9 +7,9 @@ use protocol::{
     ErrorCode, Millis, Seq, UserId,
     entry::{Durability, RoomChange},
 };
-use store::{
-    erasure::{self, EraseError},
-    group_names::GroupNames,
+use store::rules::{
+    people::group_names::GroupNames,
+    removal::erasure::{self, EraseError},
 };
 use telemetry::TraceContext;
 

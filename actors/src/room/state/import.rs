@@ -7,7 +7,7 @@ use protocol::{
     moderation::Archival,
 };
 use serde_json::json;
-use store::log::Row;
+use store::traits::log::Row;
 use telemetry::TraceContext;
 
 use super::{

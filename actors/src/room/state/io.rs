@@ -6,11 +6,17 @@ use protocol::{
 };
 use store::{
     StoreError,
-    erasure::{EraseError, Erased},
-    group_names::GroupNames,
-    log::{Row, WriterMark},
-    members::{DerivedUpdates, MemberState, RoomRecord},
-    retention::RemovedEntries,
+    rules::{
+        people::group_names::GroupNames,
+        removal::{
+            erasure::{EraseError, Erased},
+            retention::RemovedEntries,
+        },
+    },
+    traits::{
+        log::{Row, WriterMark},
+        members::{DerivedUpdates, MemberState, RoomRecord},
+    },
 };
 use telemetry::{Span, TraceContext};
 

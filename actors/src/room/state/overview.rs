@@ -2,10 +2,12 @@
 
 use protocol::{Seq, UserId, WriterId, current::CurrentMessage, entry::Durability, limits::PAGE_ENTRIES};
 use store::{
-    log::Row,
-    log_index::last_message_in,
-    members::{AccessRules, RoomRecord},
-    overview::{RoomOverview, people_of},
+    rules::reading::overview::{RoomOverview, people_of},
+    traits::{
+        log::Row,
+        log_index::last_message_in,
+        members::{AccessRules, RoomRecord},
+    },
 };
 
 use super::RoomState;

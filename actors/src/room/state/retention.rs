@@ -1,7 +1,7 @@
 //! Decides when old entries are removed, one run at a time.
 
 use protocol::Seq;
-use store::{StoreError, log::BUCKET_ROWS, retention::RemovedEntries};
+use store::{StoreError, rules::removal::retention::RemovedEntries, traits::log::BUCKET_ROWS};
 
 use super::{RoomState, io::RoomOutput};
 use crate::{

@@ -13,8 +13,10 @@ use protocol::{
 };
 use store::{
     StoreError,
-    log::WriterMark,
-    members::{MemberRecord, RoomRecord},
+    traits::{
+        log::WriterMark,
+        members::{MemberRecord, RoomRecord},
+    },
 };
 
 use super::{
@@ -487,7 +489,7 @@ pub(super) fn refused(send: SendRequest, refusal: Refusal) -> RoomOutput {
 mod tests {
     use std::collections::VecDeque;
 
-    use store::log::MessageCounts;
+    use store::traits::log::MessageCounts;
     use tokio::sync::oneshot;
 
     use super::*;

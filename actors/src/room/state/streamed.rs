@@ -6,7 +6,7 @@ use protocol::{
     ErrorCode, Millis, Seq, StreamedId, UserId, WriterId, entry::Durability, moderation::Permitted,
     streamed::EndReason,
 };
-use store::{
+use store::rules::programs::{
     backends::is_system_user,
     streamed::{UnfinishedMessage, streamed_id},
 };

@@ -16,7 +16,7 @@ use protocol::{
     entry::{Durability, MembershipChange},
 };
 use rookery_test_support::Random;
-use store::{log::Row, members::MemberRecord};
+use store::traits::{log::Row, members::MemberRecord};
 use tokio::{task::JoinSet, time::sleep};
 
 use super::Cluster;

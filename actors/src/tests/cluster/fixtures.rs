@@ -17,9 +17,11 @@ use protocol::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 use store::{
-    erasure::Erased,
-    log::MessageCounts,
-    members::{InviteRecord, MemberState, RoomRecord},
+    rules::removal::erasure::Erased,
+    traits::{
+        log::MessageCounts,
+        members::{InviteRecord, MemberState, RoomRecord},
+    },
 };
 use telemetry::TraceContext;
 

@@ -13,7 +13,7 @@ use std::{
 use bytes::Bytes;
 use protocol::{Millis, RoomId, UserId, client::PresenceStatus};
 use rookery_test_support::Random;
-use store::{RoomLog, memory::MemoryStore};
+use store::{RoomLog, drivers::memory::MemoryStore};
 use telemetry::{TraceContext, Tracer};
 use tokio::sync::{mpsc, watch};
 
@@ -276,7 +276,7 @@ impl Net {
     }
 
     /// The log of a room.
-    pub(super) async fn log(&self, room: RoomId) -> Vec<store::log::Row> {
+    pub(super) async fn log(&self, room: RoomId) -> Vec<store::traits::log::Row> {
         self.store.rows_after(room, 0, u64::MAX >> 1, 1_000_000).await.unwrap()
     }
 }

@@ -7,7 +7,7 @@ use protocol::{
     entry::{Durability, Role},
     server::Opened,
 };
-use store::log::DURABLE_INCARNATION;
+use store::traits::log::DURABLE_INCARNATION;
 use telemetry::TraceContext;
 
 use super::{Cluster, listener, net::Cut, peer};

@@ -5,7 +5,7 @@ mod encrypted;
 
 use protocol::{Body, Kind, Seq, client::HistoryFrom, entry::Durability};
 use rookery_test_support::Random;
-use store::{history, reader::ReadAs};
+use store::rules::reading::{history, reader::ReadAs};
 use telemetry::TraceContext;
 use tokio::time::{Duration, sleep};
 

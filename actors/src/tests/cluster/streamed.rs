@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use protocol::{Body, LeaseId, WriterId, entry::Durability, streamed::StreamedFrame};
 use serde_json::Value;
-use store::streamed::UnfinishedMessage;
+use store::rules::programs::streamed::UnfinishedMessage;
 use tokio::time::sleep;
 
 use super::{Cluster, listener, net::Cut, peer};

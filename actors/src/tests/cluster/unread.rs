@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use protocol::{Body, Kind, RoomId, Seq, ServerFrame, UserId, WriterId, entry::Durability};
 use serde_json::{Value, json};
-use store::paging::joined_rooms;
+use store::traits::paging::joined_rooms;
 use tokio::time::sleep;
 
 use super::{Cluster, peer};

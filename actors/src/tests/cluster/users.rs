@@ -8,10 +8,12 @@ use protocol::{
 };
 use store::{
     Accounts, Marks,
-    accounts::{SignIn, TokenFamily},
-    log::Row,
-    members::DerivedUpdates,
-    owner::{self, AppendBatch, AppendResult},
+    rules::owner::{self, AppendBatch, AppendResult},
+    traits::{
+        accounts::{SignIn, TokenFamily},
+        log::Row,
+        members::DerivedUpdates,
+    },
 };
 use tokio::time::sleep;
 

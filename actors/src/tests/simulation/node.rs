@@ -10,10 +10,15 @@ use protocol::{
 };
 use rookery_test_support::Random;
 use store::{
-    RoomLog, Store, deleted, history,
-    memory::MemoryStore,
-    owner::{self, AppendBatch, AppendResult, Ownership},
-    reader::{self, ReadAs},
+    RoomLog, Store,
+    drivers::memory::MemoryStore,
+    rules::{
+        owner::{self, AppendBatch, AppendResult, Ownership},
+        reading::{
+            deleted, history,
+            reader::{self, ReadAs},
+        },
+    },
 };
 use telemetry::TraceContext;
 use tokio::{runtime::Runtime, sync::oneshot};
@@ -95,7 +100,7 @@ pub(crate) struct Node {
     to_audience: VecDeque<ToAudience>,
     audience: Option<AudienceState>,
     clients: Vec<Client>,
-    commands: Vec<oneshot::Receiver<Result<store::members::RoomRecord, Refusal>>>,
+    commands: Vec<oneshot::Receiver<Result<store::traits::members::RoomRecord, Refusal>>>,
     now: u64,
     generation: u128,
     pub(crate) seen: Seen,

@@ -4,8 +4,10 @@ use protocol::{Body, WriterId};
 use serde_json::json;
 use store::{
     RoomLog,
-    log::{Append, MessageCounts, Row},
-    members::DerivedUpdates,
+    traits::{
+        log::{Append, MessageCounts, Row},
+        members::DerivedUpdates,
+    },
 };
 
 use super::*;

@@ -96,7 +96,7 @@ async fn messages_that_an_earlier_owner_has_erased_are_dropped_from_memory() {
 async fn a_replaced_owner_does_not_report_an_erasure_as_done() {
     let node = TestNode::with_messages().await;
     let mut nonces = || 99;
-    store::owner::claim(&*node.store, ROOM, &mut nonces).await.unwrap();
+    store::rules::owner::claim(&*node.store, ROOM, &mut nonces).await.unwrap();
     let refused = node.actors.rooms.erase(ROOM, ANN).await;
     assert_eq!(refused.map_err(|refusal| refusal.code), Err(ErrorCode::Unavailable));
     // The room notices with its next append, which the next owner then makes.

@@ -3,8 +3,8 @@
 use protocol::{Seq, client::HistoryFrom, server::Gap};
 use store::{
     Members, RoomLog,
-    log::{BUCKET_ROWS, RetentionState},
-    retention::RetentionPolicy,
+    rules::removal::retention::RetentionPolicy,
+    traits::log::{BUCKET_ROWS, RetentionState},
 };
 
 use super::*;

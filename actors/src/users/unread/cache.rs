@@ -4,8 +4,8 @@ use std::{collections::HashMap, time::Duration};
 
 use protocol::{RoomId, Seq, UserId};
 use store::{
-    log::LogCounts,
-    log_summary::{LogGrowth, LogSummary},
+    rules::read_marks::log_summary::{LogGrowth, LogSummary},
+    traits::log::LogCounts,
 };
 use tokio::time::Instant;
 
@@ -225,7 +225,7 @@ impl Cache {
 
 #[cfg(test)]
 mod tests {
-    use store::{log::MessageCounts, marks::AuthorMark};
+    use store::traits::{log::MessageCounts, marks::AuthorMark};
 
     use super::*;
     use crate::test_support::{ANN, BOB, ROOM};

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use protocol::{RoomId, Seq};
-use store::log::MessageCounts;
+use store::traits::log::MessageCounts;
 use telemetry::TraceContext;
 
 use super::{UnreadHandle, UnreadMessage, followers::Followers};

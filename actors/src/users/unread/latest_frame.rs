@@ -7,7 +7,7 @@ use std::{
 
 use bytes::Bytes;
 use protocol::{Encoding, Entry, RoomId, Seq, UserId, server::Latest};
-use store::readable::{oldest_revealed, restricted};
+use store::rules::reading::readable::{oldest_revealed, restricted};
 
 use super::preview::preview_of;
 use crate::session::{FrameEncoder, Outbox};

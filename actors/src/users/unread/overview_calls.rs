@@ -7,10 +7,14 @@ use protocol::{Entry, FileId, Millis, RoomId, Seq, UserId, current::CurrentMessa
 use serde::{Deserialize, Serialize};
 use store::{
     StoreError,
-    encryption::RoomEncryption,
-    members::{AccessRules, RoomRecord},
-    openings::{OpenedTo, Opening},
-    overview::RoomOverview,
+    rules::{
+        encryption::RoomEncryption,
+        reading::{
+            openings::{OpenedTo, Opening},
+            overview::RoomOverview,
+        },
+    },
+    traits::members::{AccessRules, RoomRecord},
 };
 use tokio::time::timeout;
 

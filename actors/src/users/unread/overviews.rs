@@ -14,7 +14,7 @@ use futures_util::{
 };
 use lru::LruCache;
 use protocol::{RoomId, Seq, current::CurrentMessage};
-use store::{Store, StoreError, overview::RoomOverview};
+use store::{Store, StoreError, rules::reading::overview::RoomOverview};
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout},

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use protocol::{RoomId, Seq, UserId};
 use store::{
     StoreError,
-    log::{LogCounts, MessageCounts},
+    traits::log::{LogCounts, MessageCounts},
 };
 use tokio::time::{Instant, timeout};
 

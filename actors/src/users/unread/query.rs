@@ -10,10 +10,12 @@ use futures_util::future::{BoxFuture, join_all};
 use protocol::{RoomId, Seq, UserId, entry::Durability};
 use store::{
     Store, StoreError,
-    log::LogCounts,
-    marks,
-    members::MemberRecord,
-    paging::{Pager, joined_rooms},
+    traits::{
+        log::LogCounts,
+        marks,
+        members::MemberRecord,
+        paging::{Pager, joined_rooms},
+    },
 };
 use tokio::time::{sleep, timeout};
 

@@ -29,10 +29,11 @@ use protocol::{
     server::{Head, Heads, ReadMark, ThreadHead, Totals},
 };
 use store::{
-    backends::BackendId,
-    log::LogCounts,
-    members::{MemberRecord, MemberState},
-    unread::DeletedMessages,
+    rules::{programs::backends::BackendId, read_marks::unread::DeletedMessages},
+    traits::{
+        log::LogCounts,
+        members::{MemberRecord, MemberState},
+    },
 };
 
 use self::{

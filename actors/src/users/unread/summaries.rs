@@ -24,10 +24,8 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
-    log::Row,
-    log_summary::{self, LogGrowth, LogSummary},
-    marks::AuthorMark,
-    members::RoomRecord,
+    rules::read_marks::log_summary::{self, LogGrowth, LogSummary},
+    traits::{log::Row, marks::AuthorMark, members::RoomRecord},
 };
 use tokio::time::{Instant, timeout_at};
 

@@ -2,7 +2,7 @@
 
 use protocol::{Body, Millis, Seq, UserId, entry::Mask};
 use serde::Serialize;
-use store::{backends::is_system_user, feed::FeedItem};
+use store::rules::programs::{backends::is_system_user, feed::FeedItem};
 
 /// An estimate of an event's bytes without its ids and texts.
 const EVENT_BYTES: usize = 256;

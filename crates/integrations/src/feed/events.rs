@@ -10,11 +10,15 @@ use protocol::{
 use serde::Serialize;
 use store::{
     Store, StoreError,
-    backends::Backend,
-    documents::Records,
-    feed::{FeedCursor, FeedItem, FeedNotice, Happening, Journal, ReportReason},
-    readable::Readable,
-    staff::Staff,
+    rules::{
+        programs::{
+            backends::Backend,
+            feed::{FeedCursor, FeedItem, FeedNotice, Happening, Journal, ReportReason},
+            staff::Staff,
+        },
+        reading::readable::Readable,
+    },
+    traits::documents::Records,
 };
 
 use super::{CONCURRENT, event::FeedEvent, recipients::Search};

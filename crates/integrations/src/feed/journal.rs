@@ -6,8 +6,10 @@ use actors::ChangedRooms;
 use protocol::{RoomId, Seq};
 use store::{
     StoreError,
-    backends::BackendId,
-    feed::{FeedItem, FeedRoom},
+    rules::programs::{
+        backends::BackendId,
+        feed::{FeedItem, FeedRoom},
+    },
 };
 use tokio::{sync::Notify, time::sleep};
 

@@ -3,8 +3,12 @@
 use futures_util::future::try_join_all;
 use protocol::{Entry, Millis, Seq, UserId};
 use store::{
-    Store, StoreError, members::MemberRecord, notify::NotificationRule, read_state::ReadState,
-    readable::Readable,
+    Store, StoreError,
+    rules::{
+        notifications::notify::NotificationRule, read_marks::read_state::ReadState,
+        reading::readable::Readable,
+    },
+    traits::members::MemberRecord,
 };
 
 use super::CONCURRENT;

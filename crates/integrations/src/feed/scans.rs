@@ -9,10 +9,14 @@ use actors::ChangedRooms;
 use protocol::RoomId;
 use store::{
     StoreError,
-    backends::{Backend, BackendId},
-    documents::{MAX_DOCUMENTS, Records},
-    feed::FeedRoom,
-    kinds::SLOTS,
+    rules::programs::{
+        backends::{Backend, BackendId},
+        feed::FeedRoom,
+    },
+    traits::{
+        documents::{MAX_DOCUMENTS, Records},
+        kinds::SLOTS,
+    },
 };
 use tokio::{
     sync::Notify,

@@ -14,12 +14,14 @@ use protocol::{
 };
 use store::{
     StoreError,
-    backends::{Backend, BackendId},
-    documents::Records,
-    feed::{FeedItem, FeedRoom},
-    members::MemberState,
-    paging::Pager,
-    readable::Readable,
+    rules::{
+        programs::{
+            backends::{Backend, BackendId},
+            feed::{FeedItem, FeedRoom},
+        },
+        reading::readable::Readable,
+    },
+    traits::{documents::Records, members::MemberState, paging::Pager},
 };
 use tokio::{
     sync::Notify,

@@ -6,9 +6,11 @@ use std::{collections::HashMap, time::Duration};
 use outbound::{RequestError, retry_after};
 use store::{
     StoreError,
-    backends::{Backend, BackendId, KeyScope},
-    documents::Records,
-    feed::FeedWebhook,
+    rules::programs::{
+        backends::{Backend, BackendId, KeyScope},
+        feed::FeedWebhook,
+    },
+    traits::documents::Records,
 };
 use telemetry::TraceContext;
 use tokio::time::{sleep, timeout};

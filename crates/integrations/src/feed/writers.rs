@@ -6,8 +6,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, Seq};
 use store::{
     StoreError,
-    backends::BackendId,
-    feed::{FeedItem, FeedRoom, Journal, JournalWriter},
+    rules::programs::{
+        backends::BackendId,
+        feed::{FeedItem, FeedRoom, Journal, JournalWriter},
+    },
 };
 use tokio::{
     sync::{Mutex, Notify},

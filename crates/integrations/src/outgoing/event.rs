@@ -9,9 +9,11 @@ use cards::slack;
 use protocol::{Entry, Millis, Seq, threads::ThreadReply};
 use serde_json::{Value, json};
 use store::{
-    bots::is_bot,
-    integrations::{EventFormat, OutgoingHook},
-    log::Row,
+    rules::programs::{
+        bots::is_bot,
+        integrations::{EventFormat, OutgoingHook},
+    },
+    traits::log::Row,
 };
 
 /// One event of a room.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use store::integrations::{Delivery, HookState, OutgoingHook};
+use store::rules::programs::integrations::{Delivery, HookState, OutgoingHook};
 
 /// Attempts that a webhook remembers for its maker.
 const KEPT_DELIVERIES: usize = 10;

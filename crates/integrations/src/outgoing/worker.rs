@@ -7,9 +7,11 @@ use outbound::{RequestError, retry_after};
 use protocol::{ErrorCode, encryption::changes_keys};
 use store::{
     Store, StoreError,
-    account_policy::{Issued, Validity},
-    documents::{Record, Records},
-    integrations::{Delivery, HookState, ListedHook, OutgoingHook},
+    rules::{
+        people::account_policy::{Issued, Validity},
+        programs::integrations::{Delivery, HookState, ListedHook, OutgoingHook},
+    },
+    traits::documents::{Record, Records},
 };
 use tokio::time::{sleep, timeout};
 

@@ -8,7 +8,7 @@ use flate2::read::GzDecoder;
 use http::{HeaderMap, Request, Response, header};
 use outbound::{GuardedClient, RequestError};
 use protocol::UserId;
-use store::integrations::PagePreview;
+use store::rules::programs::integrations::PagePreview;
 use url::Url;
 
 use super::domains::BlockedDomains;

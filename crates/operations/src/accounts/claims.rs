@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     accounts::UserRecord,
     documents::Record,
     kinds::{Kind, SLOTS},

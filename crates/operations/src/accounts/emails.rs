@@ -4,7 +4,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use protocol::ErrorCode;
-use store::{
+use store::traits::{
     accounts::UserRecord,
     emails::{EmailConfirmation, LinkPurpose, confirmed_email},
 };

@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{ErrorCode, RoomId, UserId};
 use store::{
-    accounts::{AccountKind, UserRecord},
-    backends::BackendId,
-    members::MemberState,
-    paging::{first_joined_rooms, joined_rooms},
+    rules::programs::backends::BackendId,
+    traits::{
+        accounts::{AccountKind, UserRecord},
+        members::MemberState,
+        paging::{first_joined_rooms, joined_rooms},
+    },
 };
 
 use crate::{

@@ -5,10 +5,11 @@ use std::ops::Range;
 use actors::SecureRandom;
 use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId};
 use store::{
-    account_policy::Issued,
-    accounts::SERVER_INVITES,
-    members::{InviteRecord, revoke_invites_of},
-    strangers::rooms_ever_of,
+    rules::people::{account_policy::Issued, strangers::rooms_ever_of},
+    traits::{
+        accounts::SERVER_INVITES,
+        members::{InviteRecord, revoke_invites_of},
+    },
 };
 
 use crate::{auth::secret::InviteSecret, context::Operations, error::Error, principal::OPERATOR};

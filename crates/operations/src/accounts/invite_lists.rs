@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::ErrorCode;
 use serde::Serialize;
-use store::{
+use store::traits::{
     accounts::SERVER_INVITES,
     members::{InviteRecord, MAX_INVITES},
 };

@@ -8,7 +8,7 @@
 
 use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{ErrorCode, InviteId, RoomId, UserId};
-use store::{
+use store::traits::{
     accounts::{AccountKind, SERVER_INVITES, UserRecord},
     emails::EmailConfirmation,
     members::{DerivedUpdates, InviteRecord},

@@ -6,8 +6,10 @@
 use protocol::{ErrorCode, Millis};
 use store::{
     Store, StoreError,
-    accounts::UserRecord,
-    emails::{LinkPurpose, MailLink},
+    traits::{
+        accounts::UserRecord,
+        emails::{LinkPurpose, MailLink},
+    },
 };
 
 use crate::{auth::secret::RandomSecret, context::Operations, error::Error, mail::Mailer};
@@ -119,9 +121,9 @@ mod tests {
             email: Some("ada@example.org".to_owned()),
             colour: "#123456".to_owned(),
             password_hash: "$argon2id$".to_owned(),
-            kind: store::accounts::AccountKind::Member,
+            kind: store::traits::accounts::AccountKind::Member,
             protected: false,
-            state: store::accounts::AccountState::Active,
+            state: store::traits::accounts::AccountState::Active,
             created_at: 2,
             avatar: None,
         };

@@ -4,7 +4,7 @@ use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode};
-use store::emails::{LinkPurpose, confirmed_email};
+use store::traits::emails::{LinkPurpose, confirmed_email};
 use tokio::time::timeout;
 use tracing::Instrument;
 

@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use protocol::{ErrorCode, RoomId, UserId};
-use store::accounts::{SERVER_INVITES, UserRecord};
+use store::traits::accounts::{SERVER_INVITES, UserRecord};
 
 use crate::{
     accounts::joining::{Entrance, Invitation, Newcomer},

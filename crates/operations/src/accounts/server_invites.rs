@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     accounts::SERVER_INVITES,
     documents::Record,
     kinds::Kind,

@@ -1,14 +1,16 @@
 //! Changes the kind or the state of an account.
 //!
-//! One write decides, because everything asks [`store::account_policy`] at the time of use. The rest is a job: it closes connections, and
+//! One write decides, because everything asks [`store::rules::people::account_policy`] at the time of use. The rest is a job: it closes connections, and
 //! revokes what must not work again if the change is undone.
 
 use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode, UserId};
 use store::{
-    accounts::{AccountKind, AccountState, UserRecord},
-    integrations::RecordId,
-    paging::Pager,
+    rules::programs::integrations::RecordId,
+    traits::{
+        accounts::{AccountKind, AccountState, UserRecord},
+        paging::Pager,
+    },
 };
 
 use crate::{context::Operations, error::Error, jobs::Job};

@@ -4,10 +4,11 @@
 use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode, Millis, UserId};
 use store::{
-    account_policy::Issued,
-    accounts::{AccountState, UserRecord},
-    integrations::{HookState, RecordId},
-    strangers::rooms_ever_of,
+    rules::{
+        people::{account_policy::Issued, strangers::rooms_ever_of},
+        programs::integrations::{HookState, RecordId},
+    },
+    traits::accounts::{AccountState, UserRecord},
 };
 
 use crate::{

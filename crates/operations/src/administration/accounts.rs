@@ -4,9 +4,8 @@ use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode, UserId};
 use search::index::Forget;
 use store::{
-    accounts::{AccountState, ProfileChange, UserRecord},
-    bots::is_bot,
-    restores,
+    rules::{programs::bots::is_bot, recovery::restores},
+    traits::accounts::{AccountState, ProfileChange, UserRecord},
 };
 
 use crate::{

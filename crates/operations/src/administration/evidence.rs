@@ -14,14 +14,17 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::{
-    documents::{Lifetime, Record, Records},
-    evidence::ReportedFiles,
-    kinds,
-    log_index::MAX_EDITS,
-    paging::Pager,
-    people::{SERVER_REPORTS, first_report_of, report_lifetime},
-    readable::Readable,
-    reader::ReadAs,
+    rules::{
+        people::evidence::ReportedFiles,
+        reading::{readable::Readable, reader::ReadAs},
+    },
+    traits::{
+        documents::{Lifetime, Record, Records},
+        kinds,
+        log_index::MAX_EDITS,
+        paging::Pager,
+        people::{SERVER_REPORTS, first_report_of, report_lifetime},
+    },
 };
 
 use crate::{context::Operations, error::Error, principal::Principal};

@@ -6,12 +6,18 @@ use protocol::{
     entry::{Role, Visibility},
 };
 use store::{
-    bots::{Bot, BotToken, OwnedBot},
-    documents::Record,
-    integrations::{Command, HookState, IncomingHook, OutgoingHook},
-    members::{RoomRecord, UserRoom},
-    paging::Pager,
-    strangers::rooms_ever_of,
+    rules::{
+        people::strangers::rooms_ever_of,
+        programs::{
+            bots::{Bot, BotToken, OwnedBot},
+            integrations::{Command, HookState, IncomingHook, OutgoingHook},
+        },
+    },
+    traits::{
+        documents::Record,
+        members::{RoomRecord, UserRoom},
+        paging::Pager,
+    },
 };
 
 use super::{accounts::require_active, rooms::is_named};

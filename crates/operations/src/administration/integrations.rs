@@ -5,13 +5,14 @@ use protocol::{ErrorCode, RoomId, UserId};
 use serde::Serialize;
 use store::{
     Listing,
-    account_policy::{Exemption, Issued, Validity},
-    accounts::AccountKind,
-    bots::{Bot, ListedBot, is_bot},
-    documents::Record,
-    integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
-    kinds::SLOTS,
-    paging::Pager,
+    rules::{
+        people::account_policy::{Exemption, Issued, Validity},
+        programs::{
+            bots::{Bot, ListedBot, is_bot},
+            integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
+        },
+    },
+    traits::{accounts::AccountKind, documents::Record, kinds::SLOTS, paging::Pager},
 };
 
 use super::rooms::CONCURRENT;

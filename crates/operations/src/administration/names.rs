@@ -5,8 +5,10 @@ use std::collections::{BTreeSet, HashMap};
 use protocol::{RoomId, UserId};
 use store::{
     Store, StoreError,
-    accounts::{AccountKind, UserRecord},
-    audit::AuditRecord,
+    traits::{
+        accounts::{AccountKind, UserRecord},
+        audit::AuditRecord,
+    },
 };
 
 /// Users or rooms that are read at once.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use protocol::{Millis, UserId};
 use store::{
-    Listing,
-    accounts::{AccountKind, AccountState, Among, SignIn, UserRecord},
-    fold,
-    members::UserRoom,
-    paging::joined_rooms,
+    Listing, fold,
+    traits::{
+        accounts::{AccountKind, AccountState, Among, SignIn, UserRecord},
+        members::UserRoom,
+        paging::joined_rooms,
+    },
 };
 
 use super::rooms::is_named;

@@ -2,8 +2,8 @@
 
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
-    integrations::RecordId,
-    people::{Report, SERVER_REPORTS, first_report_of},
+    rules::programs::integrations::RecordId,
+    traits::people::{Report, SERVER_REPORTS, first_report_of},
 };
 
 use crate::{

@@ -3,10 +3,12 @@
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
-    account_policy::Issued,
-    documents::Record,
-    emails::{LinkPurpose, MailLink, confirmed_email},
-    kinds::{Kind, SLOTS},
+    rules::people::account_policy::Issued,
+    traits::{
+        documents::Record,
+        emails::{LinkPurpose, MailLink, confirmed_email},
+        kinds::{Kind, SLOTS},
+    },
 };
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Appoints and removes the administrators of the server.
 
 use protocol::{ErrorCode, UserId};
-use store::{
+use store::traits::{
     accounts::{SERVER_INVITES, UserRecord},
     members::revoke_invites_of,
 };

@@ -6,8 +6,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::RoomId;
 use store::{
     Listing,
-    members::{InviteRecord, MemberRecord},
-    paging::Pager,
+    traits::{
+        members::{InviteRecord, MemberRecord},
+        paging::Pager,
+    },
 };
 
 use super::rooms::CONCURRENT;

@@ -8,13 +8,14 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    Listing,
-    documents::Record,
-    fold,
-    kinds::Kind,
-    members::{MemberRecord, MemberState, RoomRecord, revoke_invites_of},
-    paging::{Pager, visible_page},
-    retention::RetentionPolicy,
+    Listing, fold,
+    rules::removal::retention::RetentionPolicy,
+    traits::{
+        documents::Record,
+        kinds::Kind,
+        members::{MemberRecord, MemberState, RoomRecord, revoke_invites_of},
+        paging::{Pager, visible_page},
+    },
 };
 
 use super::accounts::require_active;

@@ -6,8 +6,8 @@ use protocol::{
     entry::{Durability, HistoryAccess, Visibility},
 };
 use store::{
-    accounts::{AccountKind, UserRecord},
-    backends::BackendId,
+    rules::programs::backends::BackendId,
+    traits::accounts::{AccountKind, UserRecord},
 };
 
 use crate::{

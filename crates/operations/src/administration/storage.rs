@@ -3,7 +3,7 @@
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     documents::Record,
     files::{FileOwner, FileSpace},
     kinds::Kind,

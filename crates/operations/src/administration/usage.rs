@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     documents::{Lifetime, Record},
     kinds::Kind,
 };

@@ -22,11 +22,15 @@ use futures_util::TryStreamExt;
 use protocol::{FileId, RoomId, UserId};
 use serde::Serialize;
 use store::{
-    accounts::{AccountKind, AccountState, UserRecord},
-    backends::{Backend, BackendId},
-    files::{FileRecord, FileState},
-    paging::Pager,
-    strangers::rooms_ever_of,
+    rules::{
+        people::strangers::rooms_ever_of,
+        programs::backends::{Backend, BackendId},
+    },
+    traits::{
+        accounts::{AccountKind, AccountState, UserRecord},
+        files::{FileRecord, FileState},
+        paging::Pager,
+    },
 };
 use tokio::sync::mpsc;
 

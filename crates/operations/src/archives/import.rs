@@ -21,7 +21,7 @@ use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::UserId;
 use serde::Serialize;
-use store::backends::Backend;
+use store::rules::programs::backends::Backend;
 use tokio::sync::watch;
 
 use self::people::People;

@@ -11,9 +11,8 @@ use actors::session::Refusal;
 use data_encoding::BASE64URL_NOPAD;
 use protocol::ErrorCode;
 use store::{
-    backends::{ApiKey, Backend, BackendId, KeyId},
-    documents::Records,
-    notifications::BACKENDS_KEY,
+    rules::programs::backends::{ApiKey, Backend, BackendId, KeyId},
+    traits::{documents::Records, notifications::BACKENDS_KEY},
 };
 
 use crate::auth::{Auth, ServerKeyError, events::AuthMethod, refusals::store_failed, secret::RandomSecret};

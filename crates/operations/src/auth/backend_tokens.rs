@@ -7,7 +7,7 @@ use data_encoding::BASE64URL_NOPAD;
 use protocol::{DeviceId, ErrorCode, Millis, UserId, limits};
 use ring::hmac;
 use serde_json::{Map, Value};
-use store::backends::{Backend, BackendId, ExternalId, KeyId, KeyScope};
+use store::rules::programs::backends::{Backend, BackendId, ExternalId, KeyId, KeyScope};
 
 use crate::auth::{Auth, events::AuthMethod};
 

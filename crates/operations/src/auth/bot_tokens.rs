@@ -5,10 +5,14 @@
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, RoomId, UserId};
 use store::{
-    account_policy::Issued,
-    accounts::{SignIn, TokenFamily},
-    bots::{BotToken, Scope},
-    documents::Records,
+    rules::{
+        people::account_policy::Issued,
+        programs::bots::{BotToken, Scope},
+    },
+    traits::{
+        accounts::{SignIn, TokenFamily},
+        documents::Records,
+    },
 };
 
 use crate::auth::{

@@ -13,7 +13,7 @@
 //! whoever knows the id of a device could sign it out.
 
 use protocol::Millis;
-use store::accounts::{SignIn, TokenFamily};
+use store::traits::accounts::{SignIn, TokenFamily};
 
 /// How long a replaced token gets the same successor again, in milliseconds.
 pub const REPEAT_MS: Millis = 60_000;

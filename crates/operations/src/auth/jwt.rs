@@ -7,7 +7,7 @@ use data_encoding::BASE64URL_NOPAD;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use protocol::{DeviceId, Millis, UserId, limits};
 use serde::{Deserialize, Serialize};
-use store::backends::KeyId;
+use store::rules::programs::backends::KeyId;
 
 use super::signature_cache::SignatureCache;
 

@@ -34,7 +34,7 @@ use actors::{Clock, SecureRandom};
 use data_encoding::BASE64URL_NOPAD;
 use ed25519_dalek::{SigningKey, VerifyingKey, pkcs8::EncodePrivateKey};
 use protocol::Millis;
-use store::{Store, StoreError, accounts};
+use store::{Store, StoreError, traits::accounts};
 
 pub(crate) use self::key::Key;
 pub use self::{

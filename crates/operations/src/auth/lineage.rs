@@ -7,7 +7,7 @@
 //! Tokens that were replaced before the last but one rotation of the signing keys can't be recognised any more, nor those
 //! from which it takes more steps than the constants below allow. They are refused like made-up ones.
 
-use store::accounts::TokenFamily;
+use store::traits::accounts::TokenFamily;
 
 use crate::auth::{keys::Key, secret::RandomSecret};
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use store::accounts::{SignIn, TokenFamily};
+use store::traits::accounts::{SignIn, TokenFamily};
 
 use crate::{
     auth::{

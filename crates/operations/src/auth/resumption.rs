@@ -9,9 +9,11 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::Serialize;
 use store::{
     StoreError,
-    accounts::{SignIn, TokenFamily},
-    documents::{Record, Records},
-    restores::{Restore, ResumedSession},
+    rules::recovery::restores::{Restore, ResumedSession},
+    traits::{
+        accounts::{SignIn, TokenFamily},
+        documents::{Record, Records},
+    },
 };
 
 use crate::auth::{Auth, refusals::store_failed, secret::RandomSecret};

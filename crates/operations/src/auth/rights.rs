@@ -3,8 +3,8 @@
 use actors::session::Refusal;
 use protocol::{ErrorCode, RoomId};
 use store::{
-    accounts::UserRecord,
-    bots::{BotToken, Scope},
+    rules::programs::bots::{BotToken, Scope},
+    traits::accounts::UserRecord,
 };
 
 /// The limits of a bot's token, or of a restricted user. The default is an ordinary sign-in, which has none.

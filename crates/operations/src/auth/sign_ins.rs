@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use store::accounts::{AccountKind, SignIn, TokenFamily, UserRecord};
+use store::traits::accounts::{AccountKind, SignIn, TokenFamily, UserRecord};
 
 use crate::{
     auth::{

@@ -9,7 +9,7 @@ use chacha20poly1305::{
 use data_encoding::BASE64URL_NOPAD;
 use protocol::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use store::notifications::SIGN_IN_KEY;
+use store::traits::notifications::SIGN_IN_KEY;
 
 use crate::auth::{Auth, ServerKeyError, refusals::store_failed, secret::RandomSecret};
 

@@ -6,7 +6,7 @@ use protocol::{
     cards::{Card, CardMessage},
 };
 use serde_json::{Value, json};
-use store::backends::{DataObject, is_system_user};
+use store::rules::programs::backends::{DataObject, is_system_user};
 
 use crate::Error;
 

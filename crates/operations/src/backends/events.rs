@@ -2,10 +2,12 @@
 
 use protocol::UserId;
 use store::{
-    backends::{BackendId, RoomDetails},
-    feed::{FeedNotice, Happening, Journal, ReportReason},
-    integrations::RecordId,
-    people::Report,
+    rules::programs::{
+        backends::{BackendId, RoomDetails},
+        feed::{FeedNotice, Happening, Journal, ReportReason},
+        integrations::RecordId,
+    },
+    traits::people::Report,
 };
 
 use crate::{Error, Operations};

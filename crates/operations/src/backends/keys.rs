@@ -2,9 +2,11 @@
 
 use protocol::{ErrorCode, Millis};
 use store::{
-    accounts::{AccountKind, ProfileChange, UserRecord},
-    backends::{ApiKey, Backend, BackendId, KeyId, KeyScope},
-    integrations::RecordId,
+    rules::programs::{
+        backends::{ApiKey, Backend, BackendId, KeyId, KeyScope},
+        integrations::RecordId,
+    },
+    traits::accounts::{AccountKind, ProfileChange, UserRecord},
 };
 
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal, validate::Validator};

@@ -3,8 +3,8 @@
 use futures_util::{StreamExt, TryStreamExt, stream};
 use store::{
     Listing,
-    accounts::UserRecord,
-    backends::{Backend, BackendId},
+    rules::programs::backends::{Backend, BackendId},
+    traits::accounts::UserRecord,
 };
 
 use super::{BackendRoom, BackendUser};

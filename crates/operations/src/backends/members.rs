@@ -3,8 +3,8 @@
 use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{RoomId, UserId, entry::Role};
 use store::{
-    backends::{Backend, ExternalId},
-    members::MemberState,
+    rules::programs::backends::{Backend, ExternalId},
+    traits::members::MemberState,
 };
 
 use super::{BackendCaller, users::erased};

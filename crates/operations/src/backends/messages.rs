@@ -15,10 +15,14 @@ use protocol::{
 };
 use serde_json::json;
 use store::{
-    backends::{ANSWER_ID, Backend, BackendId, DataObject, ExternalId, OwnData},
-    bots::ANSWER_PREFIX,
-    files::FileRecord,
-    readable::Readable,
+    rules::{
+        programs::{
+            backends::{ANSWER_ID, Backend, BackendId, DataObject, ExternalId, OwnData},
+            bots::ANSWER_PREFIX,
+        },
+        reading::readable::Readable,
+    },
+    traits::files::FileRecord,
 };
 use telemetry::TraceContext;
 
@@ -152,7 +156,8 @@ impl Operations {
         let mut previous = 0;
         for _ in 0..EDIT_TRIES {
             let (mut versions, _) =
-                store::timeline::versions(&self.backend_log(room).await?, seq, Seq::MAX).await?;
+                store::rules::reading::timeline::versions(&self.backend_log(room).await?, seq, Seq::MAX)
+                    .await?;
             let newest = versions.pop().ok_or_else(no_message)?;
             let Some(body) = edited(backend, &newest, change.clone())? else { return Ok(()) };
             let writer = backend.derive("edit", &[&room.to_bytes(), &newest.seq.max(previous).to_be_bytes()]);
@@ -210,7 +215,8 @@ impl Operations {
     pub async fn shows_file(&self, seq: Seq, file: &FileRecord) -> Result<bool, Error> {
         let entry = self.backend_entry(file.room, seq).await?;
         let (versions, _) =
-            store::timeline::versions(&self.backend_log(file.room).await?, seq, Seq::MAX).await?;
+            store::rules::reading::timeline::versions(&self.backend_log(file.room).await?, seq, Seq::MAX)
+                .await?;
         let shows = |entry: &Entry| {
             entry.body.as_ref().is_some_and(|body| files_of(&entry.kind, body).contains(&file.file))
         };

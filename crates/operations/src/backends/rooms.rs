@@ -8,10 +8,14 @@ use protocol::{
 };
 use store::{
     Listing,
-    backends::{Backend, BackendId, DataObject, ExternalId, OwnData, RoomDetails},
-    feed::FeedRoom,
-    members::RoomRecord,
-    reader::current_room,
+    rules::{
+        programs::{
+            backends::{Backend, BackendId, DataObject, ExternalId, OwnData, RoomDetails},
+            feed::FeedRoom,
+        },
+        reading::reader::current_room,
+    },
+    traits::members::RoomRecord,
 };
 
 use super::BackendCaller;

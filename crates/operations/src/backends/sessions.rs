@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use protocol::ErrorCode;
-use store::accounts::UserRecord;
+use store::traits::accounts::UserRecord;
 
 use super::{BackendCaller, UserChange};
 use crate::{auth::BackendAccess, context::Operations, error::Error, validate::Validator};

@@ -1,6 +1,6 @@
 //! What a backend sets for all its rooms.
 
-use store::backends::{Backend, MessageHook};
+use store::rules::programs::backends::{Backend, MessageHook};
 
 use super::BackendCaller;
 use crate::{Error, Operations, audit::Action};

@@ -1,16 +1,15 @@
-//! The [staff](store::staff) of backends. Administrators name them; the backend and their colleagues add them to its rooms.
+//! The [staff](store::rules::programs::staff) of backends. Administrators name them; the backend and their colleagues add them to its rooms.
 
 use std::collections::BTreeMap;
 
 use actors::rooms::AdminCommand;
 use protocol::{ErrorCode, RoomId, UserId};
 use store::{
-    accounts::UserRecord,
-    backends::{Backend, BackendId, ExternalId},
-    documents::Record,
-    members::revoke_invites_of,
-    paging::joined_rooms,
-    staff::Staff,
+    rules::programs::{
+        backends::{Backend, BackendId, ExternalId},
+        staff::Staff,
+    },
+    traits::{accounts::UserRecord, documents::Record, members::revoke_invites_of, paging::joined_rooms},
 };
 
 use crate::{

@@ -5,9 +5,13 @@
 
 use protocol::{ErrorCode, UserId};
 use store::{
-    accounts::{AccountKind, ProfileChange, UserRecord},
-    backends::{Backend, BackendId, DataObject, ExternalId, ExternalIdentity, OwnData, UserDetails},
-    documents::Record,
+    rules::programs::backends::{
+        Backend, BackendId, DataObject, ExternalId, ExternalIdentity, OwnData, UserDetails,
+    },
+    traits::{
+        accounts::{AccountKind, ProfileChange, UserRecord},
+        documents::Record,
+    },
 };
 
 use super::BackendCaller;

@@ -3,9 +3,11 @@
 use protocol::{ErrorCode, RoomId};
 use store::{
     StoreError,
-    account_policy::Issued,
-    documents::Record,
-    integrations::{Command, CommandRun, RecordId},
+    rules::{
+        people::account_policy::Issued,
+        programs::integrations::{Command, CommandRun, RecordId},
+    },
+    traits::documents::Record,
 };
 
 use crate::{

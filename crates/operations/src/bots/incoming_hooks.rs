@@ -1,7 +1,7 @@
 //! The incoming webhooks that a room's administrators manage.
 
 use protocol::{ErrorCode, RoomId, UserId};
-use store::{documents::Record, integrations::IncomingHook};
+use store::{rules::programs::integrations::IncomingHook, traits::documents::Record};
 
 use crate::{
     access::RoomAccess, audit::Action, auth::secret::KeyedSecret, context::Operations, error::Error,

@@ -3,7 +3,7 @@
 use actors::rooms::{RoomCommand, is_group};
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Serialize;
-use store::{
+use store::traits::{
     accounts::{AccountKind, ROOM_BOT_PREFIX, UserRecord},
     documents::Record,
     members::RoomRecord,

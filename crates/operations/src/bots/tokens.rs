@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use actors::users::SignOutScope;
 use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId, limits};
-use store::{bots::BotToken, documents::Record};
+use store::{rules::programs::bots::BotToken, traits::documents::Record};
 
 use crate::{
     audit::Action, auth::bot_tokens::TokenWish, context::Operations, error::Error, principal::SignedIn,

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use actors::rooms::is_group;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
-use store::{group_names, paging::Pager, strangers::rooms_ever_of};
+use store::{
+    rules::people::{group_names, strangers::rooms_ever_of},
+    traits::paging::Pager,
+};
 use tokio::time::sleep;
 
 use crate::{context::Operations, error::Error};

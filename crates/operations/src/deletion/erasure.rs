@@ -8,13 +8,16 @@ use protocol::{ErrorCode, RoomId, UserId};
 use search::index::Forget;
 use serde::Serialize;
 use store::{
-    accounts::AccountState::{Active, Deleted, Disabled, Erasing, Suspended},
-    backends::ExternalIdentity,
-    bots::DeletedBot,
-    documents::Record,
-    erasure::Erased,
-    notifications::{RoomNotifications, UserNotifications},
-    strangers::rooms_ever_of,
+    rules::{
+        people::strangers::rooms_ever_of,
+        programs::{backends::ExternalIdentity, bots::DeletedBot},
+        removal::erasure::Erased,
+    },
+    traits::{
+        accounts::AccountState::{Active, Deleted, Disabled, Erasing, Suspended},
+        documents::Record,
+        notifications::{RoomNotifications, UserNotifications},
+    },
 };
 
 use crate::{

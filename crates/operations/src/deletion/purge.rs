@@ -1,15 +1,16 @@
-//! Decides when a deleted room is [purged](store::purge): a backend's room at once, and any other after
+//! Decides when a deleted room is [purged](store::rules::removal::purge): a backend's room at once, and any other after
 //! [`Policy::deleted_room_days`](crate::Policy). Rooms that earlier releases deleted wait for the operator.
 
 use protocol::{ErrorCode, Millis, RoomId};
 use search::index::Forget;
 use serde::{Deserialize, Serialize};
 use store::{
-    backends::BackendId,
-    documents::Record,
-    kinds::{Kind, SLOTS},
-    paging::Pager,
-    reader::current_room,
+    rules::{programs::backends::BackendId, reading::reader::current_room},
+    traits::{
+        documents::Record,
+        kinds::{Kind, SLOTS},
+        paging::Pager,
+    },
 };
 
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
@@ -88,7 +89,7 @@ impl Operations {
     }
 
     async fn purge(&self, room: RoomId) -> Result<(), Error> {
-        if !store::purge::run(&*self.store, room).await? {
+        if !store::rules::removal::purge::run(&*self.store, room).await? {
             return Err(Error::new(ErrorCode::Conflict, format!("there is no deleted room {room}")));
         }
         self.remove_from_index(Forget::Room(room)).await?;

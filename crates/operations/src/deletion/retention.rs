@@ -2,7 +2,10 @@
 
 use protocol::{ErrorCode, RoomId, Seq};
 use serde::Serialize;
-use store::{log::BUCKET_ROWS, paging::Pager, retention::RetentionPolicy};
+use store::{
+    rules::removal::retention::RetentionPolicy,
+    traits::{log::BUCKET_ROWS, paging::Pager},
+};
 
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal, progress::Progress};
 

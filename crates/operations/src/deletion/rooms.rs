@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{Millis, RoomId, entry::Role};
-use store::{bots::is_bot, ownership, paging::Pager, reader::current_room};
+use store::{
+    rules::{programs::bots::is_bot, reading::reader::current_room, removal::ownership},
+    traits::paging::Pager,
+};
 
 use crate::{
     audit::Action,

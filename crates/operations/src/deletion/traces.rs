@@ -3,8 +3,11 @@
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId};
 use serde_json::Value;
 use store::{
-    accounts::UserRecord, audit::Redaction, backends::BackendId, bots::is_bot, paging::Pager,
-    strangers::rooms_ever_of,
+    rules::{
+        people::strangers::rooms_ever_of,
+        programs::{backends::BackendId, bots::is_bot},
+    },
+    traits::{accounts::UserRecord, audit::Redaction, paging::Pager},
 };
 
 use crate::{context::Operations, error::Error, notices::NOTICES_BOT};

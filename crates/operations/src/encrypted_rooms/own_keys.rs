@@ -7,10 +7,12 @@ use encryption::{
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
     StoreError,
-    documents::{Lifetime, Record},
-    encryption::KeyOwner,
-    members::UserRoom,
-    paging::Pager,
+    rules::encryption::KeyOwner,
+    traits::{
+        documents::{Lifetime, Record},
+        members::UserRoom,
+        paging::Pager,
+    },
 };
 
 use crate::{

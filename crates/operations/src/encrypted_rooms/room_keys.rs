@@ -13,11 +13,15 @@ use protocol::{
     limits,
 };
 use store::{
-    bots::Scope,
-    documents::Record,
-    log::{DURABLE_INCARNATION, newest_bucket},
-    members::{MemberState, RoomRecord},
-    reader::{RoomMembers, room_members},
+    rules::{
+        programs::bots::Scope,
+        reading::reader::{RoomMembers, room_members},
+    },
+    traits::{
+        documents::Record,
+        log::{DURABLE_INCARNATION, newest_bucket},
+        members::{MemberState, RoomRecord},
+    },
 };
 use tokio::{task::spawn_blocking, time::timeout};
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use protocol::{FileId, RoomId, UserId};
-use store::files::{FileContent, FilePurpose, FileRecord, FileState};
+use store::traits::files::{FileContent, FilePurpose, FileRecord, FileState};
 
 use super::{FileService, FileServiceError, key_of, uploads::CLAIM};
 

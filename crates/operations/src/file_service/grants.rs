@@ -1,7 +1,7 @@
 //! A download URL lends the rights of the device that has asked for it, and stops working when that device loses them.
 
 use protocol::{DeviceId, ErrorCode, RoomId, UserId};
-use store::{account_policy::Issued, bots::owner_of};
+use store::rules::{people::account_policy::Issued, programs::bots::owner_of};
 
 use crate::{context::Operations, error::Error, principal::SignedIn, rights::AdminRole};
 

@@ -1,4 +1,4 @@
-//! Removes files that nothing shows any more: see [`store::files`].
+//! Removes files that nothing shows any more: see [`store::traits::files`].
 //!
 //! Each server removes what is placed on it. If two take the same file while placement changes, no harm is done.
 //!
@@ -12,10 +12,11 @@ use std::{
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use store::{
-    evidence::is_evidence,
-    files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED},
-    paging::Pager,
-    shown_files::is_shown,
+    rules::{people::evidence::is_evidence, reading::shown_files::is_shown},
+    traits::{
+        files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED},
+        paging::Pager,
+    },
 };
 use tokio_util::sync::CancellationToken;
 

@@ -1,10 +1,10 @@
-//! Equal bytes are kept once: see [`store::files`] for the protocol.
+//! Equal bytes are kept once: see [`store::traits::files`] for the protocol.
 //!
 //! It happens after the user was told that the file is ready. So nobody learns from answers, or from how long they take, whether
 //! others have the same file.
 
 use protocol::{FileId, RoomId, UserId};
-use store::files::{FileContent, FileRecord, FileState};
+use store::traits::files::{FileContent, FileRecord, FileState};
 
 use super::{FileService, FileServiceError, key_of};
 

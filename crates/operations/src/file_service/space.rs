@@ -8,9 +8,11 @@ use std::{collections::BTreeSet, time::Duration};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, UserId, encryption::file_format};
 use store::{
-    bots::{DeletedBot, OwnedBot, quota_holder},
-    documents::Records,
-    files::{FileOwner, FilePurpose, FileRecord, FileState, FileUsage, UNUSED},
+    rules::programs::bots::{DeletedBot, OwnedBot, quota_holder},
+    traits::{
+        documents::Records,
+        files::{FileOwner, FilePurpose, FileRecord, FileState, FileUsage, UNUSED},
+    },
 };
 
 use super::{FileService, FileServiceError, upload_of};

@@ -10,7 +10,7 @@ use data_encoding::BASE64;
 use files::{FileError, FinishedFile};
 use futures_util::{Stream, StreamExt, stream};
 use protocol::{FileId, Millis, RoomId, UserId};
-use store::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo};
+use store::traits::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo};
 use tokio::{
     io::AsyncReadExt,
     time::{Instant, MissedTickBehavior, interval, sleep},

@@ -4,11 +4,12 @@ use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
 use store::{
     StoreError,
-    documents::{Record, Records},
-    encryption::KeyCheck,
-    integrations::RecordId,
-    kinds::SLOTS,
-    updates::Conversion,
+    rules::{encryption::KeyCheck, programs::integrations::RecordId},
+    traits::{
+        documents::{Record, Records},
+        kinds::SLOTS,
+        updates::Conversion,
+    },
 };
 
 use super::{Job, JobQueue, Work};

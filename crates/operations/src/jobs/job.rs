@@ -5,12 +5,15 @@ use std::time::Duration;
 use protocol::{InviteId, Millis, RoomId, StreamedId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
-    backends::BackendId,
-    documents::Record,
-    encryption::CheckSubject,
-    integrations::RecordId,
-    kinds::{Kind, SLOTS},
-    updates::Conversion,
+    rules::{
+        encryption::CheckSubject,
+        programs::{backends::BackendId, integrations::RecordId},
+    },
+    traits::{
+        documents::Record,
+        kinds::{Kind, SLOTS},
+        updates::Conversion,
+    },
 };
 
 const HOUR: u64 = 60 * 60;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actors::{PeerId, Rooms};
-use store::{StoreError, integrations::RecordId, kinds::SLOTS};
+use store::{StoreError, rules::programs::integrations::RecordId, traits::kinds::SLOTS};
 use tokio::time::{Instant, sleep};
 
 use super::{JobQueue, job::RECURRING};

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use store::integrations::RecordId;
+use store::rules::programs::integrations::RecordId;
 use tokio::time::Instant;
 
 use super::job::StoredJob;

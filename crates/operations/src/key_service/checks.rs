@@ -10,11 +10,11 @@ use futures_util::{StreamExt, stream};
 use protocol::{ErrorCode, RoomId, UserId};
 use store::{
     StoreError,
-    documents::{MAX_DOCUMENTS, Record},
-    encryption::KeyOwner,
-    kinds::SLOTS,
-    reader::current_room,
-    strangers::rooms_ever_of,
+    rules::{encryption::KeyOwner, people::strangers::rooms_ever_of, reading::reader::current_room},
+    traits::{
+        documents::{MAX_DOCUMENTS, Record},
+        kinds::SLOTS,
+    },
 };
 
 use super::{

@@ -12,7 +12,7 @@ use encryption::{
     server::{CheckedCommit, StoredGroup},
 };
 use protocol::{DeviceId, RoomId, Seq, UserId, encryption::CommitEntry};
-use store::{StoreError, encryption::summary_parent, members::RoomRecord};
+use store::{StoreError, rules::encryption::summary_parent, traits::members::RoomRecord};
 
 use super::{
     KeyService,

@@ -4,7 +4,11 @@
 //! use its group, until that is done. They don't become a member again.
 
 use protocol::{RoomId, UserId};
-use store::{StoreError, documents::Record, encryption::OwedKeys, members::RoomRecord, reader::current_room};
+use store::{
+    StoreError,
+    rules::{encryption::OwedKeys, reading::reader::current_room},
+    traits::{documents::Record, members::RoomRecord},
+};
 
 use super::KeyService;
 

@@ -9,9 +9,11 @@ use encryption::{
 use protocol::{DeviceId, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
-    documents::{Lifetime, Record},
-    encryption::{commit_parent, summary_parent},
-    kinds::Kind,
+    rules::encryption::{commit_parent, summary_parent},
+    traits::{
+        documents::{Lifetime, Record},
+        kinds::Kind,
+    },
 };
 
 /// A user's key box, and what their rooms have yet to be told.

@@ -6,14 +6,20 @@ use actors::users::SignOutScope;
 use protocol::{CloseCode, Millis, UserId};
 use store::{
     Store,
-    accounts::{AccountKind, AccountState, SignIn, UserRecord},
-    backends::{BackendId, ExternalIdentity},
-    bots::is_bot,
-    documents::{DocumentKey, Record, Records},
-    emails::confirmed_email,
-    kinds::{Kind, SLOTS},
-    paging::Pager,
-    receipts::{self, ReceiptConsent},
+    rules::{
+        programs::{
+            backends::{BackendId, ExternalIdentity},
+            bots::is_bot,
+        },
+        read_marks::receipts::{self, ReceiptConsent},
+    },
+    traits::{
+        accounts::{AccountKind, AccountState, SignIn, UserRecord},
+        documents::{DocumentKey, Record, Records},
+        emails::confirmed_email,
+        kinds::{Kind, SLOTS},
+        paging::Pager,
+    },
 };
 
 use super::{Comparison, PAGE};

@@ -10,14 +10,20 @@ use protocol::{
 };
 use store::{
     Store,
-    backends::is_system_user,
-    bots::is_bot,
-    integrations::{Command, IncomingHook, OutgoingHook},
-    log::newest_bucket,
-    members::{MemberRecord, MemberState, RoomRecord},
-    owner::derive_again,
-    paging::Pager,
-    reader::room_members_for_owner,
+    rules::{
+        owner::derive_again,
+        programs::{
+            backends::is_system_user,
+            bots::is_bot,
+            integrations::{Command, IncomingHook, OutgoingHook},
+        },
+        reading::reader::room_members_for_owner,
+    },
+    traits::{
+        log::newest_bucket,
+        members::{MemberRecord, MemberState, RoomRecord},
+        paging::Pager,
+    },
 };
 
 use super::{Comparison, PAGE};
@@ -122,8 +128,8 @@ impl Comparison<'_> {
         for (member, later) in others.into_iter().chain(owners) {
             self.restrict(room, owner, &member, &later).await?;
         }
-        self.mirror("archive_locks", store::kinds::Kind::ArchiveLock, (room.as_u128(), 0)).await?;
-        self.mirror("archive_locks", store::kinds::Kind::OwnArchival, (room.as_u128(), 0)).await?;
+        self.mirror("archive_locks", store::traits::kinds::Kind::ArchiveLock, (room.as_u128(), 0)).await?;
+        self.mirror("archive_locks", store::traits::kinds::Kind::OwnArchival, (room.as_u128(), 0)).await?;
         if later.archived && !record.archived {
             self.administer("archived_rooms", room, AdminCommand::SetArchived(true)).await?;
         }

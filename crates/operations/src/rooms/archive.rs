@@ -3,7 +3,10 @@
 use actors::rooms::{AdminCommand, is_group};
 use protocol::{ErrorCode, RoomId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::{backends::BackendId, documents::Record, kinds::Kind};
+use store::{
+    rules::programs::backends::BackendId,
+    traits::{documents::Record, kinds::Kind},
+};
 
 use crate::{Error, Operations, SignedIn, access::RoomAccess, audit::Action};
 

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use actors::rooms::is_group;
 use protocol::{ErrorCode, InviteId, RoomId, UserId, entry::Visibility};
-use store::members::{InviteRecord, MAX_INVITES, MemberState, revoke_invites_of};
+use store::traits::members::{InviteRecord, MAX_INVITES, MemberState, revoke_invites_of};
 
 use crate::{
     access::RoomAccess,

@@ -3,7 +3,10 @@
 use actors::{rooms::NewEntry, session::Refusal};
 use protocol::{Body, ErrorCode, Kind, Millis, UserId, unread::MARK_READ};
 use serde_json::Value;
-use store::{documents::Record, integrations::RecordId, members::UserRoom};
+use store::{
+    rules::programs::integrations::RecordId,
+    traits::{documents::Record, members::UserRoom},
+};
 use telemetry::TraceContext;
 
 use super::{Content, Plan, Scheduled, ScheduledState, key_of};

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{accounts::AccountKind, documents::Record, kinds::Kind};
+use store::traits::{accounts::AccountKind, documents::Record, kinds::Kind};
 
 /// Who may create an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

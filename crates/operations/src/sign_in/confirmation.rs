@@ -3,7 +3,7 @@
 
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     documents::{Lifetime, Record},
     kinds::Kind,
 };

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 
 use protocol::{DeviceId, Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     documents::{Lifetime, Record},
     kinds::Kind,
 };

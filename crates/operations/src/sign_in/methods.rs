@@ -4,7 +4,7 @@
 //! would come back with their password.
 
 use protocol::{ErrorCode, UserId};
-use store::backends::{BackendId, ExternalIdentity};
+use store::rules::programs::backends::{BackendId, ExternalIdentity};
 
 use crate::{context::Operations, error::Error, principal::Principal, sign_in::second_factor::PasskeyRecord};
 

@@ -3,7 +3,7 @@
 
 use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use store::{
+use store::traits::{
     documents::{Lifetime, Record},
     kinds::Kind,
 };

@@ -9,7 +9,10 @@ pub(crate) mod setup;
 use std::net::IpAddr;
 
 use protocol::{ErrorCode, UserId};
-use store::{accounts::UserRecord, documents::Record, integrations::RecordId};
+use store::{
+    rules::programs::integrations::RecordId,
+    traits::{accounts::UserRecord, documents::Record},
+};
 
 pub(crate) use self::record::SecondFactors;
 pub use self::{record::PasskeyRecord, setup::AddedFactor};

@@ -6,9 +6,11 @@ use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId};
 use store::{
     StoreError,
-    accounts::{SignIn, UserRecord},
-    documents::Record,
-    encryption::KeyOwner,
+    rules::encryption::KeyOwner,
+    traits::{
+        accounts::{SignIn, UserRecord},
+        documents::Record,
+    },
 };
 
 use crate::{

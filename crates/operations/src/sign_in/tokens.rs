@@ -2,7 +2,7 @@
 
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::accounts::UserRecord;
+use store::traits::accounts::UserRecord;
 
 use crate::{
     accounts::mail_links::account_state,

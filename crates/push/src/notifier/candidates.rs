@@ -9,7 +9,10 @@ use std::{
 
 use actors::rooms::CommittedMessages;
 use protocol::{Millis, RoomId, Seq, UserId};
-use store::{Store, StoreError, members::MemberState, paging::Pager};
+use store::{
+    Store, StoreError,
+    traits::{members::MemberState, paging::Pager},
+};
 use tokio::time::Instant;
 
 use super::Notifier;

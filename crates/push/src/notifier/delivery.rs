@@ -6,12 +6,14 @@ use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::Serialize;
 use store::{
     StoreError,
-    backends::BackendId,
-    members::UserRoom,
-    notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
-    notify::NotificationRule,
-    read_state::ReadState,
-    strangers::is_from_stranger,
+    rules::{
+        notifications::notify::NotificationRule, people::strangers::is_from_stranger,
+        programs::backends::BackendId, read_marks::read_state::ReadState,
+    },
+    traits::{
+        members::UserRoom,
+        notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
+    },
 };
 use tokio::time::sleep;
 

@@ -9,8 +9,8 @@ use protocol::{Kind, entry::HistoryAccess};
 use rookery_push::counters::PushOutcome;
 use serde_json::json;
 use store::{
-    notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications},
-    strangers::NOTIFICATION_BURST,
+    rules::people::strangers::NOTIFICATION_BURST,
+    traits::notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications},
 };
 use tokio_util::sync::CancellationToken;
 

@@ -28,9 +28,11 @@ use rookery_test_support::https::HttpsServer;
 use serde_json::{Value, json};
 use store::{
     Store,
-    accounts::{AccountKind, AccountState, SignIn, TokenFamily, UserRecord},
-    memory::MemoryStore,
-    notifications::PushSubscription,
+    drivers::memory::MemoryStore,
+    traits::{
+        accounts::{AccountKind, AccountState, SignIn, TokenFamily, UserRecord},
+        notifications::PushSubscription,
+    },
 };
 use telemetry::{TraceContext, Tracer};
 use tokio_util::sync::CancellationToken;

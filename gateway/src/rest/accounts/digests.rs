@@ -5,7 +5,7 @@ use http::{HeaderValue, StatusCode, header};
 use operations::{SignedIn, auth::secret::EndSecret};
 use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
-use store::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
+use store::traits::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
 use utoipa::ToSchema;
 
 use crate::rest::{

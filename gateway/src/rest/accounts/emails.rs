@@ -6,7 +6,7 @@ use http::StatusCode;
 use operations::SignedIn;
 use protocol::UserId;
 use serde::{Deserialize, Serialize};
-use store::emails::{DigestChoice, confirmed_email};
+use store::traits::emails::{DigestChoice, confirmed_email};
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -8,7 +8,7 @@ use http::{StatusCode, Uri};
 use operations::{SignedIn, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     notifications::{
         MAX_BROWSERS, MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
         SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,

@@ -9,9 +9,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::{
     StoreError,
-    documents::Record,
-    preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
-    receipts::{self, ReceiptConsent},
+    rules::read_marks::receipts::{self, ReceiptConsent},
+    traits::{
+        documents::Record,
+        preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
+    },
 };
 use utoipa::ToSchema;
 

@@ -5,7 +5,10 @@ use http::{HeaderMap, StatusCode};
 use operations::{SignedIn, validate::Validator};
 use protocol::input;
 use serde::Deserialize;
-use store::{accounts::ProfileChange, bots::Scope, people::StatusText};
+use store::{
+    rules::programs::bots::Scope,
+    traits::{accounts::ProfileChange, people::StatusText},
+};
 use utoipa::ToSchema;
 
 use crate::rest::{

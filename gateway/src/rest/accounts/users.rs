@@ -9,10 +9,14 @@ use operations::{NOTICES_BOT, SignedIn};
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
 use store::{
-    accounts::MAX_BLOCKS,
-    backends::BackendId,
-    bots::{Scope, owner_of},
-    paging::{first_joined_rooms, joined_rooms},
+    rules::programs::{
+        backends::BackendId,
+        bots::{Scope, owner_of},
+    },
+    traits::{
+        accounts::MAX_BLOCKS,
+        paging::{first_joined_rooms, joined_rooms},
+    },
 };
 use utoipa::{IntoParams, ToSchema};
 

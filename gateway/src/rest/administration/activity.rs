@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use operations::{AdminRole, SignedIn, administration::names::Names};
 use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::audit::{AuditQuery, AuditRecord};
+use store::traits::audit::{AuditQuery, AuditRecord};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{
@@ -91,7 +91,7 @@ async fn list(
     Query(query): Query<ActivityQuery>,
 ) -> Result<Answer<Items<ActivityEntry>>, Problem> {
     let about = match &query.about {
-        Some(about) => store::audit::audit_names_of(&*rest.store, about).await?,
+        Some(about) => store::traits::audit::audit_names_of(&*rest.store, about).await?,
         None => Vec::new(),
     };
     let acts = AuditQuery {

@@ -9,7 +9,7 @@ use operations::{
 };
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::rules::programs::{
     backends::{ApiKey, Backend, KeyId, KeyScope},
     feed::FeedWebhook,
 };

@@ -8,9 +8,9 @@ use operations::{
     administration::{Integration, IntegrationKind},
 };
 use serde::{Deserialize, Serialize};
-use store::{
-    account_policy::Validity,
-    integrations::{HookState, RecordId},
+use store::rules::{
+    people::account_policy::Validity,
+    programs::integrations::{HookState, RecordId},
 };
 use utoipa::ToSchema;
 

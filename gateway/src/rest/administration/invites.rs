@@ -12,7 +12,7 @@ use operations::{
 };
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
-use store::{accounts::SERVER_INVITES, members::InviteRecord};
+use store::traits::{accounts::SERVER_INVITES, members::InviteRecord};
 use utoipa::ToSchema;
 
 use super::views::{Referenced, RoomName};

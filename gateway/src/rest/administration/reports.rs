@@ -17,11 +17,12 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{
     Listing, StoreError,
-    members::RoomRecord,
-    paging::{Listed, visible_page},
-    people::{Report, SERVER_REPORTS, first_report_to, report_lifetime},
-    readable::Readable,
-    reader::ReadAs,
+    rules::reading::{readable::Readable, reader::ReadAs},
+    traits::{
+        members::RoomRecord,
+        paging::{Listed, visible_page},
+        people::{Report, SERVER_REPORTS, first_report_to, report_lifetime},
+    },
 };
 use utoipa::{IntoParams, ToSchema};
 
@@ -233,7 +234,11 @@ async fn of_room(
     }
     // The messages of an ephemeral room are not in its log, so only times can be compared.
     let openings = rest.store.openings(room).await?;
-    let first = store::openings::first_for_member(access.room.history, &openings, access.member.joined_seq);
+    let first = store::rules::reading::openings::first_for_member(
+        access.room.history,
+        &openings,
+        access.member.joined_seq,
+    );
     let rows = rest.store.rows_after(room, first.saturating_sub(1), first, 1).await?;
     let since = rows.first().map_or(0, |row| row.at);
     rest.reports(room, query, false, |report| report.author != caller.user && report.at >= since).await

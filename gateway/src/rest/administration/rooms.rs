@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::{SignedIn, administration::RoomSummary, validate::Validator};
 use protocol::{Millis, RoomId, UserId, entry::Role, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
-use store::retention::RetentionPolicy;
+use store::rules::removal::retention::RetentionPolicy;
 use utoipa::ToSchema;
 
 use super::views::{Referenced, Retention, SearchQuery};

@@ -6,7 +6,7 @@ use operations::{
 };
 use protocol::{RoomId, input};
 use serde::{Deserialize, Serialize};
-use store::log::BUCKET_ROWS;
+use store::traits::log::BUCKET_ROWS;
 use utoipa::ToSchema;
 
 use super::views::{Referenced, Retention, RoomName};

@@ -7,7 +7,7 @@ use operations::{
 };
 use protocol::{Millis, UserId, entry::Role};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     accounts::{AccountKind, AccountState},
     members::UserRoom,
 };

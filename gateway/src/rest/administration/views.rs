@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use protocol::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{members::RoomRecord, retention::RetentionPolicy};
+use store::{rules::removal::retention::RetentionPolicy, traits::members::RoomRecord};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{context::RestContext, problem::Problem, views::Profile};

@@ -8,7 +8,7 @@ use integrations::feed::{FeedBatch, FeedWatch, read_events};
 use operations::backends::BackendCaller;
 use protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
-use store::{
+use store::rules::programs::{
     backends::{Backend, KeyScope},
     feed::{FeedCursor, Journal, StoredCursors},
 };

@@ -19,8 +19,8 @@ use protocol::{ErrorCode, FileId, RoomId, Seq, UserId, cards::Card, files::MAX_F
 use serde::Deserialize;
 use serde_json::{Value, json};
 use store::{
-    backends::KeyScope,
-    files::{FilePurpose, FileState},
+    rules::programs::backends::KeyScope,
+    traits::files::{FilePurpose, FileState},
 };
 use utoipa::IntoParams;
 

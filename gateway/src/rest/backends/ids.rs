@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, de::Error as _};
 use serde_json::Value;
-use store::backends::{ExternalId, InvalidId};
+use store::rules::programs::backends::{ExternalId, InvalidId};
 
 /// An id in a path.
 #[derive(Deserialize)]

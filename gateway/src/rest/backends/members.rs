@@ -7,9 +7,11 @@ use operations::backends::BackendCaller;
 use protocol::{UserId, entry::Role};
 use serde::{Deserialize, Serialize};
 use store::{
-    backends::{KeyScope, is_system_user},
-    members::MemberState,
-    staff::Staff,
+    rules::programs::{
+        backends::{KeyScope, is_system_user},
+        staff::Staff,
+    },
+    traits::members::MemberState,
 };
 use utoipa::ToSchema;
 

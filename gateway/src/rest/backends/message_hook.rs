@@ -6,7 +6,7 @@ use integrations::signature::new_secret;
 use operations::backends::BackendCaller;
 use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::rules::programs::{
     backends::{KeyScope, MessageHook},
     integrations::Receiver,
 };

@@ -8,9 +8,9 @@ use operations::backends::{BackendCaller, MessageChange, NewMessage};
 use protocol::{Seq, cards::Card};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::{
-    backends::{DataObject, KeyScope, OwnData},
-    readable::Readable,
+use store::rules::{
+    programs::backends::{DataObject, KeyScope, OwnData},
+    reading::readable::Readable,
 };
 use utoipa::{IntoParams, ToSchema};
 
@@ -147,7 +147,8 @@ async fn timeline(
 ) -> Result<Answer<Timeline>, Problem> {
     let room = rest.named_room(caller.room(&room)).await?.room;
     let log = Readable::unrestricted(&*rest.store, room).await?.ok_or_else(no_such_message)?;
-    let mut page = store::timeline::page(&log, params.checked()?).await?.ok_or_else(no_such_message)?;
+    let mut page =
+        store::rules::reading::timeline::page(&log, params.checked()?).await?.ok_or_else(no_such_message)?;
     for item in page.items.iter_mut().chain(&mut page.quoted).chain(&mut page.root) {
         // Only its sender sees an entry's idempotency key.
         for entry in item.changes.iter_mut().chain([&mut item.entry]) {

@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::{SignedIn, access::RoomAccess};
 use protocol::RoomId;
 use serde::Deserialize;
-use store::backends::DataObject;
+use store::rules::programs::backends::DataObject;
 use utoipa::ToSchema;
 
 use crate::rest::{

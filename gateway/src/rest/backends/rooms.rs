@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::backends::{BackendCaller, BackendRoom, RoomChange};
 use protocol::{Millis, RoomId, input};
 use serde::{Deserialize, Serialize};
-use store::backends::{DataObject, KeyScope, OwnData};
+use store::rules::programs::backends::{DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
 
 use super::{

@@ -6,8 +6,8 @@ use operations::{SignedIn, access::RoomAccess, backends::BackendCaller};
 use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use store::{
-    accounts::UserRecord,
-    backends::{BackendId, KeyScope},
+    rules::programs::backends::{BackendId, KeyScope},
+    traits::accounts::UserRecord,
 };
 use utoipa::ToSchema;
 

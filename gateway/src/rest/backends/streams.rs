@@ -6,7 +6,7 @@ use operations::backends::{BackendCaller, NewMessage};
 use protocol::{ErrorCode, LeaseId, Seq, cards::Card};
 use serde::Deserialize;
 use serde_json::Value;
-use store::backends::{BackendId, DataObject, KeyScope, OwnData};
+use store::rules::programs::backends::{BackendId, DataObject, KeyScope, OwnData};
 use utoipa::ToSchema;
 
 use super::{

@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::backends::{BackendCaller, BackendUser, UnreadRoom, UserChange};
 use protocol::{UserId, input};
 use serde::{Deserialize, Serialize};
-use store::backends::{DataObject, KeyScope, OwnData};
+use store::rules::programs::backends::{DataObject, KeyScope, OwnData};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ids::PathId;

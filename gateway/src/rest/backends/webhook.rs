@@ -6,7 +6,7 @@ use integrations::signature::{is_secret, new_secret};
 use operations::backends::BackendCaller;
 use protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
-use store::{
+use store::rules::programs::{
     backends::{Backend, KeyScope},
     feed::{FeedWebhook, Journal},
     integrations::Receiver,

@@ -6,7 +6,7 @@ use encryption::api::{
 };
 use http::StatusCode;
 use operations::SignedIn;
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 
 use crate::rest::{
     context::{Rest, Routes},

@@ -8,7 +8,7 @@ use encryption::api::{
 use http::StatusCode;
 use operations::{SignedIn, access::DeferredRoom};
 use serde::Deserialize;
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 use utoipa::IntoParams;
 
 use crate::rest::{

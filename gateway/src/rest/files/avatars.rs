@@ -17,8 +17,8 @@ use operations::{NOTICES_BOT, SignedIn, access::RoomAccess, audit::Action, file_
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Bot,
-    files::{FilePurpose, FileState},
+    rules::programs::bots::Bot,
+    traits::files::{FilePurpose, FileState},
 };
 use tokio::time::timeout;
 use tracing::Instrument;

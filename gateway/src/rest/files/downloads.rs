@@ -13,7 +13,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use operations::file_service::{addresses::Size, key_of};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::ErrorCode;
-use store::files::FileState;
+use store::traits::files::FileState;
 
 use crate::{
     request::ConnectionAbort,

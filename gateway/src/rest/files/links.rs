@@ -20,8 +20,8 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Scope,
-    files::{FileContent, FileRecord, FileState},
+    rules::programs::bots::Scope,
+    traits::files::{FileContent, FileRecord, FileState},
 };
 use utoipa::ToSchema;
 

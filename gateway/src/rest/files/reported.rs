@@ -11,7 +11,7 @@ use operations::{
 use protocol::{Millis, RoomId, Seq};
 use serde::Serialize;
 use serde_json::Value;
-use store::files::FileState;
+use store::traits::files::FileState;
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -15,8 +15,8 @@ use operations::{SignedIn, access::RoomAccess, file_service::FileService, valida
 use protocol::{ErrorCode, FileId, UserId, entry::Durability, files::MAX_FILES};
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Scope,
-    files::{FilePurpose, FileRecord, FileState},
+    rules::programs::bots::Scope,
+    traits::files::{FilePurpose, FileRecord, FileState},
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -11,8 +11,8 @@ use operations::{
 };
 use protocol::{ErrorCode, RoomId, UserId, entry::Role};
 use store::{
-    backends::{BackendId, ExternalId},
-    members::MemberState,
+    rules::programs::backends::{BackendId, ExternalId},
+    traits::members::MemberState,
 };
 
 use super::checked::{grant, parameter};

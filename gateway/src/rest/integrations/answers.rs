@@ -13,8 +13,8 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::{Position, Scope},
-    members::{MemberRecord, RoomRecord},
+    rules::programs::bots::{Position, Scope},
+    traits::members::{MemberRecord, RoomRecord},
 };
 use telemetry::TraceContext;
 use utoipa::ToSchema;
@@ -114,7 +114,7 @@ async fn answer(
     require_durable(Some(&access.room))?;
     // Bots on released SDKs take imported messages for new ones.
     let question = rest.store.rows_at(room, &[seq.clamp(1, protocol::limits::MAX_COUNTER)].into()).await?;
-    if question.iter().any(store::log::Row::is_imported) {
+    if question.iter().any(store::traits::log::Row::is_imported) {
         return Ok(Answer(StoredAnswer { seq: None }));
     }
     let writer = at_least(&rest, room, user, 0).await?.writer_of_answer(seq);

@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::{SignedIn, auth::bot_tokens::TokenWish};
 use protocol::{DeviceId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
-use store::bots::{Bot, BotToken, Scope};
+use store::rules::programs::bots::{Bot, BotToken, Scope};
 use utoipa::ToSchema;
 
 use crate::rest::{

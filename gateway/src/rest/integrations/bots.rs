@@ -6,7 +6,7 @@ use http::StatusCode;
 use operations::{SignedIn, access::RoomAccess};
 use protocol::{Millis, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::{accounts::UserRecord, bots::Bot};
+use store::{rules::programs::bots::Bot, traits::accounts::UserRecord};
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -9,7 +9,7 @@ use cards::{
 use http::HeaderMap;
 use operations::auth::refusals::store_failed;
 use protocol::{Body, Kind, Seq, cards::AnsweredCommand};
-use store::{documents::Record, integrations::CommandRun};
+use store::{rules::programs::integrations::CommandRun, traits::documents::Record};
 
 use crate::rest::{context::RestContext, senders::header_text};
 

@@ -13,8 +13,8 @@ use operations::{SignedIn, access::RoomAccess, auth::secret::KeyedSecret};
 use protocol::{Body, Entry, ErrorCode, Millis, Seq, limits, threads::ThreadReply};
 use serde::{Deserialize, Serialize};
 use store::{
-    documents::Lifetime,
-    integrations::{CommandRun, RecordId},
+    rules::programs::integrations::{CommandRun, RecordId},
+    traits::documents::Lifetime,
 };
 use utoipa::ToSchema;
 

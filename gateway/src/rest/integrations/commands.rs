@@ -7,7 +7,7 @@ use integrations::receivers::host_of;
 use operations::{RoomBotState, SignedIn, access::RoomAccess, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::integrations::Command;
+use store::rules::programs::integrations::Command;
 use utoipa::ToSchema;
 
 use crate::rest::{

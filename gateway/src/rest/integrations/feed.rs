@@ -6,7 +6,10 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
-use store::{bots::Scope, log::DURABLE_INCARNATION, paging::first_joined_rooms};
+use store::{
+    rules::programs::bots::Scope,
+    traits::{log::DURABLE_INCARNATION, paging::first_joined_rooms},
+};
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -17,7 +17,7 @@ use operations::{RoomBotState, SignedIn, access::RoomAccess, auth::secret::Keyed
 use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use store::integrations::IncomingHook;
+use store::rules::programs::integrations::IncomingHook;
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -7,8 +7,10 @@ use operations::{Error, SignedIn, access::RoomAccess, audit::Action, validate::V
 use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
 use serde::{Deserialize, Serialize};
 use store::{
-    documents::{MAX_DOCUMENTS, Record},
-    integrations::{Delivery, EventFormat, HookState, ListedHook, OutgoingHook, Receiver, RecordId},
+    rules::programs::integrations::{
+        Delivery, EventFormat, HookState, ListedHook, OutgoingHook, Receiver, RecordId,
+    },
+    traits::documents::{MAX_DOCUMENTS, Record},
 };
 use utoipa::ToSchema;
 

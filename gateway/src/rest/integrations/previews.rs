@@ -15,9 +15,11 @@ use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, cards::CardMessage, curre
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::{
-    bots::is_bot,
-    documents::Record,
-    integrations::{PagePreview, PreviewSetting, RecordId},
+    rules::programs::{
+        bots::is_bot,
+        integrations::{PagePreview, PreviewSetting, RecordId},
+    },
+    traits::documents::Record,
 };
 use utoipa::ToSchema;
 

@@ -8,7 +8,7 @@ use protocol::{
     Body, ErrorCode, Kind, LeaseId, RoomId, Seq, StreamedId, client::HistoryFrom, threads::ThreadReply,
 };
 use serde::Deserialize;
-use store::{
+use store::rules::programs::{
     backends::{DataObject, ExternalId},
     bots::Scope,
 };

@@ -7,7 +7,10 @@ use protocol::{
     current::{CurrentMessage, MAX_MESSAGES},
 };
 use serde::{Deserialize, Serialize};
-use store::{bots::Scope, readable::Readable, reader::ReadAs, timeline};
+use store::rules::{
+    programs::bots::Scope,
+    reading::{readable::Readable, reader::ReadAs, timeline},
+};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{

@@ -8,7 +8,7 @@ use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, WriterId, client::HistoryFrom, entry::BodyError, limits, server::Page,
 };
 use serde::{Deserialize, Serialize};
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 use telemetry::TraceContext;
 use utoipa::{IntoParams, ToSchema};
 

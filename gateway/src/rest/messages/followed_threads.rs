@@ -12,15 +12,18 @@ use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX
 use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
-    bots::Scope,
-    log::Row,
-    paging::MAX_EXAMINED,
-    readable::Readable,
-    reader::ReadAs,
-    thread_readers::without_deleted,
-    threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
-    timeline::thread_replies,
-    unread::erased,
+    rules::{
+        programs::bots::Scope,
+        read_marks::unread::erased,
+        reading::{
+            readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
+        },
+    },
+    traits::{
+        log::Row,
+        paging::MAX_EXAMINED,
+        threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    },
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{RoomId, current::CurrentMessage};
 use serde::Serialize;
-use store::inbox::{self, InboxItem, Reason};
+use store::rules::notifications::inbox::{self, InboxItem, Reason};
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -10,7 +10,10 @@ use protocol::{
     moderation::{PINS, Pins},
 };
 use serde::Serialize;
-use store::{bots::Scope, pins, readable::Readable, reader::ReadAs};
+use store::rules::{
+    programs::bots::Scope,
+    reading::{pins, readable::Readable, reader::ReadAs},
+};
 use utoipa::ToSchema;
 
 use crate::rest::{
@@ -22,7 +25,7 @@ use crate::rest::{
 };
 
 /// The maximum number of pinned messages in a room.
-const MOST: usize = store::pins::MAX_PINS;
+const MOST: usize = store::rules::reading::pins::MAX_PINS;
 /// How often a change is tried when others change the list at the same time.
 const ATTEMPTS: usize = 5;
 

@@ -8,7 +8,7 @@ use operations::{
 };
 use protocol::{Body, ErrorCode, Millis, RoomId, Seq, input};
 use serde::{Deserialize, Serialize};
-use store::integrations::RecordId;
+use store::rules::programs::integrations::RecordId;
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -12,7 +12,7 @@ use search::{
     query::TimeZone,
 };
 use serde::{Deserialize, Serialize};
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{

@@ -6,12 +6,13 @@ use operations::SignedIn;
 use protocol::{RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Scope,
-    readable::Readable,
-    reader::ReadAs,
-    thread_readers::without_deleted,
-    threads::{FollowedThread, ThreadEntry},
-    timeline::thread_replies,
+    rules::{
+        programs::bots::Scope,
+        reading::{
+            readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
+        },
+    },
+    traits::threads::{FollowedThread, ThreadEntry},
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -10,7 +10,7 @@ use protocol::{
     timeline::{TimelinePage, TimelineQuery},
 };
 use serde::{Deserialize, Serialize};
-use store::{backends::BackendId, bots::Scope};
+use store::rules::programs::{backends::BackendId, bots::Scope};
 use utoipa::IntoParams;
 
 use super::{current::no_such_message, entries::position};

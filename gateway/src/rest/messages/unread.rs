@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{RoomId, Seq, limits};
 use serde::{Deserialize, Serialize};
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{

@@ -5,7 +5,7 @@ use protocol::{
     moderation::{BAN_REASON, BanReason},
 };
 use serde::Deserialize;
-use store::members::MemberRecord;
+use store::traits::members::MemberRecord;
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -12,9 +12,11 @@ use protocol::{
 };
 use serde::Deserialize;
 use store::{
-    bots::{is_bot, owner_of},
-    group_names,
-    members::MemberState,
+    rules::{
+        people::group_names,
+        programs::bots::{is_bot, owner_of},
+    },
+    traits::members::MemberState,
 };
 use utoipa::ToSchema;
 

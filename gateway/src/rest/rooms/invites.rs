@@ -10,8 +10,8 @@ use operations::{
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Scope,
-    members::{MemberState, UserRoom},
+    rules::programs::bots::Scope,
+    traits::members::{MemberState, UserRoom},
 };
 use utoipa::ToSchema;
 

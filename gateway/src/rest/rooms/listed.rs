@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use actors::rooms::{ListError, ListedRoom, direct_room, is_group};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{UserId, entry::Visibility};
-use store::members::UserRoom;
+use store::traits::members::UserRoom;
 
 use crate::rest::{
     context::RestContext,

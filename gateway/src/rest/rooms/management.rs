@@ -18,8 +18,8 @@ use protocol::{
 use serde::Deserialize;
 use store::{
     Listing,
-    bots::Scope,
-    members::{MemberState, UserRoom},
+    rules::programs::bots::Scope,
+    traits::members::{MemberState, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -16,8 +16,8 @@ use protocol::{
 };
 use serde::Deserialize;
 use store::{
-    bots::{Scope, owner_of},
-    members::{MemberRecord, MemberState, RoomRecord},
+    rules::programs::bots::{Scope, owner_of},
+    traits::members::{MemberRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
 

@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use operations::SignedIn;
 use protocol::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{bots::is_bot, members::MemberState};
+use store::{rules::programs::bots::is_bot, traits::members::MemberState};
 use utoipa::ToSchema;
 
 use crate::rest::{

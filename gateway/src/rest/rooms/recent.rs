@@ -16,7 +16,11 @@ use axum::{
 use operations::SignedIn;
 use protocol::{Millis, RoomId, UserId, entry::Visibility, server::Totals};
 use serde::{Deserialize, Serialize};
-use store::{bots::Scope, fold, members::UserRoom, paging::Pager};
+use store::{
+    fold,
+    rules::programs::bots::Scope,
+    traits::{members::UserRoom, paging::Pager},
+};
 use utoipa::{IntoParams, ToSchema};
 
 use super::listed::others;

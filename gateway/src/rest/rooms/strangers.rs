@@ -4,9 +4,11 @@ use actors::rooms::direct_room;
 use operations::accounts::guests::refuse_backend_user;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
-    bots::is_bot,
-    members::MemberState,
-    strangers::{Request, RequestOutcome, know_each_other},
+    rules::{
+        people::strangers::{Request, RequestOutcome, know_each_other},
+        programs::bots::is_bot,
+    },
+    traits::members::MemberState,
 };
 
 use crate::rest::{context::RestContext, problem::Problem};

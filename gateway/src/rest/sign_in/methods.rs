@@ -5,7 +5,7 @@ use http::StatusCode;
 use operations::{SignedIn, sign_in::methods::SignInMethods};
 use protocol::Millis;
 use serde::Serialize;
-use store::{backends::ExternalIdentity, integrations::RecordId};
+use store::rules::programs::{backends::ExternalIdentity, integrations::RecordId};
 use utoipa::ToSchema;
 
 use crate::rest::{

@@ -3,7 +3,7 @@
 use actors::session::Refusal;
 use operations::auth::Rights;
 use protocol::{ClientFrame, RoomId};
-use store::bots::Scope;
+use store::rules::programs::bots::Scope;
 
 use crate::session::messages::{SessionAction, refused_frame};
 

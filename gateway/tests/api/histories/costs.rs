@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use protocol::{Kind, Seq};
 use serde_json::json;
-use store::{Store, metrics::StoreMetrics};
+use store::{Store, drivers::metrics::StoreMetrics};
 
 use super::{cql, sqlite, steps::append_all};
 use crate::{

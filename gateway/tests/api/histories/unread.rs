@@ -8,12 +8,15 @@ use protocol::{Entry, RoomId, Seq, mentions::Mentions, threads::ThreadReply};
 use rookery_test_fakes::FakeClock;
 use serde_json::Value;
 use store::{
-    emails::{Digest, DigestChoice},
-    log_summary::{LogSummary, read_tail},
-    notify::NotificationRule,
-    read_state::ReadState,
-    readable::Readable,
-    reader::ReadAs,
+    rules::{
+        notifications::notify::NotificationRule,
+        read_marks::{
+            log_summary::{LogSummary, read_tail},
+            read_state::ReadState,
+        },
+        reading::{readable::Readable, reader::ReadAs},
+    },
+    traits::emails::{Digest, DigestChoice},
 };
 
 use crate::support::rest::{ORIGIN, RestServer, SignedInUser};

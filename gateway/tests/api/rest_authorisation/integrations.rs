@@ -4,9 +4,11 @@ use axum::response::Response;
 use protocol::{Kind, RoomId, UserId};
 use serde_json::{Value, json};
 use store::{
-    bots::bot_id,
-    documents::Records,
-    integrations::{Command, EventFormat, HookState, IncomingHook, OutgoingHook, Receiver, RecordId},
+    rules::programs::{
+        bots::bot_id,
+        integrations::{Command, EventFormat, HookState, IncomingHook, OutgoingHook, Receiver, RecordId},
+    },
+    traits::documents::Records,
 };
 
 use crate::support::{other_servers::OtherServer, rest::RestServer};

@@ -6,7 +6,7 @@ use operations::Principal;
 use proptest::{prelude::*, sample::select, test_runner::RngSeed};
 use protocol::{RoomId, entry::Visibility};
 use serde_json::json;
-use store::members::MemberState;
+use store::traits::members::MemberState;
 
 use super::{act, bot_of, id, public_room, read, say};
 use crate::support::rest::{RestServer, SignedInUser, server};

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use protocol::{Millis, UserId, client::PresenceStatus};
 use rookery_test_fakes::leaks::Secrets;
 use serde_json::json;
-use store::memory::MemoryStore;
+use store::drivers::memory::MemoryStore;
 use telemetry::TraceContext;
 
 use super::{ann_and_bob, sign_outs::CHECKED};

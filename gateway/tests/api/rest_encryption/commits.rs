@@ -7,7 +7,10 @@ use futures_util::future::join_all;
 use protocol::RoomId;
 use rookery_test_fakes::devices::TestDevice;
 use serde_json::{Value, json};
-use store::{documents::DocumentKey, encryption::commit_parent, kinds::Kind};
+use store::{
+    rules::encryption::commit_parent,
+    traits::{documents::DocumentKey, kinds::Kind},
+};
 use tokio::sync::mpsc;
 
 use super::{ann_and_bob, device, person};

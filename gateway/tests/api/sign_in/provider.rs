@@ -9,7 +9,7 @@ use std::{
 use identity::oidc::{Provider, ProviderSettings, outbound_settings};
 use outbound::{GuardedClient, OutboundSettings};
 use serde_json::{Value, json};
-use store::kinds::SLOTS;
+use store::traits::kinds::SLOTS;
 use tokio_util::sync::CancellationToken;
 
 use crate::support::rest::{RestServer, SECURE_ORIGIN, SignedInUser, TestResponse, signed_in};

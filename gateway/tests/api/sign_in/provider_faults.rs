@@ -8,10 +8,12 @@ use std::{
 use operations::Policy;
 use serde_json::{Value, json};
 use store::{
-    accounts::AccountState,
-    documents::DocumentKey,
-    kinds::{Kind, SLOTS},
-    memory::MemoryStore,
+    drivers::memory::MemoryStore,
+    traits::{
+        accounts::AccountState,
+        documents::DocumentKey,
+        kinds::{Kind, SLOTS},
+    },
 };
 use tokio_util::sync::CancellationToken;
 

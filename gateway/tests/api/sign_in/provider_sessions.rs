@@ -4,7 +4,7 @@ use actors::Notice;
 use operations::{Policy, Principal};
 use protocol::{CloseCode, RoomId};
 use serde_json::{Value, json};
-use store::members::MemberState;
+use store::traits::members::MemberState;
 
 use super::{
     MINUTE, nth_server,

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use operations::{Policy, Principal::Operator};
 use serde_json::{Value, json};
 use store::{
-    accounts::AccountState::{Active, Suspended},
-    memory::MemoryStore,
+    drivers::memory::MemoryStore,
+    traits::accounts::AccountState::{Active, Suspended},
 };
 
 use super::{MINUTE, nth_server, provider::TestProvider, server_of};

@@ -7,10 +7,12 @@ use operations::Policy;
 use rookery_test_fakes::START;
 use serde_json::json;
 use store::{
-    accounts::AccountState::{Active, Suspended},
-    documents::DocumentKey,
-    kinds::Kind,
-    memory::MemoryStore,
+    drivers::memory::MemoryStore,
+    traits::{
+        accounts::AccountState::{Active, Suspended},
+        documents::DocumentKey,
+        kinds::Kind,
+    },
 };
 
 use super::{

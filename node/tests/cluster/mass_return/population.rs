@@ -17,12 +17,14 @@ use rookery_test_cassandra::shared;
 use serde_json::json;
 use store::{
     Accounts,
-    accounts::{AccountKind, AccountState, NewUser, UserRecord},
-    log::Row,
-    members::{DerivedUpdates, RoomRecord},
-    owner::{self, AppendBatch, AppendResult},
-    scylla::{ScyllaOptions, ScyllaStore},
-    updates::{Conversion, Updates},
+    drivers::scylla::{ScyllaOptions, ScyllaStore},
+    rules::owner::{self, AppendBatch, AppendResult},
+    traits::{
+        accounts::{AccountKind, AccountState, NewUser, UserRecord},
+        log::Row,
+        members::{DerivedUpdates, RoomRecord},
+        updates::{Conversion, Updates},
+    },
 };
 
 use super::layout::{Room, user};

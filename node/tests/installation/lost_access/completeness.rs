@@ -2,10 +2,11 @@
 
 use protocol::UserId;
 use store::{
-    account_policy::Issued,
-    accounts::{AccountKind, AccountState},
-    integrations::RecordId,
-    kinds::Kind,
+    rules::{people::account_policy::Issued, programs::integrations::RecordId},
+    traits::{
+        accounts::{AccountKind, AccountState},
+        kinds::Kind,
+    },
 };
 
 use super::table::{Holding, Loss, Origin, expected};

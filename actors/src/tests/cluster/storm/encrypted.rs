@@ -9,7 +9,7 @@ use protocol::{
     entry::{Durability, Membership, MembershipChange, Visibility},
 };
 use serde_json::json;
-use store::{Members, log::Row};
+use store::{Members, traits::log::Row};
 use tokio::{
     task::JoinSet,
     time::{Duration, sleep},

@@ -1,7 +1,7 @@
 //! Whatever happens to rooms, links and nodes, sessions are shown what the store would count.
 
 use rookery_test_support::Random;
-use store::{Members, RoomLog, log::BUCKET_ROWS, retention::RetentionPolicy};
+use store::{Members, RoomLog, rules::removal::retention::RetentionPolicy, traits::log::BUCKET_ROWS};
 
 use super::*;
 use crate::tests::cluster::net::Cut;

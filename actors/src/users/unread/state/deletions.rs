@@ -6,8 +6,8 @@
 
 use protocol::{RoomId, Seq};
 use store::{
-    log::LogCounts,
-    unread::{DELETION_DEPTH, DeletedMessages},
+    rules::read_marks::unread::{DELETION_DEPTH, DeletedMessages},
+    traits::log::LogCounts,
 };
 
 use super::{Output, UnreadState, WatchedRoom, news::Recipients};

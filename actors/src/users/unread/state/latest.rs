@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use protocol::{RoomId, Seq, UserId};
-use store::log::LogCounts;
+use store::traits::log::LogCounts;
 
 use super::{Output, UnreadState, news::Recipients};
 use crate::{

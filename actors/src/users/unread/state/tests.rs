@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use store::log::MessageCounts;
+use store::traits::log::MessageCounts;
 use tokio::time::Instant;
 
 use super::*;

@@ -15,15 +15,21 @@ use protocol::{
     timeline::{TimelineItem, TimelineQuery},
 };
 use store::{
-    backends::BackendId,
-    log::newest_bucket,
-    members::{MemberRecord, MemberState},
-    openings::first_for_member,
-    pins,
-    readable::Readable,
-    reader::{RoomMembers, room_members},
     records::groups::is_group,
-    timeline,
+    rules::{
+        programs::backends::BackendId,
+        reading::{
+            openings::first_for_member,
+            pins,
+            readable::Readable,
+            reader::{RoomMembers, room_members},
+            timeline,
+        },
+    },
+    traits::{
+        log::newest_bucket,
+        members::{MemberRecord, MemberState},
+    },
 };
 
 use super::Export;

@@ -11,7 +11,7 @@ use archive::{
 };
 use protocol::{RoomId, UserId};
 use serde_json::{Value, json};
-use store::files::{FileContent, FileRecord, FileState};
+use store::traits::files::{FileContent, FileRecord, FileState};
 
 use super::{Import, parts::file_name};
 use crate::{archives::unavailable, error::Error, file_service::FileServiceError};

@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use store::{
-    documents::Record,
-    integrations::RecordId,
-    kinds::{Kind, SLOTS},
+    rules::programs::integrations::RecordId,
+    traits::{
+        documents::Record,
+        kinds::{Kind, SLOTS},
+    },
 };
 
 use super::Import;

@@ -8,10 +8,12 @@ use protocol::{
     limits::{DISPLAY_NAME_CHARS, USER_NAME_CHARS},
 };
 use store::{
-    accounts::{AccountKind, AccountState, NewUser, UserRecord},
-    backends::{Backend, ExternalId, OwnData, UserDetails},
-    bots::bot_id,
     fold,
+    rules::programs::{
+        backends::{Backend, ExternalId, OwnData, UserDetails},
+        bots::bot_id,
+    },
+    traits::accounts::{AccountKind, AccountState, NewUser, UserRecord},
 };
 
 use super::Import;

@@ -24,7 +24,7 @@ use protocol::{
     ErrorCode, Millis, RoomId, Seq, UserId, WriterId,
     entry::{HistoryAccess, Visibility},
 };
-use store::{feed::FeedRoom, reader::RoomMembers};
+use store::rules::{programs::feed::FeedRoom, reading::reader::RoomMembers};
 
 use self::{forecast::Forecast, messages::Pin};
 use super::{

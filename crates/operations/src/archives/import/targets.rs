@@ -14,12 +14,16 @@ use protocol::{
     markup::is_blank,
 };
 use store::{
-    accounts::AccountState,
-    backends::{Backend, BackendId, OwnData, RoomDetails},
-    group_names,
-    log::newest_bucket,
-    members::{MemberRecord, MemberState},
-    reader::{RoomMembers, room_members},
+    rules::{
+        people::group_names,
+        programs::backends::{Backend, BackendId, OwnData, RoomDetails},
+        reading::reader::{RoomMembers, room_members},
+    },
+    traits::{
+        accounts::AccountState,
+        log::newest_bucket,
+        members::{MemberRecord, MemberState},
+    },
 };
 
 use super::{

@@ -4,7 +4,7 @@
 use data_encoding::HEXLOWER;
 use ed25519_dalek::{SigningKey, VerifyingKey, pkcs8::DecodePrivateKey};
 use protocol::{DeviceId, Millis};
-use store::accounts;
+use store::traits::accounts;
 
 use super::seal::{self, Seal};
 use crate::auth::secret::RandomSecret;

@@ -56,7 +56,7 @@ pub(crate) async fn load(
 #[cfg(test)]
 mod tests {
     use rookery_test_fakes::FakeRandom;
-    use store::{Notifications, memory::MemoryStore};
+    use store::{Notifications, drivers::memory::MemoryStore};
 
     use super::*;
 

@@ -5,7 +5,10 @@ use data_encoding::BASE32_NOPAD;
 use identity::{passkeys::Passkey, totp::TotpSecret};
 use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{documents::Record, integrations::RecordId, kinds::Kind};
+use store::{
+    rules::programs::integrations::RecordId,
+    traits::{documents::Record, kinds::Kind},
+};
 
 use crate::{
     auth::vault::{Sealed, Vault},

@@ -6,7 +6,7 @@ use identity::{passkeys::RegistrationState, totp::TotpSecret};
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::{accounts::UserRecord, integrations::RecordId};
+use store::{rules::programs::integrations::RecordId, traits::accounts::UserRecord};
 
 use super::{
     passkeys::invalid_credential,

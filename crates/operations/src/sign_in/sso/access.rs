@@ -8,9 +8,11 @@ use protocol::{DeviceId, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
-    accounts::{SignIn, UserRecord},
-    documents::{Record, Records},
-    kinds::{Kind, SLOTS},
+    traits::{
+        accounts::{SignIn, UserRecord},
+        documents::{Record, Records},
+        kinds::{Kind, SLOTS},
+    },
 };
 
 use super::grants::Grants;

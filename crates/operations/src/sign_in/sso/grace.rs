@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use identity::oidc::{Claims, Provider};
 use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{accounts::UserRecord, documents::Record, kinds::Kind};
+use store::traits::{accounts::UserRecord, documents::Record, kinds::Kind};
 use tokio::time::sleep;
 
 use super::{

@@ -11,7 +11,7 @@ use actors::{
 use identity::oidc::{Claims, Provider};
 use protocol::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::members::MemberState;
+use store::traits::members::MemberState;
 
 use crate::{
     audit::Action,

@@ -9,11 +9,13 @@ use identity::oidc::{Claims, Login, Provider};
 use protocol::{ErrorCode, Millis, UserId, limits};
 use serde::{Deserialize, Serialize};
 use store::{
-    accounts::UserRecord,
-    backends::ExternalIdentity,
-    documents::Record,
     fold,
-    kinds::{Kind, SLOTS},
+    rules::programs::backends::ExternalIdentity,
+    traits::{
+        accounts::UserRecord,
+        documents::Record,
+        kinds::{Kind, SLOTS},
+    },
 };
 
 use super::access::ProviderProfile;

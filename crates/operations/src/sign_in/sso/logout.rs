@@ -1,7 +1,7 @@
 //! Ends sessions when a provider reports a logout.
 
 use identity::oidc::{Logout, OidcError};
-use store::kinds::SLOTS;
+use store::traits::kinds::SLOTS;
 
 use super::{
     access::{ProviderAccess, ProviderSession},

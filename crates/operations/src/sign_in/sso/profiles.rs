@@ -3,7 +3,7 @@
 
 use identity::oidc::{Claims, Provider};
 use protocol::{UserId, limits};
-use store::{
+use store::traits::{
     accounts::{ProfileChange, UserRecord},
     emails::EmailConfirmation,
 };

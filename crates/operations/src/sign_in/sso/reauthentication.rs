@@ -10,7 +10,7 @@ use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     Store,
-    documents::{Record, Records},
+    traits::documents::{Record, Records},
 };
 
 use super::access::ProviderAccess;

@@ -5,7 +5,7 @@
 
 use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
+use store::traits::{
     accounts::{AccountKind, Among, UserRecord},
     paging::Pager,
 };

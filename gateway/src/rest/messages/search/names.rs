@@ -15,7 +15,7 @@ use search::{
     query::{Name, Term},
     words::words,
 };
-use store::{members::UserRoom, paging::Pager};
+use store::traits::{members::UserRoom, paging::Pager};
 
 use crate::rest::{context::RestContext, problem::Problem};
 

@@ -1,7 +1,7 @@
 //! What retention will remove of the messages that an import adds to a room.
 
 use protocol::{Millis, Seq};
-use store::{log::BUCKET_ROWS, retention::RetentionPolicy};
+use store::{rules::removal::retention::RetentionPolicy, traits::log::BUCKET_ROWS};
 
 const DAY: Millis = 24 * 60 * 60_000;
 

@@ -6,7 +6,7 @@ use actors::imported::{ImportBatch, ImportTarget, ImportedContent};
 use protocol::{ErrorCode, Kind, Millis, Seq, WriterId};
 use store::{
     StoreError,
-    log::{MAX_APPEND_ROWS, newest_bucket},
+    traits::log::{MAX_APPEND_ROWS, newest_bucket},
 };
 use tokio::time::sleep;
 

@@ -8,7 +8,7 @@ use protocol::{
     Millis, UserId,
     entry::{Membership, MembershipChange, Role, Visibility},
 };
-use store::members::{MemberRecord, MemberState};
+use store::traits::members::{MemberRecord, MemberState};
 
 use super::{Plan, RoomImport};
 use crate::error::Error;

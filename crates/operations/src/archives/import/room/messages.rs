@@ -13,11 +13,13 @@ use protocol::{
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use store::{
-    bots::is_bot,
-    pins::{self, MAX_PINS},
-    readable::Readable,
-    timeline::versions,
+use store::rules::{
+    programs::bots::is_bot,
+    reading::{
+        pins::{self, MAX_PINS},
+        readable::Readable,
+        timeline::versions,
+    },
 };
 
 use super::{Plan, RoomImport};

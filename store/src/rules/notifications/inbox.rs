@@ -1,0 +1,205 @@
+//! The inbox of a user: messages that mention them, and replies and reactions to their messages.
+//!
+//! It is derived from the logs and stores references only. What they refer to is read with the rights that the user has now.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{
+    Kind, Millis, RoomId, Seq, UserId, current::CurrentMessage, mentions::Mentions, threads::ThreadReply,
+};
+
+pub use crate::records::inbox::{InboxRecord, InboxUpdate, ReactionChange};
+use crate::{
+    Store, StoreError,
+    rules::{
+        read_marks::read_state::ReadState,
+        reading::{readable::Readable, reader::ReadAs},
+    },
+    traits::{
+        documents::{Lifetime, MAX_DOCUMENTS, Record, Records},
+        kinds,
+    },
+};
+
+/// How long an entry stays in an inbox: 30 days.
+pub const KEPT_FOR: Millis = 30 * 24 * 60 * 60 * 1_000;
+/// For one page, at most so many times its size of records is looked up.
+const MAX_ROUNDS: usize = 5;
+/// Rooms that are read at the same time.
+const CONCURRENT: usize = 4;
+
+impl InboxRecord {
+    /// Its place in the inbox, where the newest entries come first: 48 bits each of its time and its room, and 32 of its
+    /// sequence number.
+    pub fn place(&self) -> u128 {
+        let room = self.room.as_u128() & ((1 << 48) - 1);
+        !(u128::from(self.at) << 80 | room << 32 | u128::from(self.seq) & u128::from(u32::MAX))
+    }
+}
+
+impl Record for InboxRecord {
+    const KIND: kinds::Kind = kinds::Kind::InboxEntry;
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128(), self.place())
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime { from: self.at, until: self.at.saturating_add(KEPT_FOR) })
+    }
+}
+
+/// Why an entry is in an inbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reason {
+    /// It mentions the user.
+    Mention,
+    /// It replies to a message of the user.
+    Reply,
+    /// It reacts to a message of the user.
+    Reaction,
+}
+
+/// An entry of an inbox, as it is now.
+#[derive(Debug, Clone, PartialEq)]
+pub struct InboxItem {
+    /// Why it is there.
+    pub reason: Reason,
+    /// Its room.
+    pub room: RoomId,
+    /// The message or the reaction.
+    pub entry: CurrentMessage,
+    /// The user's message that it replies or reacts to.
+    pub target: Option<CurrentMessage>,
+    /// Whether the entry is [unread](ReadState::is_unread).
+    pub is_unread: bool,
+    place: u128,
+}
+
+/// A page of an inbox.
+#[derive(Debug)]
+pub struct InboxPage {
+    /// The newest first.
+    pub items: Vec<InboxItem>,
+    /// The place after which the next page begins.
+    pub next: Option<u128>,
+}
+
+/// Reads a page of an inbox, without deleted entries, removed reactions and entries of blocked users.
+///
+/// # Errors
+/// When the store fails.
+pub async fn page(
+    store: &dyn Store,
+    user: UserId,
+    after: Option<u128>,
+    limit: usize,
+    now: Millis,
+) -> Result<InboxPage, StoreError> {
+    let records = current_records(store, user, after, MAX_ROUNDS * (limit + 1), now);
+    let (records, blocked) = tokio::try_join!(records, store.blocked_by(user))?;
+    let (mut items, mut examined) = (Vec::new(), 0);
+    for round in records.chunks(limit + 1).take(MAX_ROUNDS) {
+        let found = read_items(store, user, round).await?;
+        items.extend(found.into_iter().filter(|item| !blocked.contains(&item.entry.entry.from)));
+        examined += round.len();
+        if items.len() > limit {
+            items.truncate(limit);
+            return Ok(InboxPage { next: items.last().map(|item| item.place), items });
+        }
+    }
+    Ok(InboxPage { items, next: (examined < records.len()).then(|| records[examined - 1].place()) })
+}
+
+/// The records after a place that are neither expired nor replaced: all of them, or more than `enough`. It starts at the newest,
+/// because a record replaces older ones.
+async fn current_records(
+    store: &dyn Store,
+    user: UserId,
+    after: Option<u128>,
+    enough: usize,
+    now: Millis,
+) -> Result<Vec<InboxRecord>, StoreError> {
+    let (mut records, mut reactions, mut next) = (Vec::new(), HashSet::new(), Some(0));
+    while let Some(first) = next.filter(|_| records.len() <= enough) {
+        let mut part = Records::<InboxRecord>::new(store).list_from(user.as_u128(), first).await?;
+        next = part.get(MAX_DOCUMENTS - 1).and_then(|last| last.place().checked_add(1));
+        part.retain(|record| {
+            let is_current =
+                |change: ReactionChange| reactions.insert((record.room, change.key)) && !change.is_removal;
+            record.reaction.is_none_or(is_current)
+                && record.at.saturating_add(KEPT_FOR) > now
+                && Some(record.place()) > after
+        });
+        records.append(&mut part);
+    }
+    Ok(records)
+}
+
+async fn read_items(
+    store: &dyn Store,
+    user: UserId,
+    records: &[InboxRecord],
+) -> Result<Vec<InboxItem>, StoreError> {
+    let mut rooms: BTreeMap<RoomId, Vec<InboxRecord>> = BTreeMap::new();
+    for record in records {
+        rooms.entry(record.room).or_default().push(*record);
+    }
+    let reads: Vec<_> = rooms.iter().map(|(room, records)| read_room(store, user, *room, records)).collect();
+    let mut items: Vec<InboxItem> = stream::iter(reads).buffered(CONCURRENT).try_concat().await?;
+    items.sort_by_key(|item| item.place);
+    Ok(items)
+}
+
+async fn read_room(
+    store: &dyn Store,
+    user: UserId,
+    room: RoomId,
+    records: &[InboxRecord],
+) -> Result<Vec<InboxItem>, StoreError> {
+    let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else {
+        return Ok(Vec::new());
+    };
+    let seqs: Vec<Seq> = records.iter().map(|record| record.seq).collect();
+    let entries = readable.entries(&seqs).await?;
+    let wanted: BTreeSet<Seq> = entries.values().filter_map(|entry| entry.target).chain(seqs).collect();
+    let messages = readable.messages(&Vec::from_iter(wanted)).await?;
+    let message = |seq: Seq| messages.iter().find(|one| one.entry.seq == seq && one.entry.body.is_some());
+    let item = |record: &InboxRecord| {
+        let entry = entries.get(&record.seq)?;
+        let is_in_thread = ThreadReply::of(&entry.kind, entry.target, entry.body.as_ref()?).is_some();
+        let target =
+            entry.target.and_then(message).filter(|target| target.entry.from == user && !is_in_thread);
+        let (reason, entry) = match (&entry.kind, target) {
+            (Kind::Reaction, None) => return None,
+            (Kind::Reaction, Some(_)) => (Reason::Reaction, entry.clone().into()),
+            (_, Some(_)) => (Reason::Reply, message(entry.seq)?.clone()),
+            (_, None) => (Reason::Mention, message(entry.seq).filter(|one| mentions(one, user))?.clone()),
+        };
+        Some(InboxItem {
+            reason,
+            room,
+            entry,
+            target: target.cloned(),
+            is_unread: false,
+            place: record.place(),
+        })
+    };
+    let mut items: Vec<InboxItem> = records.iter().filter_map(item).collect();
+    let joined_seq = store.member(room, user).await?.map_or(0, |member| member.joined_seq);
+    let mut read = ReadState::load(store, user, room, joined_seq).await?;
+    for item in &mut items {
+        item.is_unread = read.is_unread(&item.entry.entry).await?;
+    }
+    Ok(items)
+}
+
+fn mentions(message: &CurrentMessage, user: UserId) -> bool {
+    let entry = &message.entry;
+    entry
+        .body
+        .as_ref()
+        .and_then(|body| Mentions::of(&entry.kind, body))
+        .is_some_and(|all| all.users.contains(&user))
+}

@@ -1,0 +1,13 @@
+//! Users, and what they may do to each other.
+//!
+//! * [`account_policy`]: what an account may do in each state;
+//! * `search`: how people find rooms and each other, with `fold`, which makes texts comparable;
+//! * [`strangers`]: who knows whom, and limits for the others;
+//! * [`group_names`]: the names of group conversations; [`evidence`]: the files of reported messages.
+
+pub mod account_policy;
+pub mod evidence;
+pub(crate) mod fold;
+pub mod group_names;
+pub(crate) mod search;
+pub mod strangers;

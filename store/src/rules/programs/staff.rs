@@ -1,0 +1,79 @@
+//! Staff: ordinary accounts that a backend may add to its rooms.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::try_join_all;
+use protocol::UserId;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Store, StoreError,
+    rules::programs::{backends::BackendId, bots::is_bot},
+    traits::{
+        documents::{Record, Records},
+        kinds::{Kind, SLOTS},
+    },
+};
+
+/// The backends that an account works for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Staff {
+    /// The account.
+    pub user: UserId,
+    /// The backends that may use it now.
+    pub backends: BTreeSet<BackendId>,
+    /// Also those that could earlier. Their events still name the account.
+    pub known_to: BTreeSet<BackendId>,
+}
+
+impl Staff {
+    /// The record of an account that never was staff.
+    pub const fn none(user: UserId) -> Self {
+        Self { user, backends: BTreeSet::new(), known_to: BTreeSet::new() }
+    }
+
+    /// The record of any account.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn of(store: &dyn Store, user: UserId) -> Result<Self, StoreError> {
+        let none = Self::none(user);
+        if is_bot(user) || BackendId::of_user(user).is_some() {
+            return Ok(none);
+        }
+        Ok(Records::new(store).get(none.key()).await?.unwrap_or(none))
+    }
+
+    /// The records of all backends.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn all(store: &dyn Store) -> Result<Vec<Self>, StoreError> {
+        let records = Records::<Self>::new(store);
+        let reads: Vec<_> = (0..SLOTS).map(|slot| records.list_all(slot)).collect();
+        Ok(try_join_all(reads).await?.concat())
+    }
+
+    /// The user name of an account, if it is or was staff of this backend.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn name_for(
+        store: &dyn Store,
+        backend: BackendId,
+        user: UserId,
+    ) -> Result<Option<String>, StoreError> {
+        if !Self::of(store, user).await?.known_to.contains(&backend) {
+            return Ok(None);
+        }
+        Ok(store.user(user).await?.map(|account| account.shown_name()))
+    }
+}
+
+impl Record for Staff {
+    const KIND: Kind = Kind::Staff;
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128() % SLOTS, self.user.as_u128())
+    }
+}

@@ -1,0 +1,10 @@
+//! What follows from the read marks of users.
+//!
+//! * [`read_state`]: which messages are unread; [`unread`]: how many;
+//! * [`log_summary`]: what a server keeps of a log to count them without the database;
+//! * [`receipts`]: who sees whose read marks.
+
+pub mod log_summary;
+pub mod read_state;
+pub mod receipts;
+pub mod unread;
