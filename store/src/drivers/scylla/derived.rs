@@ -81,9 +81,10 @@ impl RoomProgress {
         })
     }
 
-    /// Removes the read marks and inbox updates that are written. An owner learns of that one append later, and each costs a request.
+    /// Removes the read marks, mentions and inbox updates that are written. An owner learns of that one append later, and each costs a request.
     fn discard_written(&self, derived: &mut DerivedUpdates) {
         derived.author_marks.retain(|mark| mark.seq > self.upto);
+        derived.mentions.retain(|mention| mention.seq > self.upto);
         derived.inbox.retain(|update| update.seq > self.upto);
     }
 }
