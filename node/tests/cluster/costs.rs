@@ -9,12 +9,13 @@ use protocol::{RoomId, ServerFrame};
 use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use store::traits::kinds::Kind;
+use tokio::time::sleep;
 
 use crate::{
     nodes::Nodes,
     support::{
-        HIGH_LIMITS, PATIENCE,
+        HIGH_LIMITS,
         browser::{Browser, get, room_list},
         busy_user::{Action, BusyUser, REST_LIMITS},
         on,
@@ -27,11 +28,16 @@ const ROOMS: usize = 60;
 const PEOPLE: usize = 6;
 /// Longer than a server delays a write or a frame.
 const DELAYED_WORK: Duration = Duration::from_millis(1_500);
+/// An idle connection is watched for so many of its pings, which is a minute.
+const IDLE_PINGS: usize = 3;
+const PING_INTERVAL: Duration = Duration::from_secs(20);
+/// How often each action is measured. The median counts, because a busy machine may add requests to one round, for example when it breaks a
+/// link.
+const ROUNDS: usize = 3;
 /// The tables that servers read and write by their own timers.
-const TIMERS: &[&str] =
-    &[" schema_lock ", " server_key ", " signing_key", " document ", " file_check ", " digest"];
-/// The only write to documents that a message causes.
-const INBOX_WRITE: &str = " document USING TTL ? AND TIMESTAMP ";
+const TIMER_TABLES: &[&str] = &[" schema_lock ", " server_key ", " signing_key ", " file_check ", " digest "];
+/// The same for the kinds of documents.
+const TIMER_DOCUMENTS: &[Kind] = &[Kind::Job, Kind::ListedHook, Kind::ServerHeartbeat];
 /// Rooms stay loaded, and clients stay on their server.
 const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600"), ("CLUSTER__REBALANCE", "false")];
 
@@ -43,36 +49,52 @@ struct Meter {
 
 impl Meter {
     /// Whether a server sends this by its own timers. To probe the database, it reads rooms that don't exist.
-    fn is_from_timer(&self, SeenRequest { statement, first_value, .. }: &SeenRequest) -> bool {
-        let is_known = || self.rooms.iter().any(|room| room.to_bytes() == first_value[..]);
-        (TIMERS.iter().any(|table| statement.contains(table)) && !statement.contains(INBOX_WRITE))
-            || (statement.contains(" FROM room ") && !is_known())
+    fn is_from_timer(&self, SeenRequest { statement, values, .. }: &SeenRequest) -> bool {
+        let has = |value: &[u8]| values.iter().any(|one| one == value);
+        TIMER_TABLES.iter().any(|table| statement.contains(table))
+            || (statement.contains(" document ")
+                && TIMER_DOCUMENTS.iter().any(|kind| has(kind.name().as_bytes())))
+            || (statement.contains(" FROM room ") && !self.rooms.iter().any(|room| has(&room.to_bytes())))
     }
 
-    /// Repeats an action until it takes at most so many requests, and so many with Paxos. The first attempt may see the end of
-    /// earlier work, and a busy machine may break links.
-    #[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
-    async fn assert(
-        &self,
-        action: &str,
-        (most, most_with_paxos): (usize, usize),
-        mut act: impl AsyncFnMut(),
-    ) {
-        let began = Instant::now();
-        loop {
-            let before = self.database.requests(0).len();
-            act().await;
-            sleep(DELAYED_WORK).await;
-            let mut requests: Vec<SeenRequest> = self.database.requests(before);
-            requests.retain(|request| !self.is_from_timer(request));
-            let with_paxos = requests.iter().filter(|request| request.uses_paxos).count();
-            if requests.len() <= most && with_paxos <= most_with_paxos {
-                return println!("{action}: {} requests, {with_paxos} with Paxos", requests.len());
-            }
-            let statements: Vec<_> = requests.iter().map(|request| &request.statement).collect();
-            assert!(began.elapsed() < PATIENCE, "{action}: {statements:#?}");
-        }
+    /// The requests of an action, and of the work that servers do after it.
+    async fn record(&self, action: impl Future<Output = ()>) -> Vec<SeenRequest> {
+        let before = self.database.requests(0).len();
+        action.await;
+        sleep(DELAYED_WORK).await;
+        let mut requests = self.database.requests(before);
+        requests.retain(|request| !self.is_from_timer(request));
+        requests
     }
+
+    /// The number of requests that an action takes, and of those with Paxos. Prints the requests.
+    #[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
+    async fn measure(&self, action: &str, mut act: impl AsyncFnMut()) -> (usize, usize) {
+        // The first time, an action also fills caches and finishes the work of the previous one.
+        self.record(act()).await;
+        let mut rounds = Vec::new();
+        for _ in 0..ROUNDS {
+            rounds.push(self.record(act()).await);
+        }
+        let counts = Vec::from_iter(rounds.iter().map(Vec::len));
+        rounds.sort_by_key(Vec::len);
+        let median = &rounds[ROUNDS / 2];
+        let with_paxos = median.iter().filter(|request| request.uses_paxos).count();
+        println!("{action}: {} requests, {with_paxos} with Paxos; in each round: {counts:?}", median.len());
+        median.iter().for_each(|request| println!("    {}", describe(request)));
+        (median.len(), with_paxos)
+    }
+
+    /// Also fails if the action has become cheaper: a limit with room to spare would hide the next new request.
+    async fn assert(&self, action: &str, expected: (usize, usize), act: impl AsyncFnMut()) {
+        assert_eq!(self.measure(action, act).await, expected, "{action}");
+    }
+}
+
+/// The statement of a request, with the kind of its document if it has one.
+fn describe(SeenRequest { statement, values, .. }: &SeenRequest) -> String {
+    let kind = Kind::ALL.iter().find(|kind| values.iter().any(|value| value == kind.name().as_bytes()));
+    format!("{statement}{}", kind.map(|kind| format!(" ({})", kind.name())).unwrap_or_default())
 }
 
 /// Gives Ada her rooms, each with a message. The direct rooms come first, and then one of everybody.
@@ -98,14 +120,24 @@ async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
     rooms
 }
 
-/// What the web client does when its connection is back. `tests/load/web-client.json` lists it.
+async fn stay_idle(browser: &mut Browser) {
+    for _ in 0..IDLE_PINGS {
+        sleep(PING_INTERVAL).await;
+        browser.send(json!({ "type": "ping" })).await;
+        browser.expect(|frame| matches!(frame, ServerFrame::Pong(_)).then_some(())).await;
+    }
+}
+
+/// What the web client does when its connection is back. `tests/load/web-client.json` lists it. The requests are sent one after the
+/// other: simultaneous ones share some reads, depending on their timing.
 async fn reconnect(ada: &Rest, open: RoomId, random: &mut Random) -> Browser {
     get(ada, "/v1/gateway").await;
     let mut browser = Browser::connect(ada, random.writer()).await;
     browser.open(open).await;
-    let others =
-        join_all(["/v1/threads?unread=true", "/v1/me", "/v1/me/preferences"].map(|path| get(ada, path)));
-    let (rooms, _) = tokio::join!(get(ada, "/v1/me/rooms?limit=100"), others);
+    for path in ["/v1/threads?unread=true", "/v1/me", "/v1/me/preferences"] {
+        get(ada, path).await;
+    }
+    let rooms = get(ada, "/v1/me/rooms?limit=100").await;
     let rooms = rooms["items"].as_array().unwrap();
     assert_eq!(rooms.iter().filter(|room| room["last"]["body"].is_object()).count(), ROOMS);
     let peers: Vec<&Value> = rooms.iter().filter_map(|room| room["peer"].get("id")).collect();
@@ -130,9 +162,12 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     let (direct, common) = (meter.rooms[0], meter.rooms[PEOPLE]);
 
     let mut tab = reconnect(&ada, direct, random).await;
-    meter.assert("an idle connection", (0, 0), async || {}).await;
+    // The work that the set-up has caused.
+    meter.record(async {}).await;
+    let idle = meter.record(stay_idle(&mut tab)).await;
+    assert_eq!(Vec::from_iter(idle.iter().map(describe)), [""; 0], "an idle minute");
     let elsewhere = on(&nodes.servers[2], &ada);
-    meter.assert("a reconnect", (30, 0), async || drop(reconnect(&elsewhere, direct, random).await)).await;
+    meter.assert("a reconnect", (34, 0), async || drop(reconnect(&elsewhere, direct, random).await)).await;
     meter.assert("the room list", (8, 0), async || drop(room_list(&ada).await)).await;
 
     let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
@@ -159,7 +194,7 @@ async fn the_actions_of_a_web_client_take_few_requests() {
 
     let target = Some(author.say(direct).await);
     let to_ada = json!({ "text": "@ada", "mentions": { "users": [ada.session().user.id] } });
-    for (action, most, kind, target, body) in [
+    for (action, requests, kind, target, body) in [
         ("a reaction", 3, "reaction", target, json!({ "emoji": "👍" })),
         ("a reply", 4, "reply", target, json!({ "text": "Yes" })),
         ("a mention", 5, "message", None, to_ada),
@@ -167,12 +202,13 @@ async fn the_actions_of_a_web_client_take_few_requests() {
         let send = async || {
             reader.send_entry(direct, kind, target, &body).await;
         };
-        meter.assert(action, (most, 1), send).await;
+        meter.assert(action, (requests, 1), send).await;
     }
 
-    for (action, from) in
-        [("the newest page of history", Value::Null), ("an older page of history", json!({ "before": 4 }))]
-    {
+    for (action, requests, from) in [
+        ("the newest page of history", 4, Value::Null),
+        ("an older page of history", 6, json!({ "before": 4 })),
+    ] {
         let page = async || {
             reader.send(json!({ "type": "history", "id": 2, "room": common, "from": from })).await;
             let page = reader
@@ -180,7 +216,7 @@ async fn the_actions_of_a_web_client_take_few_requests() {
                 .await;
             assert!(page.entries.len() >= 3);
         };
-        meter.assert(action, (6, 1), page).await;
+        meter.assert(action, (requests, 1), page).await;
     }
     assert_eq!(meter.database.refusals(), [""; 0]);
 }
@@ -195,13 +231,13 @@ async fn the_actions_of_a_busy_user_take_few_requests_also_at_ten_times_the_size
         let nodes = Nodes::three_with(&settings).await;
         let mut user = BusyUser::create(&nodes.servers[0], factor).await;
         let meter = Meter { database, rooms: user.rooms.clone() };
-        meter.assert("an idle connection", (0, 0), async || {}).await;
+        meter.record(async {}).await;
         for (action, most) in Action::ALL.into_iter().zip(limits) {
             user.act(action).await;
             user.change_author().await;
-            meter
-                .assert(&format!("{action:?} at size {factor}"), (most, 1), async || user.act(action).await)
-                .await;
+            let name = format!("{action:?} at size {factor}");
+            let (requests, with_paxos) = meter.measure(&name, async || user.act(action).await).await;
+            assert!(requests <= most && with_paxos <= 1, "{name}");
         }
     }
 }

@@ -61,7 +61,7 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
             "connect_advice::",
             "mass_return::",
             "secrets::",
-            "upgrade::outdated::",
+            "upgrade::outdated::a_server_refuses",
         ]),
     ),
     ("installation", ALL_SLOW),

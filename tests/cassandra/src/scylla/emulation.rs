@@ -52,8 +52,8 @@ enum Awaited {
 pub struct SeenRequest {
     /// Its first statement, without the keyspace.
     pub statement: String,
-    /// The first value of that statement.
-    pub first_value: Vec<u8>,
+    /// The values of that statement. Null is empty.
+    pub values: Vec<Vec<u8>>,
     /// Whether it is a conditional write or a serial read.
     pub uses_paxos: bool,
 }
@@ -140,14 +140,14 @@ impl Emulation {
             }
             self.executed.insert(statement.without_keyspace());
         }
-        let first_value =
-            statements.first().and_then(|(_, values)| *values.first()?).unwrap_or_default().to_vec();
+        let values = statements.first().into_iter().flat_map(|(_, values)| values);
+        let values = values.map(|value| value.unwrap_or_default().to_vec()).collect();
         let statements: Vec<Statement> = statements.into_iter().map(|(statement, _)| statement).collect();
         if let Some(first) =
             statements.first().filter(|first| !first.is_about_system() && self.seen.len() < MAX_SEEN)
         {
             let uses_paxos = is_serial || statements.iter().any(Statement::is_conditional);
-            self.seen.push(SeenRequest { statement: first.without_keyspace(), first_value, uses_paxos });
+            self.seen.push(SeenRequest { statement: first.without_keyspace(), values, uses_paxos });
         }
         Some(self.accept(connection, frame, &statements, page_size_at))
     }
