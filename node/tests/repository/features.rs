@@ -1,4 +1,4 @@
-//! Testing one crate beside `rookery` compiles no dependency again.
+//! Testing one crate beside `rookery` compiles no dependency again, and no build compiles the unused C library of aws-lc.
 
 use std::{collections::BTreeSet, process::Command};
 
@@ -20,4 +20,13 @@ fn the_server_package_selects_the_features_of_the_whole_workspace() {
         "add a dev-dependency to node/Cargo.toml that enables the other features of {different:#?}"
     );
     assert!(own.len() > 100, "{own:?}");
+}
+
+#[test]
+fn the_build_script_of_the_locked_aws_lc_is_replaced() {
+    let all = dependencies(&["--package", "rookery"]);
+    let version = all.iter().find_map(|line| line.strip_prefix("aws-lc-sys v")?.split(' ').next());
+    let key =
+        format!(".aws_lc_{}]", version.expect("without aws-lc, remove its replacement").replace('.', "_"));
+    assert!(include_str!("../../../.cargo/config.toml").contains(&key), "{key}");
 }
