@@ -107,15 +107,16 @@ async fn in_a_full_file_the_others_of_the_group_are_not_lost() {
     assert_dense(&store, head).await;
 }
 
-/// A 10 MiB file system, unmounted when dropped. `None` where tests may not mount one.
+/// A 10 MiB file system, unmounted when dropped.
 struct SmallDisk(tempfile::TempDir);
 
 impl SmallDisk {
-    fn mount() -> Option<Self> {
+    fn mount() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let mount = ["-t", "tmpfs", "-o", "size=10m", "tmpfs"];
-        let mounted = std::process::Command::new("mount").args(mount).arg(folder.path()).output();
-        mounted.is_ok_and(|output| output.status.success()).then_some(Self(folder))
+        let mounted = std::process::Command::new("mount").args(mount).arg(folder.path()).output().unwrap();
+        assert!(mounted.status.success(), "{}", String::from_utf8_lossy(&mounted.stderr));
+        Self(folder)
     }
 }
 
@@ -126,11 +127,9 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test]
+#[ignore = "needs the right to mount: make test-services"]
 async fn a_full_disk_refuses_and_takes_appends_again_once_there_is_room() {
-    let Some(disk) = SmallDisk::mount() else {
-        println!("not exercised: no file system can be mounted here");
-        return;
-    };
+    let disk = SmallDisk::mount();
     let ballast = disk.0.path().join("ballast");
     fs::write(&ballast, vec![1; 6 << 20]).unwrap();
     let store = open(&disk.0.path().join("data")).unwrap();
