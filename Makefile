@@ -116,7 +116,7 @@ test test-slow test-extended: rust cassandra $(if $(filter-out node% gateway% cl
 lint: rust web shellcheck python-tools
 	cargo fmt --all -- --check
 	shellcheck $(shell grep -l '^#!/bin/sh' .ci/* scripts/* deploy/make-secrets deploy/debian/*)
-	patch --dry-run --silent --strip 1 <tests/chaos/bugs.patch
+	patch --dry-run --silent --fuzz 0 --strip 1 <tests/chaos/bugs.patch
 	PATH="$$(scripts/python-tools)/bin:$$PATH" && ruff check && ruff format --check && cd client-python && mypy
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cd client-web && npm run check
