@@ -176,6 +176,10 @@ impl Disk {
                 let change = Change::Write(*offset, data.clone());
                 self.file(path)?.pending.push((ended, change));
             }
+            Event::Append { path, data } => {
+                let file = self.file(path)?;
+                file.pending.push((ended, Change::Write(file.current().len(), data.clone())));
+            }
             Event::Resize { path, length } => self.file(path)?.pending.push((ended, Change::Resize(*length))),
             Event::Sync { path, began } => match *self.current.get(path).with_context(|| unknown(path))? {
                 Node::File(file) => self.files[file].sync(*began),

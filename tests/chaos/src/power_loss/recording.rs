@@ -240,7 +240,7 @@ impl Session<'_> {
     }
 }
 
-/// High limits, and no listener that nobody uses.
+/// High limits, and no listener or storage for uploads that nobody uses.
 const VARIABLES: &[(&str, &str)] = &[
     ("LISTEN__ADDRESS", "127.0.0.1:0"),
     ("LISTEN__STOP_DELAY_S", "0"),
@@ -249,6 +249,7 @@ const VARIABLES: &[(&str, &str)] = &[
     ("LIMITS__FRAMES_PER_SECOND", "20000"),
     ("LIMITS__FRAMES_BURST", "40000"),
     ("AUTH__ACCESS_TOKEN_MINUTES", "60"),
+    ("FILES__STORE", "off"),
     ("LOG__LEVEL", "warn"),
 ];
 

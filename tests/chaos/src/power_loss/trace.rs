@@ -33,6 +33,8 @@ pub enum Event {
     CreateFolder(PathBuf),
     /// Wrote into a file.
     Write { path: PathBuf, offset: usize, data: Vec<u8> },
+    /// Wrote without an offset. That is taken for the end of the file: otherwise the replay does not arrive at the recorded files.
+    Append { path: PathBuf, data: Vec<u8> },
     /// Changed the length of a file.
     Resize { path: PathBuf, length: usize },
     /// Gave a file another name.
@@ -140,8 +142,9 @@ fn event(name: &str, arguments: &[u8], result: &[u8], began: usize, root: &Path)
             let length = number(result).context("no result")?;
             if let Some(socket) = socket {
                 Some(Event::Send { socket, data: data(arguments, length)? })
+            } else if is_ours(&path) && name != "pwrite64" {
+                Some(Event::Append { path, data: data(arguments, length)? })
             } else if is_ours(&path) {
-                ensure!(name == "pwrite64", "{} is written without an offset", path.display());
                 let offset = number(last(arguments)).context("no offset")?;
                 Some(Event::Write { path, offset, data: data(arguments, length)? })
             } else if name == "write" && path.to_str().is_some_and(|path| path.starts_with("pipe:")) {
