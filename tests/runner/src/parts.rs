@@ -80,29 +80,14 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
 pub(crate) const INTEGRATION: Parts =
     quick(&["sdk", "first-client", "openapi", "files", "released"]).extended(&["examples", "install"]);
 pub(crate) const BROWSER: Parts = quick(&["app"]).extended(&[
-    "administered",
     "attention",
-    "colleagues",
     "encryption-terminal",
     "finding",
-    "formatting",
-    "import",
     "integrations",
-    "later",
-    "load-profile",
-    "looks",
-    "many-rooms",
-    "marketplace",
     "paths",
     "people",
     "pictures",
-    "place",
-    "roomlist",
-    "support-desk",
-    "threads",
     "together",
-    "views",
-    "writing",
 ]);
 
 /// The beginning of the summary of the quick part.
