@@ -1,5 +1,5 @@
 # The image of a server: the program with its web client, the libraries that it loads, CA certificates, and nothing else.
-# `make image` builds it; docs/install.md shows how to run it.
+# `make image` builds it; docs/operate/install.md shows how to run it.
 
 FROM docker.io/library/rust:1.95-bookworm AS sources
 # Otherwise rust-toolchain.toml would install rustfmt and Clippy, too.

@@ -34,7 +34,7 @@ help:
 	@echo 'Build it'
 	@echo '  make image          builds the container image, with docker, podman or buildah'
 	@echo '  make dist           builds the archive and the Debian package'
-	@echo '  make bench          runs the benchmarks and writes their tables into docs/benchmarks.md'
+	@echo '  make bench          runs the benchmarks and writes their tables into docs/internals/benchmarks.md'
 	@echo '  make clean          removes everything that was built'
 	@echo 'CONTRIBUTING.md lists the parts of each level, which also run alone.'
 

@@ -1,4 +1,4 @@
-# Replaces the SQLite database of `single` by the copy from before an update. Everything since the update is lost: read docs/updating.md.
+# Replaces the SQLite database of `single` by the copy from before an update. Everything since the update is lost: read docs/operate/updating.md.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -87,7 +87,7 @@ tests:
           - exp_labels: { severity: ticket, instance: bad, property: commitlog_sync }
             exp_annotations:
               summary: "The database of bad can lose acknowledged writes because of commitlog_sync"
-              action: "At risk are messages; with commitlog_sync on ScyllaDB instead members, deletions and the detection of repeated messages. docs/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
+              action: "At risk are messages; with commitlog_sync on ScyllaDB instead members, deletions and the detection of repeated messages. docs/operate/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
 
   - name: an overloaded room, guessed passwords, stolen tokens, few file descriptors, a busy CPU and errors
     interval: 1m

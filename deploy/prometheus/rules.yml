@@ -164,7 +164,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The database of {{ $labels.instance }} can lose acknowledged writes because of {{ $labels.property }}"
-          action: "At risk are messages; with commitlog_sync on ScyllaDB instead members, deletions and the detection of repeated messages. docs/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
+          action: "At risk are messages; with commitlog_sync on ScyllaDB instead members, deletions and the detection of repeated messages. docs/operate/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
       - alert: RookeryLogBroken
         expr: instance:rookery_appends_broken:increase15m > 0
         labels: { severity: page }
@@ -247,21 +247,21 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
-          action: "Check the network, the link port and the certificates. docs/cluster.md describes what clients notice."
+          action: "Check the network, the link port and the certificates. docs/operate/cluster.md describes what clients notice."
       - alert: RookeryCertificateExpires
         expr: instance:rookery_certificate_left:seconds < 14 * 86400
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.purpose }} expires in {{ $value | humanizeDuration }}"
-          action: "Replace its files; servers notice it. docs/cluster.md has the steps for the links between servers."
+          action: "Replace its files; servers notice it. docs/operate/cluster.md has the steps for the links between servers."
       - alert: RookeryClockNotTrusted
         expr: instance:rookery_clock_trusted:now == 0
         for: 15m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} does not trust its clock, and deletes nothing for age"
-          action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/running.md."
+          action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/operate/running.md."
       - alert: RookeryServersDisagree
         expr: job:rookery_cluster_ready:spread > 0
         for: 5m

@@ -1,5 +1,5 @@
 //! A whole cluster in one thread: the real clients, sessions, actors, placement and presence, on a network, a database and a clock
-//! that are simulated. What happens is drawn from a seed. In the end the promises of docs/reliability.md are checked, with the same
+//! that are simulated. What happens is drawn from a seed. In the end the promises of docs/internals/reliability.md are checked, with the same
 //! checks as for real servers.
 //!
 //! In reading order:

@@ -1,4 +1,4 @@
-//! The protocol between clients and servers of Rookery, as types: no sockets, no clocks, no storage. `docs/protocol.md` explains
+//! The protocol between clients and servers of Rookery, as types: no sockets, no clocks, no storage. `docs/reference/protocol.md` explains
 //! the rules that a client has to follow.
 //!
 //! In reading order:

@@ -1,4 +1,4 @@
-//! `docs/protocol.md` says what the code does: its tables hold the constants, its conversation consists of frames.
+//! `docs/reference/protocol.md` says what the code does: its tables hold the constants, its conversation consists of frames.
 
 use crate::support::document;
 use rookery_protocol::{CloseCode, Encoding, ErrorCode, close::ComeBack, limits};
@@ -6,7 +6,7 @@ use serde_json::json;
 
 /// The rows below the header that begins with `first_column`, as cells without code marks.
 fn table(first_column: &str) -> Vec<Vec<String>> {
-    let guide = document("protocol.md");
+    let guide = document("reference/protocol.md");
     let header = format!("| {first_column} |");
     let rows = guide.lines().skip_while(|line| !line.starts_with(&header)).skip(2);
     rows.take_while(|line| line.starts_with('|'))
@@ -97,7 +97,7 @@ fn the_limits_are_those_of_the_code() {
 
 #[test]
 fn the_conversation_consists_of_frames() {
-    let guide = document("protocol.md");
+    let guide = document("reference/protocol.md");
     let mut said = 0;
     for line in guide.lines() {
         if let Some(frame) = line.strip_prefix("→ ") {

@@ -1,4 +1,4 @@
-/** The support chat of `docs/embedding.md` as printed: each backend, with its package installed outside the checkout, behind the page. */
+/** The support chat of `docs/build/embedding.md` as printed: each backend, with its package installed outside the checkout, behind the page. */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";

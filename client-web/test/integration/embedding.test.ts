@@ -1,5 +1,5 @@
 /**
- * The blocks of `docs/embedding.md` that need no browser, and its two backends while they are killed. `SHOP_KILLS` says how often, and
+ * The blocks of `docs/build/embedding.md` that need no browser, and its two backends while they are killed. `SHOP_KILLS` says how often, and
  * `SHOP_SEED` repeats the choices of a run.
  */
 import { execFile } from "node:child_process";

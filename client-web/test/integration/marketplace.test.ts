@@ -1,4 +1,4 @@
-/** The backend's calls of `docs/marketplace.md`, against a real server. */
+/** The backend's calls of `docs/build/marketplace.md`, against a real server. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -62,7 +62,7 @@ function notRun(block: Block): string[] {
   const { readme, language, code } = block;
   if (isScript(block) || isFirstMessage(block) || language === "rust" || language === "mermaid") return [];
   // The form of a record: prose.
-  if (readme === "docs/decisions/README.md" && language === "") return [];
+  if (readme === "docs/internals/decisions/README.md" && language === "") return [];
   // The test of the Rust examples builds them with the first manifest of their README.
   const manifest = blocksOf("", read("client/README.md")).find((one) => one.language === "toml")!.code;
   if (language === "toml") return code.split("\n").filter((line) => !manifest.includes(line));

@@ -1,4 +1,4 @@
-/** The code blocks of `docs/embedding.md`, and the processes that a reader makes of them. */
+/** The code blocks of `docs/build/embedding.md`, and the processes that a reader makes of them. */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { binary, until, type Server } from "../server.js";
 
 export type Language = "TypeScript" | "Python";
 
-export const printed = blocksOf("docs/embedding.md", readFileSync(join(root, "docs/embedding.md"), "utf8"));
+export const printed = blocksOf("docs/build/embedding.md", readFileSync(join(root, "docs/build/embedding.md"), "utf8"));
 const find = (language: string, text: string): string => printed.find((block) => block.language === language && block.code.includes(text))!.code;
 
 export const manual = {

@@ -1,4 +1,4 @@
-"""What the shop of docs/embedding.md has before it gets a chat. The cookie `user` stands for a sign-in. shop.ts is the same."""
+"""What the shop of docs/build/embedding.md has before it gets a chat. The cookie `user` stands for a sign-in. shop.ts is the same."""
 
 import time
 from types import SimpleNamespace

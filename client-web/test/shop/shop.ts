@@ -1,4 +1,4 @@
-/** What the shop of `docs/embedding.md` has before it gets a chat. The cookie `user` stands for a sign-in. `shop.py` is the same. */
+/** What the shop of `docs/build/embedding.md` has before it gets a chat. The cookie `user` stands for a sign-in. `shop.py` is the same. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";

@@ -229,7 +229,7 @@ fn what_is_written_fits_the_schema_and_is_read_again() {
         serde_json::from_str(&fs::read_to_string(fixture("../../../docs/archive.schema.json")).unwrap())
             .unwrap();
     let schema = jsonschema::validator_for(&schema).unwrap();
-    let manual = fs::read_to_string(fixture("../../../docs/archive-format.md")).unwrap();
+    let manual = fs::read_to_string(fixture("../../../docs/reference/archive-format.md")).unwrap();
     let example = read(manual.split("```jsonl\n").nth(1).unwrap().split("```").next().unwrap()).unwrap();
     assert_eq!(example.notes.take(), []);
     for archive in [example, read(zipped(files_of("slack-export"))).unwrap()] {

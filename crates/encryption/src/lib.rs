@@ -1,5 +1,5 @@
 //! End-to-end encryption of Rookery's rooms. Clients use it through their SDK: natively, or as WebAssembly. The server uses only
-//! [`server`] and [`api`]. `docs/encryption.md` says what it protects against.
+//! [`server`] and [`api`]. `docs/operate/encryption.md` says what it protects against.
 //!
 //! ```text
 //! recovery code ─signs─▶ person's key ─signs─▶ device's keys ─are a member of─▶ MLS group of a room

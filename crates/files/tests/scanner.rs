@@ -133,7 +133,7 @@ async fn a_file_that_the_scanner_can_not_read_is_refused() {
 
 /// The settings in the manual, with a hundredth of its sizes.
 fn documented_limits() -> String {
-    let (_, rest) = include_str!("../../../docs/files.md").split_once("# clamd.conf\n").unwrap();
+    let (_, rest) = include_str!("../../../docs/operate/files.md").split_once("# clamd.conf\n").unwrap();
     rest.split_once("```").unwrap().0.replace("M\n", "0K\n")
 }
 

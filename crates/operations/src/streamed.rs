@@ -1,5 +1,5 @@
 //! Streamed messages. The room has the text and decides; these operations load and store what its replies ask for
-//! (`docs/decisions/0031-streamed-messages.md`).
+//! (`docs/internals/decisions/0031-streamed-messages.md`).
 //!
 //! ```text
 //!   start ──▶ reserve in the room ──▶ job ──▶ checkpoint ──▶ additions … ──▶ entry ──▶ delete the checkpoint

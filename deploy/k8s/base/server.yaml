@@ -65,7 +65,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # docs/kubernetes.md says how to size this. Without a CPU limit, peaks are not throttled.
+          # docs/operate/kubernetes.md says how to size this. Without a CPU limit, peaks are not throttled.
           resources:
             requests:
               cpu: 500m

@@ -1,4 +1,4 @@
-# Servers find it as scylla-client.scylla:9042. Size it with docs/databases.md.
+# Servers find it as scylla-client.scylla:9042. Size it with docs/operate/databases.md.
 apiVersion: scylla.scylladb.com/v1
 kind: ScyllaCluster
 metadata:

@@ -36,10 +36,12 @@ async fn welcome_is_the_first_frame() {
     client.receive("status").await;
 }
 
-/// `docs/protocol.md` has the rates that a server announces if the operator has not changed them.
+/// `docs/reference/protocol.md` has the rates that a server announces if the operator has not changed them.
 #[test]
 fn the_guide_has_the_default_rates() {
-    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/protocol.md")).unwrap();
+    let guide =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/protocol.md"))
+            .unwrap();
     let rows = guide.lines().skip_while(|line| !line.starts_with("| rate |")).skip(2);
     let rows = rows.take_while(|line| line.starts_with('|')).map(|line| {
         let cells: Vec<_> = line.split('|').map(|cell| cell.trim().trim_matches('`')).collect();

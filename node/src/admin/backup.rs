@@ -162,7 +162,7 @@ fn ensure_embedded(config: &Config) -> Result<()> {
     match config.store.kind {
         StoreKind::Sqlite => Ok(()),
         StoreKind::Scylla => bail!(
-            "the messages are in the database of [scylla]: use its own snapshots, see docs/databases.md"
+            "the messages are in the database of [scylla]: use its own snapshots, see docs/operate/databases.md"
         ),
     }
 }

@@ -472,7 +472,8 @@ fn an_account_that_the_source_has_erased_since_can_not_be_claimed() {
 async fn the_manuals_archive_fills_a_backend_by_its_own_ids_without_events() {
     let (server, next) = (Server::start(&[]), Server::start(&[]));
     let manual =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/archive-format.md")).unwrap();
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/archive-format.md"))
+            .unwrap();
     server.write_file("own.jsonl", manual.split("```jsonl\n").nth(2).unwrap().split("```").next().unwrap());
     assert!(server.admin_error(&["import", "own.jsonl"], "").contains("there is no backend"));
     let (_, key) = (create_key(&server), create_key(&next));

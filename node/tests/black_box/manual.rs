@@ -20,7 +20,7 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
     server.signal("TERM");
     assert!(server.ended().await.0.success());
 
-    let [rollback] = &code_blocks("updating.md", "Roll back with SQLite")[..] else {
+    let [rollback] = &code_blocks("operate/updating.md", "Roll back with SQLite")[..] else {
         panic!("expected one block")
     };
     // Readers use the name of their release's copy, too.
@@ -46,7 +46,7 @@ async fn a_backup_is_restored_and_its_erasures_are_repeated() {
             .replace("2026-12-20", today.trim())
             .replace("ROOM", &room.to_string())
     };
-    let blocks = |heading| code_blocks("running.md", heading).iter().map(own).collect::<Vec<_>>();
+    let blocks = |heading| code_blocks("operate/running.md", heading).iter().map(own).collect::<Vec<_>>();
 
     let [backup, list_erasures] = &blocks("Backup")[..] else { panic!("expected two blocks") };
     paste(&folder, backup);

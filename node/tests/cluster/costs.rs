@@ -1,5 +1,5 @@
 //! How many CQL requests the actions of a web client take, counted by a proxy between three servers and their database.
-//! `docs/benchmarks.md` publishes what this test prints.
+//! `docs/internals/benchmarks.md` publishes what this test prints.
 
 use std::time::Duration;
 

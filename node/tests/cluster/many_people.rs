@@ -1,4 +1,4 @@
-//! The lists for administrators take as many CQL requests with 100,000 accounts as with 1,000. `docs/benchmarks.md` publishes what this
+//! The lists for administrators take as many CQL requests with 100,000 accounts as with 1,000. `docs/internals/benchmarks.md` publishes what this
 //! test prints.
 
 use std::time::Instant;

@@ -16,7 +16,7 @@ use super::{
 pub(crate) const REST_LIMITS: &[(&str, &str)] =
     &[("LIMITS__REQUESTS_PER_ADDRESS_BURST", "10000"), ("LIMITS__REQUESTS_PER_USER_BURST", "10000")];
 
-/// The rows of the table in `docs/benchmarks.md`.
+/// The rows of the table in `docs/internals/benchmarks.md`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Action {
     Messages,

@@ -123,7 +123,7 @@ pub(crate) fn account(user: UserId, name: &str) -> UserRecord {
 
 /// The `GRANT` statements of the manual.
 pub(crate) fn documented_grants() -> Vec<String> {
-    let manual = include_str!("../../../docs/databases.md");
+    let manual = include_str!("../../../docs/operate/databases.md");
     let grants = manual.lines().filter(|line| line.starts_with("GRANT "));
     grants.map(|line| line.split(';').next().unwrap().to_owned()).collect()
 }

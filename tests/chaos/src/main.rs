@@ -1,4 +1,4 @@
-//! The command `rookery-chaos`: see docs/reliability.md.
+//! The command `rookery-chaos`: see docs/internals/reliability.md.
 
 use std::{
     path::PathBuf,

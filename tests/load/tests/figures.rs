@@ -38,8 +38,8 @@ fn run(project: &TempDir, script: &str, arguments: &[&str]) -> bool {
 
 #[test]
 fn a_measurement_replaces_its_section_and_nothing_else() {
-    let project = project(&["scripts/figures", "docs/benchmarks.md"]);
-    let page = project.path().join("docs/benchmarks.md");
+    let project = project(&["scripts/figures", "docs/internals/benchmarks.md"]);
+    let page = project.path().join("docs/internals/benchmarks.md");
     let figures = |arguments: &[&str]| run(&project, "scripts/figures", arguments);
     fs::write(&page, PAGE).unwrap();
 
@@ -60,8 +60,8 @@ fn a_measurement_replaces_its_section_and_nothing_else() {
 
 #[test]
 fn what_criterion_reports_becomes_a_table() {
-    let project = project(&["scripts/figures", "docs/benchmarks.md"]);
-    let page = project.path().join("docs/benchmarks.md");
+    let project = project(&["scripts/figures", "docs/internals/benchmarks.md"]);
+    let page = project.path().join("docs/internals/benchmarks.md");
     fs::write(&page, PAGE).unwrap();
     assert!(run(&project, "scripts/figures", &["one", "echo", CRITERION]));
     let table = "\
@@ -75,7 +75,7 @@ fn what_criterion_reports_becomes_a_table() {
 
 #[test]
 fn the_page_has_a_section_for_each_measurement() {
-    let (bench, page) = (read("scripts/bench"), read("docs/benchmarks.md"));
+    let (bench, page) = (read("scripts/bench"), read("docs/internals/benchmarks.md"));
     let list = bench.split("measurements=\"\n").nth(1).and_then(|rest| rest.split("\n\"").next()).unwrap();
     let names: Vec<&str> = list.lines().filter_map(|line| line.split(' ').next()).collect();
     // The headline is the only section without a measurement.
@@ -88,7 +88,7 @@ fn the_page_has_a_section_for_each_measurement() {
 
 #[test]
 fn the_headline_figures_are_those_of_the_tables() {
-    let files = ["scripts/headline", "docs/benchmarks.md", "README.md"];
+    let files = ["scripts/headline", "docs/internals/benchmarks.md", "README.md"];
     let project = project(&files);
     assert!(run(&project, "scripts/headline", &[]), "a table has lost a figure");
     for file in &files[1..] {

@@ -13,7 +13,7 @@ spec:
   isCA: true
   commonName: Rookery links
   secretName: rookery-link-authority
-  # Renewing an authority takes three steps: docs/cluster.md has them.
+  # Renewing an authority takes three steps: docs/operate/cluster.md has them.
   duration: 87600h
   privateKey:
     algorithm: ECDSA

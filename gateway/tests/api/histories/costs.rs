@@ -1,4 +1,4 @@
-//! The database reads of a page, in a room with some changes and in one with ten times as many. `docs/benchmarks.md` publishes what
+//! The database reads of a page, in a room with some changes and in one with ten times as many. `docs/internals/benchmarks.md` publishes what
 //! these tests print.
 
 use std::sync::Arc;

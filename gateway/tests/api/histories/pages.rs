@@ -66,7 +66,7 @@ fn compare(page: Value, expected: &Value, context: &str) {
     }
 }
 
-/// The client of the room's owner. It reads a page, and then applies the live stream as `docs/protocol.md` says.
+/// The client of the room's owner. It reads a page, and then applies the live stream as `docs/reference/protocol.md` says.
 pub(super) struct Follower {
     socket: SocketClient,
     query: TimelineQuery,

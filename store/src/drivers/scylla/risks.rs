@@ -73,7 +73,7 @@ impl Risk {
             }
             Self::DataCentres => {
                 "two servers can write the same entry of a room, and one of two acknowledged messages is lost. See \
-                 \"Several data centres\" in docs/databases.md"
+                 \"Several data centres\" in docs/operate/databases.md"
             }
         }
     }

@@ -1,4 +1,4 @@
-/** Parses the query language of docs/search.md, by the rules of the server's `crates/search/src/query.rs`. */
+/** Parses the query language of docs/operate/search.md, by the rules of the server's `crates/search/src/query.rs`. */
 import type { Millis } from "@rookery/sdk";
 import { FILTER_NAMES, QUOTES, type FilterName } from "../../lib/search/filters.js";
 import { wordsOf } from "./words.js";
