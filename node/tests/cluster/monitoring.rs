@@ -42,7 +42,7 @@ fn exported(metrics: &str) -> BTreeMap<String, BTreeSet<String>> {
 
 /// The metrics and labels in the tables of the documentation.
 fn documented() -> BTreeMap<String, BTreeSet<String>> {
-    let text = fs::read_to_string(root().join("docs/operate/monitoring.md")).unwrap();
+    let text = fs::read_to_string(root().join("docs/reference/metrics.md")).unwrap();
     let rows = text.lines().filter(|line| line.starts_with("| `"));
     let names = rows.filter_map(|row| row.split(" | ").next()).flat_map(|cell| cell.split('`'));
     let metrics = names.filter(|name| name.starts_with("rookery_") || name.starts_with("process_"));
@@ -105,7 +105,7 @@ async fn exported_metrics_are_documented_and_used_by_dashboards_and_rules() {
         assert_eq!(lint(&metrics), "", "in\n{metrics}");
         all.extend(exported(&metrics));
     }
-    assert_eq!(documented(), all, "docs/operate/monitoring.md (left) and the exported metrics");
+    assert_eq!(documented(), all, "docs/reference/metrics.md (left) and the exported metrics");
 
     let watched: Vec<String> = nodes.servers.iter().chain([&alone]).map(Server::listener).collect();
     let prometheus = Prometheus::watch(&root().join("deploy/prometheus"), &watched);
