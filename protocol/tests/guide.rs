@@ -1,4 +1,4 @@
-//! `docs/reference/protocol.md` says what the code does: its tables hold the constants, its conversation consists of frames.
+//! The manual says what the code does: the protocol's tables hold the constants, and its conversation consists of frames.
 
 use crate::support::document;
 use rookery_protocol::{CloseCode, Encoding, ErrorCode, close::ComeBack, limits};
@@ -97,7 +97,7 @@ fn the_limits_are_those_of_the_code() {
 
 #[test]
 fn the_conversation_consists_of_frames() {
-    let guide = document("reference/protocol.md");
+    let guide = document("build/protocol.md");
     let mut said = 0;
     for line in guide.lines() {
         if let Some(frame) = line.strip_prefix("→ ") {

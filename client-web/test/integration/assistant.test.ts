@@ -1,4 +1,4 @@
-/** The assistants of `docs/build/embedding.md` as printed, with a server that has the default limits. `ROOKERY_TEST_LONG` adds the slow tests. */
+/** The assistants of `docs/build/streaming.md` as printed, with a server that has the default limits. `ROOKERY_TEST_LONG` adds the slow tests. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, onTestFinished, test } from "vitest";

@@ -1,4 +1,4 @@
-/** The complete client of `docs/reference/protocol.md`, as it is printed. */
+/** The complete client of `docs/build/protocol.md`, as it is printed. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
@@ -12,7 +12,7 @@ interface Chat {
 interface Message { body?: { text: string }; masked?: string; author: string; reactions: { emoji: string }[] }
 type ChatClass = new (server: string, room: string, token: () => string, show: (messages: Message[]) => void) => Chat;
 
-const guide = readFileSync(new URL("../../../docs/reference/protocol.md", import.meta.url), "utf8");
+const guide = readFileSync(new URL("../../../docs/build/protocol.md", import.meta.url), "utf8");
 const code = /## A complete client[^]+?```js\n([^]+?)\n```/.exec(guide)![1]!;
 const PrintedChat = new Function(`"use strict"; ${code}; return Chat;`)() as ChatClass;
 

@@ -1,6 +1,6 @@
 /**
- * The blocks of `docs/build/embedding.md` that need no browser, and its two backends while they are killed. `SHOP_KILLS` says how often, and
- * `SHOP_SEED` repeats the choices of a run.
+ * The blocks of `docs/build/embedding.md` and its tutorial that need no browser, and the two backends while they are killed. `SHOP_KILLS`
+ * says how often, and `SHOP_SEED` repeats the choices of a run.
  */
 import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Backend, type BackendEvent } from "@rookery/sdk/backend";
 import { python } from "../python.js";
-import { root } from "../readmes.js";
+import { blocks, root } from "../readmes.js";
 import { seeded } from "../seeded.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { createKey, createProject, manual, printed, Shop, type Language } from "../shop/manual.js";
@@ -47,6 +47,36 @@ test("the manual has at most 15 lines of backend and 10 of page, and no block th
   expect(lines(manual.page)).toBeLessThanOrEqual(10);
   const run = Object.values(manual).flatMap((code) => (typeof code === "string" ? [code] : Object.values(code)));
   expect(printed.filter(({ code }) => !run.includes(code))).toEqual([]);
+});
+
+test("the tutorial's shop lets both users into its room, and answers what it has missed", async () => {
+  const { serve, shop: code, start } = manual.tutorial;
+  const port = /^ROOKERY__LISTEN__ORIGINS=http:\/\/127\.0\.0\.1:(\d+) /.exec(serve)![1]!;
+  expect(code).toContain(`listen(${port},`);
+  // `readmes.test.ts` runs this installation, which compiles the SDK.
+  expect(blocks().map((block) => block.code).join("")).toContain(/^npm install .*/m.exec(start)![0]);
+
+  const ROOKERY_KEY = server.admin(["create-key", "tutorial"])[0]!["key"] as string;
+  const project = await createProject(server, "TypeScript", code.replace(`listen(${port},`, "listen(0,"));
+  let shop = new Shop(project, "TypeScript", { ROOKERY_KEY });
+  onTestFinished(async () => void (await shop.kill()));
+  const get = async (path: string) => (await fetch((await shop.url()) + path)).text();
+  const visit = async (path: string) => {
+    const [, name, tokenUrl] = /<rookery-chat room="(.+?)" token-url="(.+?)"/.exec(await get(path))!;
+    const { user, access_token: access } = await signIn(await get(tokenUrl!));
+    return { user: user.id, access, room: (await request<{ id: string }>("GET", `external-rooms/${name}`, access)).id };
+  };
+  const [customer, agent] = [await visit("/customer"), await visit("/agent")];
+  expect(agent.room).toBe(customer.room);
+  expect(agent.user).not.toBe(customer.user);
+
+  await shop.kill();
+  const question = { kind: "message", body: { text: "What is the status?" } };
+  const { seq } = await request<{ seq: number }>("POST", `rooms/${customer.room}/entries`, customer.access, question);
+  shop = new Shop(project, "TypeScript", { ROOKERY_KEY });
+  const chat = new Backend(server.url, ROOKERY_KEY);
+  const answer = await until(async () => (await chat.entries("order-17", { after: seq }))[0], "the answer");
+  expect(answer).toMatchObject({ target: seq, text: "Your order has shipped." });
 });
 
 test.each([["jose", "TypeScript"], ["PyJWT", "Python"]] as const)("a token from %s signs its user in", async (_, language) => {

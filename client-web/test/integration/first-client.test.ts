@@ -1,4 +1,4 @@
-/** The page of ten lines at the beginning of `docs/reference/protocol.md`, with stand-ins for what a browser has. */
+/** The page of ten lines at the beginning of `docs/build/protocol.md`, with stand-ins for what a browser has. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until } from "../server.js";
@@ -16,7 +16,7 @@ class Address {
 }
 
 test("two people talk through it", async () => {
-  const guide = readFileSync(new URL("../../../docs/reference/protocol.md", import.meta.url), "utf8");
+  const guide = readFileSync(new URL("../../../docs/build/protocol.md", import.meta.url), "utf8");
   const page = /```html\n([^]+?)\n```/.exec(guide)![1]!;
   expect(page.split("\n")).toHaveLength(10);
   const script = /<script type="module">([^]+)<\/script>/.exec(page)![1]!.replace("http://127.0.0.1:8080", server.url);

@@ -1,4 +1,4 @@
-/** The code blocks of `docs/build/embedding.md`, and the processes that a reader makes of them. */
+/** The code blocks of the manual's pages about backends, and the processes that a reader makes of them. */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -10,10 +10,12 @@ import { binary, until, type Server } from "../server.js";
 
 export type Language = "TypeScript" | "Python";
 
-export const printed = blocksOf("docs/build/embedding.md", readFileSync(join(root, "docs/build/embedding.md"), "utf8"));
+const PAGES = ["docs/start/chat-in-your-product.md", "docs/build/embedding.md", "docs/build/streaming.md"];
+export const printed = PAGES.flatMap((page) => blocksOf(page, readFileSync(join(root, page), "utf8")));
 const find = (language: string, text: string): string => printed.find((block) => block.language === language && block.code.includes(text))!.code;
 
 export const manual = {
+  tutorial: { serve: find("sh", "rookery serve"), shop: find("js", "createServer"), start: find("sh", "npm install") },
   createKey: find("sh", "create-key"),
   backend: { TypeScript: find("ts", "new Backend"), Python: find("python", "Backend(") },
   assistant: { TypeScript: find("ts", "openai"), Python: find("python", "openai") },
