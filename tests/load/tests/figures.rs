@@ -2,11 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use std::{fs, path::Path, process::Command};
+use std::{collections::BTreeMap, fs, path::Path, process::Command};
 
 use tempfile::TempDir;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const TABLES: &str = "docs/internals/benchmark-tables.md";
+const CHARTS: &str = "docs/images/charts";
 const PAGE: &str = "a\n<!-- one -->\n<!-- /one -->\nb\n<!-- two -->\nkept\n<!-- /two -->\n";
 const CRITERION: &str = "\
 room/groups of 1        time:   [616.93 ns 626.47 ns 638.29 ns]
@@ -38,8 +40,8 @@ fn run(project: &TempDir, script: &str, arguments: &[&str]) -> bool {
 
 #[test]
 fn a_measurement_replaces_its_section_and_nothing_else() {
-    let project = project(&["scripts/figures", "docs/internals/benchmarks.md"]);
-    let page = project.path().join("docs/internals/benchmarks.md");
+    let project = project(&["scripts/figures", TABLES]);
+    let page = project.path().join(TABLES);
     let figures = |arguments: &[&str]| run(&project, "scripts/figures", arguments);
     fs::write(&page, PAGE).unwrap();
 
@@ -60,8 +62,8 @@ fn a_measurement_replaces_its_section_and_nothing_else() {
 
 #[test]
 fn what_criterion_reports_becomes_a_table() {
-    let project = project(&["scripts/figures", "docs/internals/benchmarks.md"]);
-    let page = project.path().join("docs/internals/benchmarks.md");
+    let project = project(&["scripts/figures", TABLES]);
+    let page = project.path().join(TABLES);
     fs::write(&page, PAGE).unwrap();
     assert!(run(&project, "scripts/figures", &["one", "echo", CRITERION]));
     let table = "\
@@ -75,11 +77,10 @@ fn what_criterion_reports_becomes_a_table() {
 
 #[test]
 fn the_page_has_a_section_for_each_measurement() {
-    let (bench, page) = (read("scripts/bench"), read("docs/internals/benchmarks.md"));
+    let (bench, page) = (read("scripts/bench"), read(TABLES));
     let list = bench.split("measurements=\"\n").nth(1).and_then(|rest| rest.split("\n\"").next()).unwrap();
     let names: Vec<&str> = list.lines().filter_map(|line| line.split(' ').next()).collect();
-    // The headline is the only section without a measurement.
-    assert_eq!(names.len() + 1, page.matches("\n<!-- /").count(), "{names:?}");
+    assert_eq!(names.len(), page.matches("\n<!-- /").count(), "{names:?}");
     for name in names {
         assert!(page.contains(&format!("\n<!-- {name} -->\n")), "{name}");
         assert!(page.contains(&format!("\n<!-- /{name} -->\n")), "{name}");
@@ -88,11 +89,27 @@ fn the_page_has_a_section_for_each_measurement() {
 
 #[test]
 fn the_headline_figures_are_those_of_the_tables() {
-    let files = ["scripts/headline", "docs/internals/benchmarks.md", "README.md"];
+    let files = ["scripts/headline", TABLES, "docs/internals/benchmarks.md", "README.md"];
     let project = project(&files);
     assert!(run(&project, "scripts/headline", &[]), "a table has lost a figure");
     for file in &files[1..] {
         let written = fs::read_to_string(project.path().join(file)).unwrap();
         assert_eq!(written, read(file), "{file}: run scripts/headline");
     }
+}
+
+#[test]
+fn the_charts_are_those_of_the_tables() {
+    let project = project(&["scripts/charts", TABLES]);
+    let draw = || Command::new("python3").arg(project.path().join("scripts/charts")).output().unwrap();
+    let charts = |root: &Path| {
+        let files = fs::read_dir(root.join(CHARTS)).unwrap().map(Result::unwrap);
+        BTreeMap::from_iter(files.map(|file| (file.file_name(), read(file.path()))))
+    };
+    let output = draw();
+    assert!(output.status.success(), "{output:?}");
+    assert!(charts(project.path()) == charts(Path::new(ROOT)), "run scripts/charts");
+
+    fs::write(project.path().join(TABLES), read(TABLES).replace("| killed |", "| renamed |")).unwrap();
+    assert!(!draw().status.success(), "a table has lost a row");
 }
