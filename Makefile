@@ -34,7 +34,8 @@ help:
 	@echo 'Build it'
 	@echo '  make image          builds the container image, with docker, podman or buildah'
 	@echo '  make dist           builds the archive and the Debian package'
-	@echo '  make bench          runs the benchmarks and writes their tables into docs/internals/benchmarks.md'
+	@echo '  make docs           builds the manual as a site in target/site, and updates its generated references'
+	@echo '  make bench          runs the benchmarks and writes their tables and charts into the manual'
 	@echo '  make clean          removes everything that was built'
 	@echo 'CONTRIBUTING.md lists the parts of each level, which also run alone.'
 
@@ -78,6 +79,13 @@ dist: rust web
 # REPOSITORY becomes the packaged chart's default image.
 chart:
 	scripts/chart target/dist $(REPOSITORY)
+
+# With ROOKERY_BIN=FILE, the references come from that program, and nothing is compiled.
+DOCUMENTED_BUILD := $(if $(ROOKERY_BIN),,program)
+BUILD_DOCS := scripts/docs "$(or $(ROOKERY_BIN),$(PROGRAMS)/rookery)"
+
+docs: $(DOCUMENTED_BUILD)
+	$(BUILD_DOCS)
 
 bench: rust web chromium cassandra
 	scripts/bench
@@ -135,6 +143,9 @@ check: lint
 chart-check: shellcheck
 	scripts/chart-check
 
+docs-check: $(DOCUMENTED_BUILD)
+	$(BUILD_DOCS) --check
+
 # The ignored Rust tests whose reason ends with the name of the target.
 define run_ignored_tests
 $(BUILD_TESTS)
@@ -181,7 +192,7 @@ simulation-bugs: rust
 
 LOCAL_CHECKS := ci test-extended test-clusters test-random test-installation test-integrations test-encryption test-keycloak test-return \
 	chaos chaos-bugs simulation-bugs power-loss bad-input fuzz firefox-test webkit-test proxy-test deploy-check \
-	image-test package-test install-test readme-test
+	image-test package-test install-test readme-test docs-test
 # They need IMAGE="NEW OLD": the images of this version and the previous one, which the cluster of kubectl knows.
 KUBERNETES_CHECKS := deploy-test chart-test production-test
 DOCKER_CHECKS := test-scylla
@@ -307,6 +318,9 @@ readme-test: dist program shell-tools
 	@scripts/need python3 python3
 	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
 		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
+
+docs-test: docs-check chromium client-web/node_modules/.package-lock.json
+	cd client-web && ROOKERY_TEST_SITE=1 npx vitest run --mode browser manual-site
 
 deploy-test: rust faketime
 	@scripts/need openssl openssl

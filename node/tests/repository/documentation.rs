@@ -1,4 +1,4 @@
-//! The documentation holds together: links lead somewhere, and the README lists every page.
+//! The documentation holds together: links lead somewhere, including those in released programs, and the start page lists every page.
 
 use std::{
     fs,
@@ -10,6 +10,11 @@ use std::{
 const MADE: &[&str] = &["target", "node_modules", "dist", "data"];
 /// Endings of files that speak of pages by their path from the root.
 const SPEAKING: &[&str] = &["rs", "ts", "toml", "yml", "yaml", "sh", "md"];
+/// The pages directly in `docs/` that releases name: in messages, the default configuration, alerts, dashboards, manifests and SDKs.
+const RELEASED_PAGES: &str = "accounts cluster configuration databases files install integrations kubernetes \
+    monitoring protocol running search sign-in streaming updating";
+/// How a page at a former path begins.
+const MOVED: &str = "This page has moved to [";
 
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -120,11 +125,16 @@ fn files_that_pages_name_exist() {
     assert_eq!(missing, Vec::<String>::new());
 }
 
+fn packaged_manual() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(Command::new(root().join("scripts/manual")).arg(folder.path()).status().unwrap().success());
+    folder
+}
+
 #[test]
 fn packages_have_the_files_that_their_pages_link_to_or_tell_operators_to_use() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = packaged_manual();
     let manual = folder.path();
-    assert!(Command::new(root().join("scripts/manual")).arg(manual).status().unwrap().success());
     let pages: Vec<PathBuf> = written(manual).into_iter().filter(|path| ends_with(path, &["md"])).collect();
     assert!(pages.len() > 20, "{pages:?}");
     let mut missing = Vec::new();
@@ -140,12 +150,61 @@ fn packages_have_the_files_that_their_pages_link_to_or_tell_operators_to_use() {
 }
 
 #[test]
-fn the_readme_lists_every_page() {
-    let readme = fs::read_to_string(root().join("README.md")).unwrap();
-    for entry in fs::read_dir(root().join("docs")).unwrap() {
-        let name = entry.unwrap().file_name().into_string().unwrap();
-        if name.ends_with(".md") {
-            assert!(readme.contains(&format!("](docs/{name})")), "{name}");
+fn paths_that_releases_print_lead_to_their_pages() {
+    let package = packaged_manual();
+    for docs in [root().join("docs"), package.path().join("docs")] {
+        let follow = |name: &str| {
+            let pointer = fs::read_to_string(docs.join(format!("{name}.md"))).expect(name);
+            assert!(pointer.starts_with(MOVED), "{name}");
+            fs::read_to_string(docs.join(pointer.split(['(', ')']).nth(1).expect(name))).expect(name)
+        };
+        for name in RELEASED_PAGES.split(' ') {
+            assert!(follow(name).starts_with("# "), "{name}");
         }
+        // A warning of the CQL store names this section.
+        assert!(follow("databases").contains("# Several data centres\n"));
     }
+}
+
+/// The path from `docs/` and the text of each page, without the pointers at former paths.
+fn manual_pages() -> Vec<(String, String)> {
+    let docs = root().join("docs");
+    let paths = written(&docs).into_iter().filter(|path| ends_with(path, &["md"]));
+    let name = |path: &Path| path.strip_prefix(&docs).unwrap().display().to_string();
+    let pages = paths.map(|path| (name(&path), fs::read_to_string(&path).unwrap()));
+    let pages = Vec::from_iter(pages.filter(|(_, text)| !text.starts_with(MOVED)));
+    assert!(pages.len() > 20, "{}", pages.len());
+    pages
+}
+
+#[test]
+fn the_start_page_lists_every_page() {
+    let lists = |folder: &str, page: &str| {
+        let index = fs::read_to_string(root().join("docs").join(folder).join("README.md"));
+        index.is_ok_and(|text| text.contains(&format!("]({page})")))
+    };
+    // A folder with its own README lists its pages there.
+    let is_listed = |page: &str| {
+        lists("", page) || page.rsplit_once('/').is_some_and(|(folder, name)| lists(folder, name))
+    };
+    let names = manual_pages().into_iter().map(|(name, _)| name);
+    assert_eq!(Vec::from_iter(names.filter(|name| !is_listed(name))), ["README.md"]);
+}
+
+#[test]
+fn only_the_page_about_updates_names_earlier_releases() {
+    let changelog = fs::read_to_string(root().join("CHANGELOG.md")).unwrap();
+    let headings = changelog.lines().filter_map(|line| line.strip_prefix("## "));
+    let releases = headings.filter_map(|heading| heading.trim_start_matches("Release ").split(' ').next());
+    let earlier = Vec::from_iter(releases.filter(|name| name.contains(char::is_numeric)).skip(1));
+    assert!(earlier.len() >= 5, "{earlier:?}");
+    let names_a_release = |line: &str| {
+        let mut words = line.split(|char: char| !char.is_ascii_alphanumeric() && char != '.');
+        words.any(|word| earlier.contains(&word.trim_matches(['v', '.'])))
+    };
+    // In this line, the comparison of chat servers records which versions it has measured.
+    let is_measurement = |line: &str| line.starts_with("Medians (lowest to highest)");
+    let mut pages = manual_pages();
+    pages.retain(|(_, text)| text.lines().any(|line| names_a_release(line) && !is_measurement(line)));
+    assert_eq!(Vec::from_iter(pages.iter().map(|(name, _)| name)), ["operate/updating.md"]);
 }
