@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_action() {
-        let manual = include_str!("../../../docs/operate/monitoring.md");
+        let manual = include_str!("../../../docs/reference/activity-log.md");
         for (name, meaning) in Action::ALL {
             assert!(manual.contains(&format!("| `{name}` | {meaning} |")), "{name}");
         }
