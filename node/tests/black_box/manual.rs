@@ -1,4 +1,4 @@
-//! The manual's commands for backups, restores and rollbacks work when they are pasted into a shell.
+//! The manual's commands for a first server, backups, restores and rollbacks work when they are pasted into a shell.
 
 use std::fs;
 
@@ -46,7 +46,7 @@ async fn a_backup_is_restored_and_its_erasures_are_repeated() {
             .replace("2026-12-20", today.trim())
             .replace("ROOM", &room.to_string())
     };
-    let blocks = |heading| code_blocks("operate/running.md", heading).iter().map(own).collect::<Vec<_>>();
+    let blocks = |heading| code_blocks("operate/backup.md", heading).iter().map(own).collect::<Vec<_>>();
 
     let [backup, list_erasures] = &blocks("Backup")[..] else { panic!("expected two blocks") };
     paste(&folder, backup);
@@ -65,4 +65,17 @@ async fn a_backup_is_restored_and_its_erasures_are_repeated() {
         server.rest().sign_in("alice", PASSWORD).await.unwrap();
         assert!(server.rest().sign_in("bob", PASSWORD).await.is_err());
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_team_tutorial_creates_an_invitation_and_a_backup() {
+    let server = Server::start(&[]);
+    server.user("ada").await;
+    let folder = server.folder();
+    let script = |heading| code_blocks("start/team-server.md", heading).concat().replace("~/", "./");
+
+    let invitation: Value = serde_json::from_str(&paste(&folder, &script("Invite a colleague"))).unwrap();
+    assert!(invitation["url"].as_str().unwrap().starts_with(&format!("{}/#/invite/", server.url())));
+    paste(&folder, &script("Make a backup"));
+    assert!(folder.join("rookery-backup.db").is_file());
 }

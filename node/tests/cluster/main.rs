@@ -18,7 +18,7 @@
 //! * [`programs`]: bots and webhooks;
 //! * [`connect_advice`]: clients are told which node to connect to; [`rebalancing`]: they move to emptier nodes;
 //! * [`costs`], [`unread`]: what the actions of a web client and unread counts cost the database;
-//! * [`traces`]: the spans of a message on all nodes;
+//! * [`traces`]: the spans of a message on all nodes; [`manual`]: the cluster tutorial;
 //! * [`untrusted_nodes`]: nodes that must not join;
 //! * [`secrets`]: the same secrets in different encodings;
 //! * [`monitoring`]: metrics, rules and dashboards, with a real [`prometheus`];
@@ -40,6 +40,7 @@ mod diagnostics;
 mod failover;
 mod files;
 mod import;
+mod manual;
 mod many_people;
 mod mass_return;
 mod message_hook;
