@@ -206,9 +206,10 @@ pub(super) fn with_statement(query: &Frame, old_length: usize, statement: &str) 
     Frame::request(query.stream(), query.opcode(), &body)
 }
 
-/// A request with another page size.
+/// A request whose pages have at most so many rows.
 pub(super) fn with_page_size(request: &Frame, at: usize, rows: i32) -> Frame {
     let mut body = request.body().to_vec();
+    let rows = Reader::new(&body[at..]).int().map_or(rows, |requested| requested.min(rows));
     body[at..at + 4].copy_from_slice(&rows.to_be_bytes());
     Frame::request(request.stream(), request.opcode(), &body)
 }
