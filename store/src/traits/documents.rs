@@ -46,6 +46,18 @@ pub trait Documents: Send + Sync {
         kind: &'static str,
         parent: u128,
         from: u128,
+    ) -> Result<Vec<(u128, String)>, StoreError> {
+        self.document_range(kind, parent, (from, u128::MAX), MAX_DOCUMENTS).await
+    }
+
+    /// The same from the first of `ids` to the last, which must not be lower; at most `limit`. A CQL database also reads the deleted
+    /// and expired documents in that range.
+    async fn document_range(
+        &self,
+        kind: &'static str,
+        parent: u128,
+        ids: (u128, u128),
+        limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError>;
 
     /// Stores a document if the present one is `old`; `None`: if there is none. `false` if it is another.
@@ -113,12 +125,18 @@ impl<'a, R: Record> Records<'a, R> {
 
     /// At most [`MAX_DOCUMENTS`] records of a parent, from this id on.
     pub async fn list_from(&self, parent: u128, id: u128) -> Result<Vec<R>, StoreError> {
-        self.store
-            .documents(R::KIND.name(), parent, id)
-            .await?
-            .iter()
-            .map(|(_, json)| Self::decode(json))
-            .collect()
+        self.list_range(parent, (id, u128::MAX), MAX_DOCUMENTS).await
+    }
+
+    /// The records of a [range of documents](Documents::document_range).
+    pub(crate) async fn list_range(
+        &self,
+        parent: u128,
+        ids: (u128, u128),
+        limit: usize,
+    ) -> Result<Vec<R>, StoreError> {
+        let found = self.store.document_range(R::KIND.name(), parent, ids, limit).await?;
+        found.iter().map(|(_, json)| Self::decode(json)).collect()
     }
 
     /// Stores a new record; `false` if there is one with its key.

@@ -180,7 +180,7 @@ pass_on! { Updates:
 pass_on! { Documents:
     fn delete_unchanged_document(key: DocumentKey, old: &str) -> bool;
     fn document(key: DocumentKey) -> Option<String>;
-    fn documents(kind: &'static str, parent: u128, from: u128) -> Vec<(u128, String)>;
+    fn document_range(kind: &'static str, parent: u128, ids: (u128, u128), limit: usize) -> Vec<(u128, String)>;
     fn replace_document(key: DocumentKey, old: Option<&str>, new: &str, lifetime: Option<Lifetime>) -> bool;
     fn delete_document(key: DocumentKey) -> bool;
 }

@@ -7,7 +7,7 @@ use super::{MemoryStore, State};
 use crate::{
     Documents, StoreError,
     rules::notifications::inbox::InboxUpdate,
-    traits::documents::{DocumentKey, Lifetime, MAX_DOCUMENTS, Record, Records},
+    traits::documents::{DocumentKey, Lifetime, Record, Records},
 };
 
 impl State {
@@ -26,15 +26,16 @@ impl Documents for MemoryStore {
         Ok(self.state().documents.get(&key).map(|(json, _)| json.clone()))
     }
 
-    async fn documents(
+    async fn document_range(
         &self,
         kind: &'static str,
         parent: u128,
-        from: u128,
+        (first, last): (u128, u128),
+        limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError> {
         let key = |id| DocumentKey { kind, parent, id };
         let state = self.state();
-        let found = state.documents.range(key(from)..=key(u128::MAX)).take(MAX_DOCUMENTS);
+        let found = state.documents.range(key(first)..=key(last)).take(limit);
         Ok(found.map(|(key, (json, _))| (key.id, json.clone())).collect())
     }
 

@@ -5,7 +5,11 @@ use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::RoomId;
 
-use super::{Core, FAN_OUT, ScyllaStore, codec::int, write_each};
+use super::{
+    Core, FAN_OUT, ScyllaStore,
+    codec::{self, int},
+    write_each,
+};
 use crate::{
     Documents, StoreError,
     rules::notifications::inbox::{InboxRecord, InboxUpdate},
@@ -59,15 +63,16 @@ impl Documents for ScyllaStore {
         Ok(found.map(|(json,)| json))
     }
 
-    async fn documents(
+    async fn document_range(
         &self,
         kind: &'static str,
         parent: u128,
-        from: u128,
+        (first, last): (u128, u128),
+        limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError> {
-        self.core
-            .paged_rows(&self.core.statements.documents, (kind, parent.to_be_bytes(), from.to_be_bytes()))
-            .await
+        let values =
+            (kind, parent.to_be_bytes(), first.to_be_bytes(), last.to_be_bytes(), codec::limit(limit));
+        self.core.paged_rows(&self.core.statements.documents, values).await
     }
 
     async fn replace_document(

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     Documents, StoreError,
     rules::notifications::inbox::InboxUpdate,
-    traits::documents::{DocumentKey, Lifetime, MAX_DOCUMENTS, Record, Records},
+    traits::documents::{DocumentKey, Lifetime, Record, Records},
 };
 
 const INSERT: &str =
@@ -45,14 +45,15 @@ impl Documents for SqliteStore {
         self.first(sql, columns(key), |row| row.value(0)).await
     }
 
-    async fn documents(
+    async fn document_range(
         &self,
         kind: &'static str,
         parent: u128,
-        from: u128,
+        (first, last): (u128, u128),
+        limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError> {
-        let sql = "SELECT id, content FROM document WHERE kind = ?1 AND parent = ?2 AND id >= ?3 ORDER BY id LIMIT ?4";
-        let values = (kind, parent.to_be_bytes(), from.to_be_bytes(), rows(MAX_DOCUMENTS));
+        let sql = "SELECT id, content FROM document WHERE kind = ?1 AND parent = ?2 AND id BETWEEN ?3 AND ?4 ORDER BY id LIMIT ?5";
+        let values = (kind, parent.to_be_bytes(), first.to_be_bytes(), last.to_be_bytes(), rows(limit));
         self.all(sql, values, |row| Ok((row.bits(0)?, row.value(1)?))).await
     }
 

@@ -17,7 +17,7 @@ use crate::{
         reading::{readable::Readable, reader::ReadAs},
     },
     traits::{
-        documents::{Lifetime, MAX_DOCUMENTS, Record, Records},
+        documents::{Lifetime, Record, Records},
         kinds,
     },
 };
@@ -26,6 +26,8 @@ use crate::{
 pub const KEPT_FOR: Millis = 30 * 24 * 60 * 60 * 1_000;
 /// For one page, at most so many times its size of records is looked up.
 const MAX_ROUNDS: usize = 5;
+/// Records that one request reads.
+const RECORDS_PER_READ: usize = 500;
 /// Rooms that are read at the same time.
 const CONCURRENT: usize = 4;
 
@@ -36,6 +38,11 @@ impl InboxRecord {
         let room = self.room.as_u128() & ((1 << 48) - 1);
         !(u128::from(self.at) << 80 | room << 32 | u128::from(self.seq) & u128::from(u32::MAX))
     }
+}
+
+/// The last place whose record has not expired. In a CQL database, tombstones follow it, which slow a read down.
+fn last_place(now: Millis) -> u128 {
+    !(u128::from((now + 1).saturating_sub(KEPT_FOR)) << 80)
 }
 
 impl Record for InboxRecord {
@@ -122,15 +129,16 @@ async fn current_records(
     now: Millis,
 ) -> Result<Vec<InboxRecord>, StoreError> {
     let (mut records, mut reactions, mut next) = (Vec::new(), HashSet::new(), Some(0));
-    while let Some(first) = next.filter(|_| records.len() <= enough) {
-        let mut part = Records::<InboxRecord>::new(store).list_from(user.as_u128(), first).await?;
-        next = part.get(MAX_DOCUMENTS - 1).and_then(|last| last.place().checked_add(1));
+    let last = last_place(now);
+    while let Some(first) = next.filter(|first| *first <= last && records.len() <= enough) {
+        let mut part = Records::<InboxRecord>::new(store)
+            .list_range(user.as_u128(), (first, last), RECORDS_PER_READ)
+            .await?;
+        next = part.get(RECORDS_PER_READ - 1).and_then(|record| record.place().checked_add(1));
         part.retain(|record| {
             let is_current =
                 |change: ReactionChange| reactions.insert((record.room, change.key)) && !change.is_removal;
-            record.reaction.is_none_or(is_current)
-                && record.at.saturating_add(KEPT_FOR) > now
-                && Some(record.place()) > after
+            record.reaction.is_none_or(is_current) && Some(record.place()) > after
         });
         records.append(&mut part);
     }
@@ -202,4 +210,25 @@ fn mentions(message: &CurrentMessage, user: UserId) -> bool {
         .as_ref()
         .and_then(|body| Mentions::of(&entry.kind, body))
         .is_some_and(|all| all.users.contains(&user))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::drivers::memory::MemoryStore;
+
+    #[tokio::test]
+    async fn reading_stops_with_enough_records_and_before_the_expired_ones() {
+        let (store, user, room) = (MemoryStore::new(), UserId::from_u128(1), RoomId::from_u128(1));
+        for seq in 1..=1_200 {
+            let record = InboxRecord { user, room, seq, at: seq, reaction: None };
+            Records::new(&store).create(&record).await.unwrap();
+        }
+        let oldest = async |enough| {
+            let records = current_records(&store, user, None, enough, KEPT_FOR + 100).await.unwrap();
+            records.last().unwrap().seq
+        };
+        assert_eq!(oldest(50).await, 701);
+        assert_eq!(oldest(2_000).await, 101);
+    }
 }
