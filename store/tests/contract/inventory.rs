@@ -51,6 +51,12 @@ pub(super) async fn the_users_of_backends_are_listed_and_counted(store: Arc<dyn 
     names.sort();
     assert_eq!(names, ["a", "b", "c"]);
     assert_eq!(store.row_counts().await.unwrap().accounts, 3);
+    let first = store.all_users(None, 1).await.unwrap();
+    assert_eq!(first.next, Some(first.items[0].user.to_string()), "a cursor has to fit into a URL");
+    for foreign in ["null", "undefined", "AAAA", "1", &"null".repeat(12)] {
+        let page = store.all_users(Some(foreign), 1).await;
+        assert!(matches!(page, Err(StoreError::Invalid(_))), "{foreign}: {page:?}");
+    }
 }
 
 pub(super) async fn a_copied_document_keeps_its_remaining_time(store: Arc<dyn Store>) {

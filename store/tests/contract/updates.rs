@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use protocol::RoomId;
+use protocol::{RoomId, UserId};
 use rookery_store::{
-    Store, StoreError, Updates,
+    Accounts, Store, StoreError, Updates,
     drivers::{
         memory::MemoryStore,
         scylla::{
@@ -23,7 +23,10 @@ use rookery_store::{
     },
 };
 
-use crate::support::keyspaces::{Keyspace, session};
+use crate::support::{
+    ALICE, BOB, account,
+    keyspaces::{Keyspace, session},
+};
 
 pub(super) struct Silent;
 
@@ -123,4 +126,19 @@ pub(super) async fn only_finalisation_raises_the_schema_version() {
     let reads = other.stats().reads;
     assert_eq!((other.is_finalised(V0_4).await, other.stats().reads), (Ok(true), reads));
     assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 3, to: 3 }));
+}
+
+pub(super) async fn a_listing_of_accounts_continues_across_finalisation() {
+    let keyspace = Keyspace::take().await;
+    set_version(keyspace.options(), 2).await;
+    let store = ScyllaStore::open(keyspace.options()).await.unwrap();
+    for (user, name) in [(ALICE, "alice"), (BOB, "bob")] {
+        store.create_user(&account(user, name)).await.unwrap();
+    }
+    let first = store.all_users(None, 1).await.unwrap();
+    let cursor = first.next.unwrap();
+    assert!(cursor.parse::<UserId>().is_err(), "0.3.0 would take an id for a paging state");
+    store.change_update(|_| UpdateDecision::Finalise).await.unwrap();
+    let rest = store.all_users(Some(&cursor), 9).await.unwrap().items;
+    assert_eq!([first.items, rest].concat(), store.all_users(None, 9).await.unwrap().items);
 }

@@ -7,7 +7,9 @@ use data_encoding::BASE64URL_NOPAD;
 use protocol::{FileId, Millis, UserId};
 use scylla::{
     deserialize::row::DeserializeRow,
+    errors::{DbError, ExecutionError, RequestAttemptError},
     response::{PagingState, PagingStateResponse},
+    serialize::row::SerializeRow,
     statement::prepared::PreparedStatement,
 };
 
@@ -25,10 +27,11 @@ use crate::{
 const COUNTED: usize = 1_000;
 
 impl Core {
-    /// One page of a statement without conditions. The cursor is the database's paging state.
+    /// One page of a table. The cursor is the database's paging state, which can have many kilobytes.
     pub(super) async fn scan<R>(
         &self,
         statement: &PreparedStatement,
+        values: impl SerializeRow + Sync,
         cursor: Option<&str>,
         most: usize,
     ) -> Result<Listing<R>, StoreError>
@@ -41,10 +44,16 @@ impl Core {
             .map_or_else(PagingState::start, PagingState::new_from_raw_bytes);
         let (mut statement, began) = (statement.clone(), Instant::now());
         statement.set_page_size(limit(listing::clamp_limit(most)));
-        let page = self.connection.execute_page(&statement, &(), position).await;
+        let page = self.connection.execute_page(&statement, &values, position).await;
         let next = match &page {
             Ok((_, PagingStateResponse::HasMorePages { state })) => {
                 state.as_bytes_slice().map(|bytes| BASE64URL_NOPAD.encode(bytes))
+            }
+            Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(
+                DbError::ProtocolError,
+                _,
+            ))) if cursor.is_some() => {
+                return Err(listing::invalid_cursor());
             }
             Ok(_) | Err(_) => None,
         };
@@ -58,7 +67,7 @@ impl Core {
         let (mut count, mut pager) = (0, Pager::default());
         while pager.has_more() {
             count += pager
-                .advance(self.scan(statement, pager.cursor(), COUNTED).await?)
+                .advance(self.scan(statement, (), pager.cursor(), COUNTED).await?)
                 .into_iter()
                 .filter(counts)
                 .count() as u64;
@@ -70,7 +79,8 @@ impl Core {
 #[async_trait]
 impl Inventory for ScyllaStore {
     async fn all_files(&self, cursor: Option<&str>) -> Result<Listing<FileId>, StoreError> {
-        let Listing { items, next } = self.core.scan(&self.core.statements.all_files, cursor, PAGE).await?;
+        let Listing { items, next } =
+            self.core.scan(&self.core.statements.all_files, (), cursor, PAGE).await?;
         Ok(Listing { items: items.into_iter().map(|(file,)| file).collect(), next })
     }
 
@@ -80,7 +90,7 @@ impl Inventory for ScyllaStore {
         now: Millis,
     ) -> Result<Listing<StoredDocument>, StoreError> {
         let Listing { items, next } =
-            self.core.scan(&self.core.statements.all_documents, cursor, PAGE).await?;
+            self.core.scan(&self.core.statements.all_documents, (), cursor, PAGE).await?;
         let document = |(kind, parent, id, json, seconds): (String, u128, u128, String, Option<i32>)| {
             let expires_at = seconds.map(|seconds| now + Millis::from(seconds.unsigned_abs()) * 1_000);
             Ok(StoredDocument { key: document_key(&kind, parent, id)?, json, expires_at })

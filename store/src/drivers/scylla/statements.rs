@@ -88,6 +88,9 @@ statements! {
     all_accounts: Read =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
          avatar, kind, state, protected FROM {ks}.account";
+    accounts_after: Read =
+        "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
+         avatar, kind, state, protected FROM {ks}.account WHERE token(user) > token(?)";
     all_files: Read = "SELECT file FROM {ks}.file";
     all_documents: Read = "SELECT kind, parent, id, content, ttl(content) FROM {ks}.document";
     all_mail_links: Read = "SELECT hash, user FROM {ks}.mail_link";
