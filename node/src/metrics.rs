@@ -1,7 +1,7 @@
 //! All metrics of a server, read when they are requested. Their names and help texts are defined here and nowhere else.
 //!
 //! Each file covers a subject and converts the counters of a crate to [`Family`] values; `text` encodes them for Prometheus.
-//! `docs/operate/monitoring.md` explains each metric; a test compares the names.
+//! `docs/reference/metrics.md` explains each metric; a test compares the names.
 
 mod certificates;
 mod cluster;
