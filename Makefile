@@ -195,14 +195,15 @@ LOCAL_CHECKS := ci test-extended test-clusters test-random test-installation tes
 	image-test package-test install-test readme-test docs-test
 # They need IMAGE="NEW OLD": the images of this version and the previous one, which the cluster of kubectl knows.
 KUBERNETES_CHECKS := deploy-test chart-test production-test
-DOCKER_CHECKS := test-scylla
-UNAVAILABLE_CHECKS = $(if $(IMAGE),,$(KUBERNETES_CHECKS)) $(if $(shell docker info >/dev/null 2>&1 && echo runs),,$(DOCKER_CHECKS))
+SCYLLA_CHECKS := test-scylla
+HAS_SCYLLA = $(shell { command -v scylla || docker info; } >/dev/null 2>&1 && echo yes)
+UNAVAILABLE_CHECKS = $(if $(IMAGE),,$(KUBERNETES_CHECKS)) $(if $(HAS_SCYLLA),,$(SCYLLA_CHECKS))
 
 # A part that fails does not stop the others, and can be repeated alone.
 test-release:
 	@status=0; \
-	$(MAKE) --keep-going $(filter-out $(UNAVAILABLE_CHECKS),$(LOCAL_CHECKS) $(KUBERNETES_CHECKS) $(DOCKER_CHECKS)) || status=$$?; \
-	for check in $(UNAVAILABLE_CHECKS); do echo "not run, for lack of IMAGE or Docker: make $$check"; done; \
+	$(MAKE) --keep-going $(filter-out $(UNAVAILABLE_CHECKS),$(LOCAL_CHECKS) $(KUBERNETES_CHECKS) $(SCYLLA_CHECKS)) || status=$$?; \
+	for check in $(UNAVAILABLE_CHECKS); do echo "not run, for lack of IMAGE or ScyllaDB: make $$check"; done; \
 	exit $$status
 
 # These tests start several servers or database nodes each, and print their figures.
@@ -339,8 +340,10 @@ production-test: rust node client-web/node_modules/.package-lock.json cassandra 
 
 # CI runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
 test-scylla: rust web
-	cargo test --workspace --locked --no-run --test store --test cluster
-	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
+	scylla=$$(scripts/scylla) && for tablets in yes no; do \
+		ROOKERY_TEST_SCYLLA="$$scylla" ROOKERY_TEST_TABLETS=$$tablets \
+			cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb || exit; \
+	done
 
 # === What the targets above need ===
 

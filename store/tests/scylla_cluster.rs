@@ -3,8 +3,11 @@
 
 use std::{sync::Mutex, time::Duration};
 
-use crate::support::talk::{Talker, Told, assert_log, for_a_while};
-use rookery_store::drivers::scylla::{Replication, ScyllaOptions, ScyllaStore, migrate};
+use crate::support::{
+    keyspaces::replication,
+    talk::{Talker, Told, assert_log, for_a_while},
+};
+use rookery_store::drivers::scylla::{ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 
 /// Longer than all timeouts involved, so that the owner notices the outage.
@@ -17,7 +20,7 @@ fn start() -> Cluster {
 fn options(cluster: &Cluster) -> ScyllaOptions {
     ScyllaOptions {
         contact_points: cluster.contact_points().iter().map(ToString::to_string).collect(),
-        replication: Replication::Simple(3),
+        replication: replication(3),
         ..ScyllaOptions::default()
     }
 }

@@ -13,7 +13,7 @@ use cluster::{
     placement::{Candidate, Placement},
 };
 use protocol::RoomId;
-use rookery_test_cassandra::shared;
+use rookery_test_cassandra::{replication, shared};
 use rookery_test_support::switch::{NodeAddresses, Switch};
 use tempfile::TempDir;
 use tokio::{
@@ -167,6 +167,7 @@ impl Nodes {
         let variables = [
             ("STORE__KIND", "scylla"),
             ("SCYLLA__CONTACT_POINTS", &database),
+            ("SCYLLA__REPLICATION", &replication(1)),
             ("SCYLLA__KEYSPACE", &self.keyspace),
             ("CLUSTER__ENABLED", "true"),
             ("CLUSTER__NODE", name),

@@ -1,4 +1,4 @@
-//! A keyspace on the shared Cassandra node. A snapshot is a copy of its cells with their timestamps and times to live.
+//! A keyspace on the shared database node. A snapshot is a copy of its cells with their timestamps and times to live.
 
 use std::{
     collections::BTreeMap,
@@ -13,6 +13,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use futures_util::{StreamExt, stream};
+use rookery_test_cassandra::{is_scylla, replication};
 use scylla::{
     client::{session::Session, session_builder::SessionBuilder},
     statement::unprepared::Statement,
@@ -59,8 +60,9 @@ impl EmptyKeyspaces {
     pub(crate) fn prepare(server: &Server, count: usize) -> Self {
         static NEXT: AtomicUsize = AtomicUsize::new(0);
         let (sender, receiver) = mpsc::sync_channel(SPARE_KEYSPACES);
+        let replicas = if is_scylla() { replication(1) } else { "datacenter1:1".to_owned() };
         let mut migrate = server.command(&["migrate"]);
-        migrate.env("ROOKERY__STORE__KIND", "scylla").env("ROOKERY__SCYLLA__REPLICATION", "datacenter1:1");
+        migrate.env("ROOKERY__STORE__KIND", "scylla").env("ROOKERY__SCYLLA__REPLICATION", replicas);
         for kind in ["CONNECT", "REQUEST", "CONDITIONAL"] {
             migrate.env(format!("ROOKERY__SCYLLA__{kind}_TIMEOUT_MS"), "20000");
         }
@@ -139,6 +141,8 @@ impl Keyspace {
             let [table, column, kind] = [0, 1, 2].map(|index| text(row.columns[index].clone().unwrap()));
             catalogue.entry(table).or_default().push((column, kind));
         }
+        // ScyllaDB's own tables for conditional writes.
+        catalogue.retain(|table, _| !table.ends_with("$paxos"));
         let mut tables = BTreeMap::new();
         for (table, columns) in catalogue {
             let rows = self.rows(&table, &columns).await;

@@ -6,7 +6,7 @@ use rookery_store::{
     StoreError,
     drivers::scylla::{Credentials, ScyllaOptions, ScyllaStore, TlsOptions, migrate},
 };
-use rookery_test_cassandra::{Cluster, ClusterOptions};
+use rookery_test_cassandra::{Cluster, ClusterOptions, is_scylla};
 
 /// Creates certificates for an authority, a server and a client.
 fn certificates(folder: &std::path::Path) -> TlsOptions {
@@ -36,17 +36,28 @@ fn certificates(folder: &std::path::Path) -> TlsOptions {
     }
 }
 
+/// Settings with which a node requires a password and the [`certificates`] in this folder.
+fn node_settings(folder: &std::path::Path) -> String {
+    let folder = folder.display();
+    let key = if is_scylla() {
+        format!("certificate: {folder}/server.pem\n  keyfile: {folder}/server.pem")
+    } else {
+        format!(
+            "ssl_context_factory: {{class_name: org.apache.cassandra.security.PEMBasedSslContextFactory}}\n  \
+             keystore: {folder}/server.pem\n  optional: false"
+        )
+    };
+    format!(
+        "authenticator: PasswordAuthenticator\n\
+         client_encryption_options:\n  enabled: true\n  require_client_auth: true\n  truststore: {folder}/ca.pem\n  {key}"
+    )
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn certificates_and_passwords_are_asked_for_and_shown() {
     let folder = tempfile::tempdir().unwrap();
     let tls = certificates(folder.path());
-    let yaml = format!(
-        "authenticator: PasswordAuthenticator\n\
-         client_encryption_options:\n  enabled: true\n  optional: false\n  require_client_auth: true\n  \
-         ssl_context_factory: {{class_name: org.apache.cassandra.security.PEMBasedSslContextFactory}}\n  \
-         keystore: {0}/server.pem\n  truststore: {0}/ca.pem\n",
-        folder.path().display()
-    );
+    let yaml = node_settings(folder.path());
     let options = ClusterOptions { yaml, can_restart: false, ..ClusterOptions::default() };
     let cluster = tokio::task::spawn_blocking(|| Cluster::start(options)).await.unwrap().unwrap();
     let credentials = Credentials { user: "cassandra".to_owned(), password: "cassandra".to_owned() };

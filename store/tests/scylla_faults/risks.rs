@@ -6,15 +6,15 @@ use rookery_store::{
     StoreError,
     drivers::scylla::{Credentials, Risk, ScyllaOptions, ScyllaStore, migrate},
 };
-use rookery_test_cassandra::{Cluster, ClusterOptions};
+use rookery_test_cassandra::{Cluster, ClusterOptions, is_scylla};
 use scylla::client::session_builder::SessionBuilder;
 
 use crate::support::documented_grants;
 
-/// What Cassandra is delivered with, and permissions.
+/// The defaults of both databases, and permissions. ScyllaDB ignores `paxos_variant`.
 const YAML: &str = "\
 commitlog_sync: periodic
-commitlog_sync_period: 10s
+commitlog_sync_period_in_ms: 10000
 paxos_variant: v1
 authenticator: PasswordAuthenticator
 authorizer: CassandraAuthorizer";
@@ -44,9 +44,12 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
             outcome => assert!(Instant::now() < deadline, "{outcome:?}"),
         }
     };
-    for said in ["commitlog_sync is periodic", "power failure", "paxos_variant is v1", "--accept-risks"] {
+    for said in ["commitlog_sync is periodic", "power failure", "--accept-risks"] {
         assert!(refusal.contains(said), "{said} is not in {refusal}");
     }
+    assert_eq!(refusal.contains("paxos_variant is v1"), !is_scylla(), "{refusal}");
+    let risks: &[Risk] =
+        if is_scylla() { &[Risk::CommitLogSync] } else { &[Risk::CommitLogSync, Risk::PaxosVariant] };
     let found = ScyllaStore::open(&options).await.unwrap_err();
     assert!(matches!(found, StoreError::OlderSchema { found: 0, .. }), "nothing was created: {found}");
 
@@ -55,7 +58,7 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
     options.migration.accept_risks = false;
     migrate(&options, 3, &mut |_| {}).await.expect("an existing keyspace needs no consent");
     let store = ScyllaStore::open(&options).await.unwrap();
-    assert_eq!(present(&store), [Risk::CommitLogSync, Risk::PaxosVariant]);
+    assert_eq!(present(&store), risks);
 
     let session = SessionBuilder::new().known_nodes(&options.contact_points).user("cassandra", "cassandra");
     let session = session.build().await.unwrap();
@@ -68,7 +71,7 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
         session.query_unpaged(statement, ()).await.unwrap();
     }
     store.check_risks().await.unwrap();
-    assert_eq!(present(&store), [Risk::CommitLogSync, Risk::PaxosVariant, Risk::DurableWrites]);
+    assert_eq!(present(&store), [risks, &[Risk::DurableWrites]].concat());
     let restricted = ScyllaOptions { credentials: as_user("server"), ..options };
     let store = ScyllaStore::open(&restricted).await.expect("settings that can't be read don't matter");
     assert_eq!(present(&store), [Risk::DurableWrites]);
@@ -76,17 +79,18 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
     // The manual's grants are enough to fill a keyspace that an administrator has created.
     let setup = [
         "DROP KEYSPACE rookery",
-        "CREATE KEYSPACE rookery WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+        "CREATE KEYSPACE rookery WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}",
         "CREATE ROLE rookery WITH PASSWORD = 'cassandra' AND LOGIN = true",
     ];
     let grants = documented_grants();
-    let of_cassandra = grants.iter().map(String::as_str).filter(|grant| !grant.contains(" system."));
-    for statement in setup.into_iter().chain(of_cassandra) {
+    let of_other_database = if is_scylla() { " system_views." } else { " system." };
+    let needed = grants.iter().map(String::as_str).filter(|grant| !grant.contains(of_other_database));
+    for statement in setup.into_iter().chain(needed) {
         session.query_unpaged(statement, ()).await.unwrap();
     }
     let mut documented = ScyllaOptions { credentials: as_user("rookery"), ..restricted };
     documented.migration.accept_risks = true;
     migrate(&documented, 4, &mut |_| {}).await.unwrap();
     let store = ScyllaStore::open(&documented).await.unwrap();
-    assert_eq!(present(&store), [Risk::CommitLogSync, Risk::PaxosVariant]);
+    assert_eq!(present(&store), risks);
 }

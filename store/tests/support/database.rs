@@ -9,6 +9,8 @@ use rookery_store::drivers::scylla::{ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions, Node, Proxy};
 use tokio::sync::{Mutex, MutexGuard};
 
+use super::keyspaces::replication;
+
 /// A node that announces the address of a proxy, which the caller starts. No other test uses it while the guard exists.
 pub(crate) async fn take_node(can_restart: bool) -> (&'static Cluster, MutexGuard<'static, ()>) {
     static CLUSTERS: [OnceLock<Cluster>; 2] = [const { OnceLock::new() }; 2];
@@ -49,6 +51,7 @@ impl Database {
         let options = ScyllaOptions {
             contact_points: vec![self.proxy.address().to_string()],
             keyspace: keyspace.to_owned(),
+            replication: replication(1),
             conditional_timeout: Duration::from_secs(1),
             request_timeout: Duration::from_secs(1),
             ..ScyllaOptions::default()

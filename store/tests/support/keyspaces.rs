@@ -7,7 +7,7 @@ use std::{
 };
 
 use rookery_store::drivers::scylla::{Replication, ScyllaOptions, migrate};
-use rookery_test_cassandra::{Scylla, shared};
+use rookery_test_cassandra::{Scylla, shared, wants_tablets};
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 
 /// Unused keyspaces, and the number of all.
@@ -52,15 +52,27 @@ impl Drop for Keyspace {
     }
 }
 
-/// Options for a keyspace of the shared Cassandra node. The first call in a process starts the node.
+/// Options for a keyspace of the shared node. The first call in a process starts the node.
 pub(crate) fn options(keyspace: String) -> ScyllaOptions {
     options_at(shared().expect("a database").node(0).address(), keyspace)
 }
 
-/// Options for a keyspace of a database with ScyllaDB's rules. With this replication, the keyspace uses tablets.
+/// Options for a keyspace of a database with ScyllaDB's rules.
 pub(crate) fn options_for(database: &Scylla, keyspace: &str) -> ScyllaOptions {
-    let replication = Replication::Network(vec![("datacenter1".to_owned(), 1)]);
+    let replication = match database {
+        Scylla::Emulated(_) => with_tablets(1),
+        Scylla::Real(_) => replication(1),
+    };
     ScyllaOptions { replication, ..options_at(database.address(), keyspace.to_owned()) }
+}
+
+/// So many replicas, in the form that gives a keyspace tablets if the run wants them.
+pub(crate) fn replication(replicas: u32) -> Replication {
+    if wants_tablets() { with_tablets(replicas) } else { Replication::Simple(replicas) }
+}
+
+fn with_tablets(replicas: u32) -> Replication {
+    Replication::Network(vec![("datacenter1".to_owned(), replicas)])
 }
 
 fn options_at(address: SocketAddr, keyspace: String) -> ScyllaOptions {

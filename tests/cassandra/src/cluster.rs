@@ -9,37 +9,29 @@ use crate::{
     HarnessError,
     block::Block,
     config::Identity,
+    installation::Installation,
     keeper::Keeper,
-    process::{Installation, Process, START_PATIENCE, await_that},
+    process::{Process, START_PATIENCE, await_that},
     proxy,
 };
 
-/// The most nodes of a cluster: three replicas are what tests are about, and each node takes 900 MB.
+/// The most nodes that a cluster starts with: three replicas are what tests are about, and each node takes 900 MB.
 const MOST_NODES: usize = 3;
 
-/// For a node that nobody stops: whatever takes long on a busy machine is slow and not a failure.
-const UNHURRIED: &str = "\
-read_request_timeout: 30s
-range_request_timeout: 30s
-write_request_timeout: 30s
-cas_contention_timeout: 30s";
-
-/// For a node that never restarts: it neither flushes its own tables after each change, nor waits for the disk.
-const WITHOUT_DISK: [&str; 3] = [
-    "-Dcassandra.test.flush_local_schema_changes=false",
-    "-Dcassandra.unsafesystem=true",
-    "-Dcassandra.skip_sync=true",
-];
+/// The timeouts that are long for a node that nobody stops: whatever takes long on a busy machine is slow and not a failure.
+const TIMEOUTS: [&str; 4] = ["read_request", "range_request", "write_request", "cas_contention"];
 
 /// What cluster to start.
 #[derive(Clone, Debug)]
 pub struct ClusterOptions {
     /// How many nodes, 1 to 3.
     pub nodes: usize,
-    /// Lines for every node's `cassandra.yaml`. They replace the harness's own lines of the same key.
+    /// Whether one more node is configured. It joins when the test [starts](Node::restart) it.
+    pub has_spare: bool,
+    /// Lines for every node's `cassandra.yaml` or `scylla.yaml`. They replace the harness's own lines of the same key.
     ///
     /// With `authenticator: PasswordAuthenticator` clients sign in as `cassandra` with the password `cassandra`. With
-    /// these, where the file holds a key in PKCS #8 and its certificates, both PEM, clients must use TLS:
+    /// these, where the file holds a key in PKCS #8 and its certificates, both PEM, Cassandra's clients must use TLS:
     ///
     /// ```yaml
     /// client_encryption_options:
@@ -56,6 +48,8 @@ pub struct ClusterOptions {
     /// addresses from one of them, and would go past the proxies otherwise. The test starts a [`Proxy`](crate::Proxy)
     /// before each node and gives the driver the proxies' addresses.
     pub behind_proxies: bool,
+    /// The IP address that drivers are told for each node, where the test has relays of its own. Empty: none.
+    pub told_addresses: Vec<Ipv4Addr>,
     /// The data centre of each node. Empty: all nodes are in one.
     pub data_centres: Vec<String>,
     /// An IP address of this machine for each node, for clients that can't reach loopback. Empty: unused loopback addresses.
@@ -70,9 +64,11 @@ impl Default for ClusterOptions {
     fn default() -> Self {
         Self {
             nodes: 1,
+            has_spare: false,
             yaml: String::new(),
             java: Vec::new(),
             behind_proxies: false,
+            told_addresses: Vec::new(),
             data_centres: Vec::new(),
             addresses: Vec::new(),
             can_restart: true,
@@ -104,23 +100,44 @@ impl Cluster {
     ///
     /// When another number of nodes is asked for than 1 to 3.
     pub fn start(options: ClusterOptions) -> Result<Self, HarnessError> {
-        let ClusterOptions { nodes, yaml, mut java, behind_proxies, data_centres, addresses, can_restart } =
-            options;
-        if !can_restart {
-            java.splice(..0, WITHOUT_DISK.map(str::to_owned));
-        }
+        let ClusterOptions {
+            nodes,
+            has_spare,
+            yaml,
+            java,
+            behind_proxies,
+            told_addresses,
+            data_centres,
+            addresses,
+            can_restart,
+        } = options;
         assert!((1..=MOST_NODES).contains(&nodes), "a cluster has 1 to {MOST_NODES} nodes, not {nodes}");
         let installation = Installation::find()?;
-        let hosts = 1..=u8::try_from(nodes).expect("at most three");
+        let hosts = 1..=u8::try_from(nodes).expect("at most three") + u8::from(has_spare);
         let block = Block::take(*hosts.end())?;
         let address_of =
             |host: u8| addresses.get(usize::from(host - 1)).copied().unwrap_or(block.address(host));
         let prepare = |(index, host)| {
             let address = address_of(host);
-            let told_address = if behind_proxies { block.address(host + proxy::DISTANCE) } else { address };
+            let proxy = behind_proxies.then(|| block.address(host + proxy::DISTANCE));
+            let told_address = told_addresses.get(index).copied().or(proxy).unwrap_or(address);
             let data_centre = data_centres.get(index).cloned();
-            let identity = Identity { index, nodes, address, told_address, seed: address_of(1), data_centre };
-            Process::prepare(identity, block.folder().join(format!("node{host}")), &yaml, &java)
+            let identity = Identity {
+                index,
+                nodes,
+                address,
+                told_address,
+                seed: address_of(1),
+                data_centre,
+                can_restart,
+            };
+            Process::prepare(
+                &installation,
+                identity,
+                block.folder().join(format!("node{host}")),
+                &yaml,
+                &java,
+            )
         };
         let processes = hosts.enumerate().map(prepare).collect::<Result<_, _>>()?;
         let keeper = Keeper::start().map_err(HarnessError::io("can't start a thread"))?;
@@ -194,6 +211,11 @@ impl Node<'_> {
         self.process.address()
     }
 
+    /// The id of its process; `None` before it is started, and after it was killed.
+    pub fn process_id(self) -> Option<u32> {
+        self.process.id()
+    }
+
     /// Makes it stand still, with its connections open: what a client sees of a node that hangs. Returns when all its
     /// threads do.
     ///
@@ -258,7 +280,7 @@ impl Node<'_> {
 /// As [`Cluster::start`], the same for all who ask.
 pub fn shared() -> Result<&'static Cluster, &'static HarnessError> {
     static SHARED: OnceLock<Result<Cluster, HarnessError>> = OnceLock::new();
-    let options =
-        || ClusterOptions { yaml: UNHURRIED.to_owned(), can_restart: false, ..ClusterOptions::default() };
-    SHARED.get_or_init(|| Cluster::start(options())).as_ref()
+    let yaml = TIMEOUTS.map(|kind| format!("{kind}_timeout_in_ms: 30000")).join("\n");
+    let options = ClusterOptions { yaml, can_restart: false, ..ClusterOptions::default() };
+    SHARED.get_or_init(|| Cluster::start(options)).as_ref()
 }

@@ -1,9 +1,11 @@
-//! Apache Cassandra for tests: real nodes, started from published jars, that always end with their test process.
+//! A CQL database for tests: real nodes that always end with their test process. They run Apache Cassandra from its published jars, or
+//! an installed ScyllaDB.
 //!
 //! In reading order:
 //!
 //! * [`cluster`]: one to three nodes that a test starts, pauses, kills and restarts;
 //! * [`process`]: one node's process, from its configuration to the moment it answers;
+//! * [`installation`]: which of the two databases the tests use;
 //! * [`config`]: what a node is configured with;
 //! * [`block`]: loopback addresses and a folder that no other test process has;
 //! * [`keeper`]: the thread that starts the processes, and why they end with it;
@@ -59,6 +61,7 @@ mod config;
 mod cql;
 mod error;
 mod faults;
+mod installation;
 mod keeper;
 mod process;
 mod proxy;
@@ -68,6 +71,7 @@ mod scylla_database;
 pub use cluster::{Cluster, ClusterOptions, Node, shared};
 pub use error::HarnessError;
 pub use faults::{Counts, Fault, Request, Rule};
+pub use installation::{is_scylla, replication, wants_tablets};
 pub use proxy::Proxy;
 pub use scylla::{ScyllaSettings, SeenRequest};
 pub use scylla_database::Scylla;

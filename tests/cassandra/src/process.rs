@@ -5,7 +5,7 @@ use std::{
     io::{self, Read, Seek, SeekFrom},
     net::{SocketAddr, TcpStream},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Child, Stdio},
     sync::{Mutex, MutexGuard, PoisonError},
     thread,
     time::{Duration, Instant},
@@ -16,9 +16,10 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use crate::{
     HarnessError,
     block::CQL_PORT,
-    config::{self, Identity},
+    config::Identity,
     cql::{Greeting, handshake},
-    keeper::{Keeper, bound_command},
+    installation::{Installation, is_scylla},
+    keeper::Keeper,
 };
 
 /// How long a node may take to start: it is 7 s on two free cores, and these are seldom free.
@@ -27,47 +28,13 @@ pub(crate) const START_PATIENCE: Duration = Duration::from_secs(180);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How much of a log an error shows.
 const SHOWN_LINES: usize = 40;
-/// The fetching script, which also looks for Java.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/cassandra");
-
-/// Java and Cassandra's jars.
-#[derive(Debug)]
-pub(crate) struct Installation {
-    java: String,
-    jars: PathBuf,
-    /// The jar that measures objects' sizes; Java wants it by name.
-    agent: PathBuf,
-}
-
-impl Installation {
-    /// Finds both; fetches the jars if nobody did before.
-    pub(crate) fn find() -> Result<Self, HarnessError> {
-        let output = Command::new("sh").arg(SCRIPT).stdin(Stdio::null()).output();
-        let output = output.map_err(HarnessError::io(format!("can't run {SCRIPT}")))?;
-        let said = String::from_utf8_lossy(&output.stdout);
-        let (Some((java, jars)), true) = (said.trim_end().split_once('\n'), output.status.success()) else {
-            let refusal = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-            return Err(HarnessError::Setup(refusal));
-        };
-        let jars = PathBuf::from(jars);
-        let entries =
-            fs::read_dir(&jars).map_err(HarnessError::io(format!("can't read {}", jars.display())))?;
-        let mut paths = entries.filter_map(Result::ok).map(|entry| entry.path());
-        let is_agent =
-            |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("jamm-"));
-        let agent = paths.find(is_agent);
-        let agent =
-            agent.ok_or_else(|| HarnessError::Setup(format!("no jamm-*.jar in {}", jars.display())))?;
-        Ok(Self { java: java.to_owned(), jars, agent })
-    }
-}
 
 /// A node's process, in whatever state; it can have several lives.
 #[derive(Debug)]
 pub(crate) struct Process {
     identity: Identity,
     folder: PathBuf,
-    /// Further arguments.
+    /// Further arguments for Java.
     java: Vec<String>,
     life: Mutex<Option<Life>>,
 }
@@ -84,18 +51,14 @@ struct Life {
 impl Process {
     /// Writes the configuration. Nothing runs yet.
     pub(crate) fn prepare(
+        installation: &Installation,
         identity: Identity,
         folder: PathBuf,
         yaml: &str,
         java: &[String],
     ) -> Result<Self, HarnessError> {
         let write = || {
-            let conf = folder.join("conf");
-            fs::create_dir_all(&conf)?;
-            fs::create_dir_all(folder.join("tmp"))?;
-            fs::write(conf.join("cassandra.yaml"), config::yaml(&identity, &folder, yaml))?;
-            fs::write(conf.join("cassandra-rackdc.properties"), config::location(&identity))?;
-            fs::write(conf.join("logback.xml"), config::LOGBACK)?;
+            installation.configure(&identity, &folder, yaml)?;
             fs::write(folder.join("log"), "")
         };
         write().map_err(HarnessError::io(format!("can't write to {}", folder.display())))?;
@@ -119,20 +82,14 @@ impl Process {
         installation: &Installation,
         log_lengths: Vec<u64>,
     ) -> Result<(), HarnessError> {
-        let mut command = bound_command(&installation.java);
-        command.args(config::arguments(
-            &self.identity,
-            &self.folder,
-            &installation.jars,
-            &installation.agent,
-            &self.java,
-        ));
+        let mut command = installation.command(&self.identity, &self.folder, &self.java);
         let start = || {
             let log = OpenOptions::new().append(true).open(self.log_file())?;
             command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).current_dir(&self.folder);
             keeper.spawn(command)
         };
-        let child = start().map_err(HarnessError::io("can't start Java with setpriv, of util-linux"))?;
+        let child =
+            start().map_err(HarnessError::io("can't start the database with setpriv, of util-linux"))?;
         *self.life() = Some(Life { child, is_paused: false, log_lengths });
         Ok(())
     }
@@ -153,6 +110,9 @@ impl Process {
 
     fn is_ready(&self) -> Result<bool, HarnessError> {
         let log = self.log_since(self.log_length_at_start(self)?);
+        if is_scylla() {
+            return Ok(log.contains(" initialization completed."));
+        }
         let Some(listens) = log.lines().find(|line| line.contains("Starting listening for CQL clients"))
         else {
             return Ok(false);
@@ -177,6 +137,10 @@ impl Process {
 
     fn not_running(&self) -> HarnessError {
         HarnessError::NotRunning(self.address())
+    }
+
+    pub(crate) fn id(&self) -> Option<u32> {
+        self.life().as_ref().map(|life| life.child.id())
     }
 
     /// Whether it runs and is not paused.
@@ -253,9 +217,13 @@ impl Process {
     pub(crate) fn sees(&self, other: &Self) -> Result<bool, HarnessError> {
         let since = self.log_length_at_start(self)?.max(other.log_length_at_start(self)?);
         let log = self.log_since(since);
-        let (up, down) = (format!("/{}:", other.identity.address), " is now ");
-        let last = log.lines().rfind(|line| line.contains(&up) && line.contains(down));
-        Ok(last.is_some_and(|line| line.ends_with(" is now UP")))
+        // Cassandra logs "/IP:PORT is now UP", and ScyllaDB "ID/IP is now UP". ScyllaDB may name only the id of a node that is down.
+        let address = other.identity.address;
+        let mut changes =
+            log.lines().filter_map(|line| line.split_once("InetAddress ")?.1.split_once(" is now "));
+        let has_address = |name: &&str| name.split(['/', ':']).any(|part| part.parse() == Ok(address));
+        let Some(name) = changes.clone().map(|(name, _)| name).find(has_address) else { return Ok(false) };
+        Ok(changes.rfind(|(id, _)| name.starts_with(id)).is_some_and(|(_, state)| state.starts_with("UP")))
     }
 }
 

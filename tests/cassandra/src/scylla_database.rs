@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::SocketAddr, sync::OnceLock};
 
 use crate::{
-    Proxy,
+    Proxy, is_scylla,
     scylla::{Emulation, ScyllaSettings, SeenRequest},
     shared,
 };
@@ -13,22 +13,20 @@ use crate::{
 pub enum Scylla {
     /// The [`shared`] node behind a proxy.
     Emulated(Proxy),
-    /// The one that `make test-scylla` has started.
+    /// The [`shared`] node, which runs ScyllaDB.
     Real(SocketAddr),
 }
 
 impl Scylla {
-    /// The real ScyllaDB at the address in `ROOKERY_TEST_SCYLLA`. Without that variable, a new proxy with the default settings.
+    /// The [`shared`] node if that runs ScyllaDB, and otherwise a new proxy with the default settings.
     ///
     /// # Panics
-    /// If the variable is no IP address with a port, or as [`Self::emulate`].
-    #[expect(clippy::disallowed_methods, reason = "tests have no configuration")]
+    /// As [`Self::emulate`].
     pub fn start() -> Self {
-        match std::env::var("ROOKERY_TEST_SCYLLA") {
-            Ok(address) => {
-                Self::Real(address.parse().expect("ROOKERY_TEST_SCYLLA is an IP address with a port"))
-            }
-            Err(_) => Self::emulate(ScyllaSettings::default()),
+        if is_scylla() {
+            Self::Real(shared().expect("a database").node(0).address())
+        } else {
+            Self::emulate(ScyllaSettings::default())
         }
     }
 
