@@ -122,6 +122,7 @@ pub async fn run(plan: BadInputPlan, seed: u64) -> Result<Outcome> {
         program,
         released: None,
         servers: plan.servers,
+        database_nodes: 1,
         clocks: false,
         bug: None,
         power: false,

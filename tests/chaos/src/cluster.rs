@@ -1,5 +1,4 @@
-//! The servers of a run beside their database. Each server reaches the database through a relay of its own, where the connection
-//! can be slowed down or cut.
+//! The servers of a run beside their database.
 
 use std::{
     collections::BTreeMap,
@@ -15,17 +14,18 @@ use std::{
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
-use rookery_test_cassandra::{Cluster as Cassandra, ClusterOptions};
+use rookery_test_cassandra::replication;
 use tokio::{
     sync::Mutex as AsyncMutex,
     time::{Instant, sleep},
 };
 
 use crate::{
+    database::Database,
     disk::Disk,
     history::Recorder,
     network::Network,
-    relay::{Route, RoutedRelay},
+    relay::Route,
     servers::{Common, RoomIndexes, Server},
     stored::Source,
 };
@@ -68,8 +68,10 @@ pub struct Options {
     pub program: PathBuf,
     /// The last release, for runs with two versions.
     pub released: Option<PathBuf>,
-    /// Number of servers. With one, the store is SQLite, otherwise Cassandra.
+    /// Number of servers. With one, the store is SQLite, otherwise a CQL database.
     pub servers: u8,
+    /// Number of nodes of that database, and of replicas.
+    pub database_nodes: u8,
     /// Whether the clocks of servers can be changed.
     pub clocks: bool,
     /// Whether the database's machine can lose its power.
@@ -78,16 +80,6 @@ pub struct Options {
     pub bug: Option<String>,
     /// A gossip address that servers look for others at, besides their own.
     pub further_seed: Option<SocketAddr>,
-}
-
-/// The database of a run.
-pub struct Database {
-    /// The node.
-    pub cassandra: Arc<Cassandra>,
-    /// For each server, its way there.
-    pub relays: Vec<RoutedRelay>,
-    /// Has its data, if the power can be cut.
-    pub disk: Option<Disk>,
 }
 
 /// Running servers.
@@ -110,17 +102,27 @@ impl Cluster {
     /// # Errors
     /// When one of them does not start.
     pub async fn start(options: Options, operations: Recorder) -> Result<Self> {
-        let Options { network, folder, program, released, servers: count, clocks, power, bug, further_seed } =
-            options;
+        let Options {
+            network,
+            folder,
+            program,
+            released,
+            servers: count,
+            database_nodes,
+            clocks,
+            power,
+            bug,
+            further_seed,
+        } = options;
         network.prepare()?;
         fs::create_dir_all(&folder)?;
         let mut variables: BTreeMap<String, String> =
             VARIABLES.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         variables.extend(bug.map(|bug| ("ROOKERY_BUG".to_owned(), bug)));
         let database = if count > 1 {
-            variables.extend(cluster_variables(&folder)?);
+            variables.extend(cluster_variables(&folder, database_nodes)?);
             let disk = power.then(|| Disk::create(&folder.join("database"))).transpose()?;
-            Some(start_database(network, count, disk).await?)
+            Some(Database::start(network, count, database_nodes, disk).await?)
         } else {
             network.small_disk(&folder.join("node-1").join("data"))?;
             None
@@ -144,8 +146,7 @@ impl Cluster {
             }
             if let Some(database) = &database {
                 server.set("CLUSTER__SEEDS", seeds.clone());
-                let way = SocketAddr::new(network.harness(), database.relays[index].address().port());
-                server.set("SCYLLA__CONTACT_POINTS", way.to_string());
+                server.set("SCYLLA__CONTACT_POINTS", database.contact_point(index).to_string());
             }
         }
         if database.is_some() {
@@ -190,7 +191,7 @@ impl Cluster {
     /// Where the logs of the rooms can be read.
     pub async fn source(&self) -> Source {
         match &self.database {
-            Some(database) => Source::Cql(database.relays[0].address(), KEYSPACE.to_owned()),
+            Some(database) => Source::Cql(database.contact_point(0), KEYSPACE.to_owned()),
             None => Source::Sqlite(self.servers[0].lock().await.folder().join("data")),
         }
     }
@@ -207,35 +208,16 @@ impl Cluster {
     }
 }
 
-fn cluster_variables(folder: &std::path::Path) -> Result<Vec<(String, String)>> {
+fn cluster_variables(folder: &std::path::Path, replicas: u8) -> Result<Vec<(String, String)>> {
     let secret = folder.join("secret");
     fs::write(&secret, "a secret that only this run's servers know")?;
     let variables = [
         ("STORE__KIND", "scylla".to_owned()),
         ("SCYLLA__KEYSPACE", KEYSPACE.to_owned()),
+        ("SCYLLA__REPLICATION", replication(replicas.into())),
         ("CLUSTER__ENABLED", "true".to_owned()),
         ("CLUSTER__SECRET_FILE", secret.display().to_string()),
         ("CLUSTER__DEVELOPMENT_TLS", folder.join("tls").display().to_string()),
     ];
     Ok(variables.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
-}
-
-async fn start_database(network: Network, servers: u8, disk: Option<Disk>) -> Result<Database> {
-    // Drivers connect to the address that the database names, with the port that they already know: that of a relay.
-    let mut yaml = format!("broadcast_rpc_address: {}", network.harness());
-    // Cassandra's defaults, as operators have them. Other tests use fewer threads.
-    yaml.push_str("\nnative_transport_max_threads: 128\nconcurrent_reads: 32\nconcurrent_writes: 32");
-    if let Some(disk) = &disk {
-        yaml.push_str(&disk.cassandra_folders());
-    }
-    let options = ClusterOptions { yaml, ..ClusterOptions::default() };
-    let starting = tokio::task::spawn_blocking(|| Cassandra::start(options));
-    let cassandra = Arc::new(starting.await?.context("the database does not start")?);
-    let node = cassandra.node(0).address();
-    let mut relays = Vec::new();
-    for _ in 0..servers {
-        let listen = SocketAddr::new(network.harness(), 0);
-        relays.push(RoutedRelay::start(listen, Arc::new(move || Some(node)))?);
-    }
-    Ok(Database { cassandra, relays, disk })
 }

@@ -91,9 +91,12 @@ impl Disk {
         Ok(())
     }
 
-    /// Lines for `cassandra.yaml` that put everything on this disk.
-    pub fn cassandra_folders(&self) -> String {
+    /// Lines for the database's configuration that put everything on this disk.
+    pub fn database_folders(&self) -> String {
         let folder = self.folder.display();
+        if rookery_test_cassandra::is_scylla() {
+            return format!("\nworkdir: {folder}");
+        }
         let single = ["commitlog", "hints", "saved_caches", "cdc_raw"];
         let single = single.map(|name| format!("\n{name}_directory: {folder}/{name}")).concat();
         format!("\ndata_file_directories: [\"{folder}/data\"]{single}")

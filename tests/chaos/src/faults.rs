@@ -7,13 +7,13 @@ use std::{fs, io::Write, net::Ipv4Addr, process::Command, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use rookery_test_cassandra::Cluster as Cassandra;
 use rookery_test_support::relay::Gate;
 use rustix::process::Signal;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::{
-    cluster::{Cluster, Database},
+    cluster::Cluster,
+    database::Database,
     network::Loss,
     servers::{Server, ask, is_healthy},
     workload::crowd::Crowd,
@@ -21,8 +21,6 @@ use crate::{
 
 /// Packets of a hundred that get lost.
 const LOST_PERCENT: u8 = 20;
-/// Delay of everything between servers and their database.
-const SLOW_DATABASE: Duration = Duration::from_millis(120);
 /// Longest time that packets wait on a slow network.
 const SLOW_NETWORK_MS: u32 = 400;
 /// Seconds by which a clock jumps. Servers accept each other's news up to 30.
@@ -77,12 +75,14 @@ pub enum Fault {
     DatabaseCut,
     /// The database answers slowly.
     DatabaseSlow,
-    /// The database stands still.
+    /// A database node stands still.
     DatabasePause,
-    /// The database is killed and started again.
+    /// A database node is killed and started again.
     DatabaseKill,
     /// The database's machine loses its power, and whatever was not synced.
     DatabasePower,
+    /// A node joins the database, once in a run.
+    DatabaseJoin,
 }
 
 /// A fault with its place and duration.
@@ -133,6 +133,7 @@ impl Fault {
                 | Self::DatabasePause
                 | Self::DatabaseKill
                 | Self::DatabasePower
+                | Self::DatabaseJoin
                 | Self::CrowdRestart
                 | Self::Join
                 | Self::Joins
@@ -150,6 +151,7 @@ impl Fault {
                 | Self::DatabaseKill
                 | Self::DatabasePower
                 | Self::DatabaseSlow
+                | Self::DatabaseJoin
         )
     }
 }
@@ -169,14 +171,12 @@ impl Planned {
             }
             Fault::Join => return join(cluster, duration).await,
             Fault::Joins => return joins(cluster, duration).await,
-            Fault::DatabaseCut
-            | Fault::DatabaseSlow
-            | Fault::DatabasePause
-            | Fault::DatabaseKill
-            | Fault::DatabasePower => {
-                let database = cluster.database.as_ref().context("the servers share no database")?;
-                return database_fault(fault, database, victim, duration).await;
-            }
+            Fault::DatabaseCut => return Ok(database(cluster)?.cut_off(victim, duration).await),
+            Fault::DatabaseSlow => return Ok(database(cluster)?.slow_down(duration).await),
+            Fault::DatabasePause => return database(cluster)?.pause(victim, duration).await,
+            Fault::DatabaseKill => return database(cluster)?.kill(victim, duration).await,
+            Fault::DatabasePower => return database(cluster)?.cut_power(duration).await,
+            Fault::DatabaseJoin => return database(cluster)?.join(duration).await,
             _ => {}
         }
         let others: Vec<Ipv4Addr> = {
@@ -350,8 +350,7 @@ async fn join(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
 }
 
 async fn joins(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
-    let relays = &cluster.database.as_ref().context("the servers share no database")?.relays;
-    relays.iter().for_each(|relay| relay.set(Gate { delay: BUSY_DATABASE, ..Gate::OPEN }));
+    database(cluster)?.set_gates(Gate { delay: BUSY_DATABASE, ..Gate::OPEN });
     let mut guests = Vec::new();
     for _ in 0..GUESTS {
         guests.push(start_guest(cluster).await?);
@@ -361,63 +360,10 @@ async fn joins(cluster: &Cluster, duration: Duration) -> Result<Option<String>> 
     for guest in &mut guests {
         clean += u32::from(guest.stop().await?.success());
     }
-    relays.iter().for_each(|relay| relay.set(Gate::OPEN));
+    database(cluster)?.set_gates(Gate::OPEN);
     Ok((clean == GUESTS).then(|| format!("{GUESTS} servers were ready, and left without an error")))
 }
 
-async fn database_fault(
-    fault: Fault,
-    database: &Database,
-    victim: usize,
-    duration: Duration,
-) -> Result<Option<String>> {
-    let cassandra = std::sync::Arc::clone(&database.cassandra);
-    match fault {
-        Fault::DatabaseCut | Fault::DatabaseSlow => {
-            let relays = match fault {
-                Fault::DatabaseCut => &database.relays[victim..=victim],
-                _ => &database.relays[..],
-            };
-            let affected = || relays.iter().map(|relay| relay.affected()).sum::<u64>();
-            let before = affected();
-            let gate = match fault {
-                Fault::DatabaseCut => Gate::HOLD,
-                _ => Gate { delay: SLOW_DATABASE, ..Gate::OPEN },
-            };
-            relays.iter().for_each(|relay| relay.set(gate));
-            sleep(duration).await;
-            relays.iter().for_each(|relay| relay.set(Gate::OPEN));
-            let count = affected() - before;
-            Ok((count > 0).then(|| format!("{count} pieces of data had to wait")))
-        }
-        Fault::DatabasePause => {
-            // Both return when all threads of the process have followed.
-            cassandra.node(0).pause()?;
-            sleep(duration).await;
-            cassandra.node(0).resume()?;
-            Ok(Some("the process stood still".to_owned()))
-        }
-        Fault::DatabasePower => {
-            let disk = database.disk.as_ref().context("the database has no disk of its own")?;
-            cassandra.node(0).pause()?;
-            disk.cut_power()?;
-            cassandra.node(0).kill()?;
-            sleep(duration).await;
-            let has_lost = disk.restore_power()?;
-            disk.repair_cassandra()?;
-            start_again(cassandra).await?;
-            Ok(has_lost.then(|| "what was not synced was gone".to_owned()))
-        }
-        _ => {
-            cassandra.node(0).kill()?;
-            sleep(duration).await;
-            start_again(cassandra).await?;
-            Ok(Some("the process ended and was started again".to_owned()))
-        }
-    }
-}
-
-async fn start_again(cassandra: std::sync::Arc<Cassandra>) -> Result<()> {
-    let starting = tokio::task::spawn_blocking(move || cassandra.node(0).restart());
-    Ok(timeout(Duration::from_secs(200), starting).await???)
+fn database(cluster: &Cluster) -> Result<&Database> {
+    cluster.database.as_ref().context("the servers share no database")
 }

@@ -4,7 +4,7 @@
 //! In reading order:
 //!
 //! * [`run`]: a run from its first process to its report;
-//! * [`cluster`]: [`servers`] and their database, in a [`network`] of their own, partly behind [`relay`]s, on a [`disk`] that
+//! * [`cluster`]: [`servers`] and their [`database`], in a [`network`] of their own, partly behind [`relay`]s, on a [`disk`] that
 //!   can lose its power;
 //! * [`schedule`]: which [`faults`] happen when;
 //! * [`target`]: a run against servers that run already;
@@ -29,6 +29,7 @@ pub mod bad_input;
 pub mod bugs;
 pub mod check;
 pub mod cluster;
+pub mod database;
 pub mod disk;
 pub mod faults;
 pub mod history;

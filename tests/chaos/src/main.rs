@@ -85,9 +85,12 @@ struct RunOptions {
     /// How many seconds each fault lasts. Default: drawn from the seed, up to 12.
     #[arg(long)]
     fault_seconds: Option<u64>,
-    /// Number of servers. One server uses SQLite, several share Cassandra.
+    /// Number of servers. One server uses SQLite, several share Cassandra, or the ScyllaDB program in `ROOKERY_TEST_SCYLLA`.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=5))]
     servers: u8,
+    /// Number of database nodes, and of replicas.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
+    database_nodes: u8,
     /// Users.
     #[arg(long, default_value_t = 16)]
     users: usize,
@@ -208,7 +211,7 @@ fn measure(folder: &Folder, deliveries: u64) -> Result<ExitCode> {
 }
 
 fn plan(options: RunOptions) -> Result<Plan> {
-    let RunOptions { program, released, faults, servers, bug, isolated, .. } = options;
+    let RunOptions { program, released, faults, servers, database_nodes, bug, isolated, .. } = options;
     let seed = options.seed.unwrap_or_else(random_seed);
     let folder = options.folder.unwrap_or_else(|| default_folder(seed));
     std::fs::create_dir_all(&folder)?;
@@ -218,13 +221,18 @@ fn plan(options: RunOptions) -> Result<Plan> {
     let wanted = if faults.is_empty() { Fault::value_variants().to_vec() } else { faults };
     let clocks = wanted.iter().any(|fault| matches!(fault, Fault::Clock | Fault::ClockAhead))
         && std::path::Path::new(FAKETIME).exists();
-    let power = isolated && servers > 1 && wanted.contains(&Fault::DatabasePower) && Disk::is_possible();
+    let power = isolated
+        && servers > 1
+        && database_nodes == 1
+        && wanted.contains(&Fault::DatabasePower)
+        && Disk::is_possible();
     let cluster = Options {
         network,
         folder: folder.join("servers"),
         program,
         released,
         servers,
+        database_nodes,
         clocks,
         power,
         bug,

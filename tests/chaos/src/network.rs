@@ -115,6 +115,16 @@ impl Network {
         }
     }
 
+    /// Gives the harness the IP address at which servers reach a database node, counted from 0. The first is that of the harness.
+    pub(crate) fn add_database_address(self, node: u8) -> Result<Ipv4Addr> {
+        if self == Self::Loopback {
+            return Ok(Ipv4Addr::new(127, 0, 0, 1 + node));
+        }
+        let address = Ipv4Addr::from_bits(HARNESS.to_bits() + u32::from(node));
+        run(&format!("ip address replace {address}/24 dev chaos"))?;
+        Ok(address)
+    }
+
     /// Connects a server; `number` is from 1 to 200.
     ///
     /// # Errors

@@ -252,6 +252,10 @@ pub fn possible(wanted: &[Fault], options: &Options) -> (Vec<Fault>, Vec<String>
             Some("only a single server has a disk of its own")
         } else if fault == Fault::Versions && options.released.is_none() {
             Some("--released names no program")
+        } else if fault == Fault::DatabaseJoin && options.database_nodes == 1 {
+            Some("--database-nodes is 1")
+        } else if fault == Fault::DatabasePower && options.database_nodes > 1 {
+            Some("only a single database node has a disk of its own")
         } else if fault == Fault::DatabasePower && options.network == Network::Loopback {
             Some("file systems can't be mounted here")
         } else if fault == Fault::DatabasePower && !options.power {

@@ -51,10 +51,11 @@ impl Schedule {
         let mut steps = Vec::new();
         let mut planned = Duration::ZERO;
         let mut round = 0;
+        let mut kinds = kinds.to_vec();
         while !kinds.is_empty() && (round == 0 || planned < time) {
-            let mut kinds = kinds.to_vec();
-            random.shuffle(&mut kinds);
-            for fault in kinds {
+            let mut order = kinds.clone();
+            random.shuffle(&mut order);
+            for fault in order {
                 if round > 0 && planned >= time {
                     break;
                 }
@@ -70,6 +71,8 @@ impl Schedule {
                 let backoff = steps.last().map_or(Duration::ZERO, |previous| tcp_backoff(previous, fault));
                 steps.push(Step { quiet: quiet + backoff, faults });
             }
+            // There is one spare database node.
+            kinds.retain(|fault| *fault != Fault::DatabaseJoin);
             round += 1;
         }
         Self(steps)
@@ -117,7 +120,7 @@ fn tcp_backoff(previous: &Step, next: Fault) -> Duration {
 fn cost(fault: Fault) -> Duration {
     Duration::from_secs(match fault {
         Fault::CrowdRestart => 25,
-        Fault::Restart | Fault::Joins | Fault::ClockAhead => 20,
+        Fault::Restart | Fault::Joins | Fault::ClockAhead | Fault::DatabaseJoin => 20,
         Fault::Versions | Fault::Join | Fault::DatabaseKill | Fault::DatabasePower => 12,
         Fault::Kill => 3,
         _ => 0,
@@ -170,6 +173,7 @@ mod tests {
         for fault in Fault::value_variants() {
             assert!(schedule.faults().any(|planned| planned.fault == *fault), "{fault:?}");
         }
+        assert_eq!(schedule.faults().filter(|planned| planned.fault == Fault::DatabaseJoin).count(), 1);
         assert!(schedule.0.iter().any(|step| step.faults.len() > 1));
         for step in schedule.0.iter().filter(|step| step.faults.len() > 1) {
             assert_ne!(step.faults[0].victim, step.faults[1].victim);

@@ -4,7 +4,7 @@ use std::{fs, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
 
-use crate::{cluster::Cluster, history::Operation};
+use crate::{cluster::Cluster, database::Database, history::Operation};
 
 /// Between two samples.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -22,8 +22,10 @@ pub(crate) async fn sample(cluster: Arc<Cluster>) {
             let Ok(pid) = server.pid() else { continue };
             note(&cluster, server.name.clone(), pid.as_raw_nonzero().get());
         }
-        if let Some(pid) = database_process() {
-            note(&cluster, "database".to_owned(), pid);
+        for (index, pid) in cluster.database.iter().flat_map(Database::process_ids).enumerate() {
+            if let Some(pid) = pid {
+                note(&cluster, format!("database-{}", index + 1), pid.cast_signed());
+            }
         }
     }
 }
@@ -41,14 +43,4 @@ fn of_process(pid: i32) -> Option<(u64, u64)> {
     let fields: Vec<&str> = status.rsplit_once(") ")?.1.split(' ').collect();
     let field = |index: usize| fields.get(index)?.parse::<u64>().ok();
     Some((field(21)? * PAGE_KIB, (field(11)? + field(12)?) * TICK_MS))
-}
-
-/// The only Cassandra that this process sees: with namespaces, that is the run's own.
-fn database_process() -> Option<i32> {
-    let processes = fs::read_dir("/proc").ok()?.filter_map(Result::ok);
-    let mut pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    pids.find(|pid: &i32| {
-        let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        line.starts_with(b"java") || line.windows(15).any(|part| part == b"CassandraDaemon")
-    })
 }
