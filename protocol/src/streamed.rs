@@ -1,4 +1,4 @@
-//! Streamed messages: readers see their text grow, and the log gets one entry when they end. `docs/build/streaming.md` has the rules.
+//! Streamed messages: readers see their text grow, and the log gets one entry when they end. `docs/reference/streaming.md` has the rules.
 
 use serde::{Deserialize, Serialize};
 

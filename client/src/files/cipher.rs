@@ -1,4 +1,4 @@
-//! The format of encrypted files: AES-256-GCM in chunks, whose nonces say where each belongs. `docs/operate/encryption.md` describes it.
+//! The format of encrypted files: AES-256-GCM in chunks, whose nonces say where each belongs. `docs/reference/encryption-design.md` describes it.
 
 use std::io;
 

@@ -1,5 +1,5 @@
 /**
- * The entry `@rookery/sdk/streamed`: shows messages while a backend or bot is still writing them. `docs/build/streaming.md` has the rules.
+ * The entry `@rookery/sdk/streamed`: shows messages while a backend or bot is still writing them. `docs/reference/streaming.md` has the rules.
  *
  * In reading order: `mark` (what the entry of such a message says) · `room` (the unfinished messages of a room, without side effects) ·
  * `streams` (connects them to a client) · `messages` (joins them with the room's other messages).

@@ -1,5 +1,5 @@
 /**
- * Writes one streamed text of a backend or bot, in as many messages as it needs. `docs/build/streaming.md` has the protocol.
+ * Writes one streamed text of a backend or bot, in as many messages as it needs. `docs/reference/streaming.md` has the protocol.
  *
  * In reading order: this file (starts, waits and takes over) · `source` (reads the iterable) · `splitter` (ends a full message) ·
  * `draft` (one unfinished message) · `additions` (the shared requests) · `bots` (the routes of bots).
