@@ -213,9 +213,11 @@ impl Process {
         all[all.len().saturating_sub(lines)..].join("\n")
     }
 
-    /// Whether it thinks that the other runs, by what it said since both began their lives.
+    /// Whether it thinks that the other runs, according to its log.
     pub(crate) fn sees(&self, other: &Self) -> Result<bool, HarnessError> {
-        let since = self.log_length_at_start(self)?.max(other.log_length_at_start(self)?);
+        // ScyllaDB logs no change for a node that is back before it was found to be down.
+        let other_start = if is_scylla() { 0 } else { other.log_length_at_start(self)? };
+        let since = self.log_length_at_start(self)?.max(other_start);
         let log = self.log_since(since);
         // Cassandra logs "/IP:PORT is now UP", and ScyllaDB "ID/IP is now UP". ScyllaDB may name only the id of a node that is down.
         let address = other.identity.address;
