@@ -196,7 +196,7 @@ LOCAL_CHECKS := ci test-extended test-clusters test-random test-installation tes
 # They need IMAGE="NEW OLD": the images of this version and the previous one, which the cluster of kubectl knows.
 KUBERNETES_CHECKS := deploy-test chart-test production-test
 SCYLLA_CHECKS := test-scylla
-HAS_SCYLLA = $(shell { command -v scylla || docker info; } >/dev/null 2>&1 && echo yes)
+HAS_SCYLLA = $(shell { command -v "$${ROOKERY_TEST_SCYLLA:-scylla}" || docker info; } >/dev/null 2>&1 && echo yes)
 UNAVAILABLE_CHECKS = $(if $(IMAGE),,$(KUBERNETES_CHECKS)) $(if $(HAS_SCYLLA),,$(SCYLLA_CHECKS))
 
 # A part that fails does not stop the others, and can be repeated alone.
