@@ -3,7 +3,7 @@
 1. `references` and `rest` write the reference pages from what the program prints and serves.
 2. `pages` collects the files and the navigation.
 3. Zensical renders them, with the extension `github_markdown`.
-4. `check` verifies the result.
+4. `check` verifies the result. With `--check`, `rest_examples` also runs the REST reference's example requests.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from pathlib import Path
 import check
 import references
 import rest
+import rest_examples
 from pages import Manual, relative
 
 HERE = Path(__file__).resolve().parent
@@ -70,7 +71,9 @@ def add_redirects(manual: Manual) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/docs")
     parser.add_argument("program", type=Path, help="the rookery program")
-    parser.add_argument("--check", action="store_true", help="fail if a reference is out of date, instead of updating it")
+    parser.add_argument(
+        "--check", action="store_true", help="run the REST examples, and fail on an outdated reference instead of updating it"
+    )
     options = parser.parse_args()
     program = options.program.resolve()
     if not program.is_file():
@@ -88,6 +91,8 @@ def main() -> None:
             (ROOT / source).write_text(text)
         elif (ROOT / source).read_text() != text:
             problems.append(f"{source} does not match the program: run `make docs` and commit the result")
+    if options.check:
+        problems += rest_examples.problems(program, api)
 
     manual = Manual(ROOT, sources(), api.pages())
     with tempfile.TemporaryDirectory() as folder:

@@ -7,16 +7,15 @@ from typing import Any
 from urllib.parse import urlencode
 
 from references import NOTICE, page, prose, table
-from samples import Json, Samples, alternatives, referenced
+from samples import UNQUOTED, Json, Samples, alternatives, path_value, referenced
 
 OVERVIEW = "docs/reference/rest.md"
 FOLDER = OVERVIEW.removesuffix(".md")
-SERVER = "http://127.0.0.1:8080"
 # For each security scheme: what a request needs, and the option with which curl sends that.
 CREDENTIALS = {
     "access_token": ("access token", '-H "Authorization: Bearer $TOKEN"'),
     "api_key": ("API key of a backend", '-H "Authorization: Bearer $API_KEY"'),
-    "refresh_cookie": ("refresh cookie", "--cookie cookies.txt"),
+    "refresh_cookie": ("refresh cookie", ""),  # Only browsers have it. The examples send the token in the body.
     "": ("none", ""),
 }
 CONSTRAINTS = {
@@ -33,6 +32,20 @@ Most requests need the header `Authorization: Bearer TOKEN`, with a user's [acce
 a [bot's token](../build/integrations.md#bots) or a [backend's API key](../build/embedding.md#keys-and-scopes). An error has the media type
 `application/problem+json` and one of the [error codes](protocol.md#error-codes). Every server publishes its OpenAPI document at
 `/v1/openapi.json`."""
+EXAMPLES = """\
+The example requests are shell commands, which leave out most optional fields. Set their variables before you run them. Names such as `ada`,
+`shop` and `order-1042` are samples, and so are the values in the example responses.
+
+| variable | value |
+| --- | --- |
+| `$SERVER` | The server's URL, such as `http://127.0.0.1:8080`. |
+| `$TOKEN`, `$API_KEY` | Your access token, or your backend's API key. |
+| `$PASSWORD` | Your own password. |
+| `$ROOM`, `$USER_ID`, `$SEQ` | The ids of a room and of another user, and the sequence number of a message in that room. |
+| `$FILE` | The path of a file to upload. |
+| `$LINK_TOKEN` | The last part of the link that the operation is about. |
+| `$RECEIVER_URL` | The URL of your program that receives a webhook or command. |
+| others | The value that the table of parameters or fields describes, usually from an earlier response. |"""
 
 
 def type_name(schema: Json) -> str:
@@ -71,11 +84,28 @@ def indented(value: Any) -> str:
     return json.dumps(value, indent=2, ensure_ascii=False)
 
 
+def credentials(operation: Json) -> list[tuple[str, str]]:
+    return [CREDENTIALS[next(iter(option), "")] for option in operation["security"] or [{}]]
+
+
+def quoted(text: str) -> str:
+    return f'"{text}"' if "$" in text else f"'{text}'"
+
+
+def json_option(value: Any) -> str:
+    """A body with variables is a here-document, which needs no escapes."""
+    text = json.dumps(value, ensure_ascii=False)
+    for variable in UNQUOTED:
+        text = text.replace(f'"{variable}"', variable)
+    return f"-d @- <<EOF\n{text}\nEOF" if "$" in text else f"-d '{text}'"
+
+
 class Api:
     def __init__(self, document: Json) -> None:
         self.document = document
         self.schemas: Json = document["components"]["schemas"]
         self.samples = Samples(self.schemas)
+        self.request_samples = Samples(self.schemas, for_requests=True)
         self.tags = {tag["name"]: f"{tag['description']}." for tag in document["tags"]}
         self.operations: dict[str, list[Json]] = {tag: [] for tag in self.tags}
         for path, methods in document["paths"].items():
@@ -100,45 +130,47 @@ class Api:
                 yield f"Variant {number}: {type_name(option)}. {described(option)}"
                 yield from self.fields(option)
 
-    def curl(self, operation: Json, credentials: str) -> str:
-        path, query, options = operation["path"], {}, [credentials]
+    def curl(self, operation: Json) -> str:
+        """The example request, as a shell command. `rest_examples.py` runs it."""
+        path, query, options = operation["path"], {}, [credentials(operation)[0][1]]
         for parameter in operation["parameters"]:
             name = parameter["name"]
-            value = self.samples.of(parameter["schema"], name)
+            value = self.request_samples.of(parameter["schema"], name)
             if parameter["in"] == "path":
-                path = path.replace(f"{{{name}}}", f"${name.upper()}_ID" if name == "user" else f"${name.upper()}")
+                path = path.replace(f"{{{name}}}", path_value(operation["path"], name))
             elif parameter.get("required") and parameter["in"] == "query":
                 query[name] = value
             elif parameter.get("required"):
-                options.append(f"-H '{name}: {value}'")
+                options.append(f"-H {quoted(f'{name}: {value}')}")
         if content := operation.get("requestBody", {}).get("content"):
             media_type, body = next(iter(content.items()))
-            value = self.samples.request(operation["operationId"], body.get("schema", {}))
+            value = self.request_samples.request(operation["operationId"], body.get("schema", {}))
             options.append(f"-H 'Content-Type: {media_type}'")
             if media_type.endswith("json"):
-                options.append(f"-d '{json.dumps(value, ensure_ascii=False)}'")
+                options.append(json_option(value))
+            elif media_type.endswith("urlencoded"):
+                options.append(f"-d {quoted(urlencode(value, safe='$'))}")
             else:
-                options.append(f"-d '{urlencode(value)}'" if media_type.endswith("urlencoded") else "--data-binary @FILE")
+                options.append('--data-binary "@$FILE"')
         method = {"GET": "", "HEAD": "--head "}.get(operation["method"], f"-X {operation['method']} ")
-        url = f"{SERVER}{path}?{urlencode(query)}".removesuffix("?")
+        url = f"$SERVER{path}?{urlencode(query, safe='$')}".removesuffix("?")
         return " \\\n  ".join([f'curl {method}"{url}"', *filter(None, options)])
 
     def operation(self, operation: Json) -> Iterator[str]:
         anchor = operation["operationId"]
         title = re.sub(r"\b(api|totp|sso)\b", lambda word: word[0].upper(), anchor.replace("_", " ").capitalize())
-        credentials = [CREDENTIALS[next(iter(option), "")] for option in operation["security"] or [{}]]
         # With the route in the heading, a search for the route finds it.
         yield f"## {title} `{operation['method']} {operation['path']}` {{#{anchor} .operation data-toc-label='{title}'}}"
         yield prose(operation["summary"])
         yield operation.get("description", "")
-        yield f"Authentication: {' or '.join(name for name, _ in credentials)}. Operation id: `{anchor}`."
+        yield f"Authentication: {' or '.join(name for name, _ in credentials(operation))}. Operation id: `{anchor}`."
         parameters = [[*row(one["name"], one.get("required", False), one["schema"] | one), one["in"]] for one in operation["parameters"]]
         yield table(["parameter", "type", "description", "in"], parameters)
         request = operation.get("requestBody", {})
         for media_type, body in request.get("content", {}).items():
             yield f"The {'' if request.get('required') else 'optional '}request body is `{media_type}`. {described(request)}"
             yield from self.fields(self.samples.resolved(body.get("schema", {})))
-        yield f'```sh title="Example request"\n{self.curl(operation, credentials[0][1])}\n```'
+        yield f'```sh title="Example request"\n{self.curl(operation)}\n```'
         yield from self.responses(operation["responses"])
 
     def responses(self, responses: Json) -> Iterator[str]:
@@ -168,8 +200,7 @@ class Api:
         overview = page(
             "# REST API",
             f'{INTRODUCTION} You can also <a href="openapi.json">download it here</a>.',
-            "The examples are derived from the schemas. They have sample values, and leave out most optional fields. Before you run one,\n"
-            "set its shell variables, such as `$TOKEN` and `$ROOM`, and replace its ids and its placeholders in capital letters.",
+            EXAMPLES,
             table(["page", "contents"], [*groups, ["[Schemas](rest/schemas.md)", "The fields of all objects."]]),
         )
         schemas = []

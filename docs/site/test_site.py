@@ -6,9 +6,11 @@ from pathlib import Path
 
 import check
 import references
+import rest_examples
 from build import POLICY, write
 from markdown import markdown
 from pages import Manual
+from rest import Api
 
 
 class SiteTest(unittest.TestCase):
@@ -55,3 +57,14 @@ class SiteTest(unittest.TestCase):
     def test_no_configuration_key_is_left_out(self) -> None:
         self.assertIn("### a.b, a.c\n\nNeeds `a.d_s`.", references.configuration("[a]\n# Needs a.d_s.\nb = 1\nc = 2\n"))
         self.assertRaises(ValueError, references.configuration, "[a]\nb=1\n")
+
+    def test_an_example_needs_its_variables_and_its_documented_status(self) -> None:
+        statuses = {"/works": "200", "/other-status": "201", "/{unset}": "200"}
+        paths = {path: {"post": {"operationId": path, "tags": ["a"], "responses": {status: {}}}} for path, status in statuses.items()}
+        paths["/{unset}"]["post"]["parameters"] = [{"name": "unset", "in": "path", "schema": {}}]
+        api = Api({"components": {"schemas": {}}, "tags": [{"name": "a", "description": ""}], "security": [], "paths": paths})
+        shell = rest_examples.Shell(Path(), api, self.folder({}))
+        shell.set(SERVER=f"http://127.0.0.1:{self.enterContext(rest_examples.receiver())}")
+        shell.run("/works")
+        self.assertRaisesRegex(rest_examples.ExampleError, "got 200", shell.run, "/other-status")
+        self.assertRaisesRegex(rest_examples.ExampleError, "got .*UNSET", shell.run, "/{unset}")
