@@ -9,7 +9,7 @@
 //!
 //! Writes of sign-ins, tickets and signing keys are conditional, so that each token and ticket is used only once.
 
-use std::{collections::HashMap, sync::atomic::Ordering::Relaxed};
+use std::collections::HashMap;
 
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, UserId};
@@ -38,7 +38,7 @@ const ABANDONED: Millis = 10 * 60 * 1000;
 pub(super) const TRIES: usize = 8;
 
 #[derive(DeserializeRow)]
-struct AccountRow {
+pub(super) struct AccountRow {
     user: Vec<u8>,
     name: String,
     display_name: String,
@@ -56,8 +56,8 @@ struct AccountRow {
 }
 
 /// An account, which counts only when it is ready.
-struct Account {
-    record: UserRecord,
+pub(super) struct Account {
+    pub(super) record: UserRecord,
     access: AccessColumns,
     is_ready: bool,
 }
@@ -103,35 +103,6 @@ fn token(previous: Option<[u8; 32]>) -> Vec<u8> {
 }
 
 impl Core {
-    /// A page of the table of accounts. Clients get its cursor, so that is the last user id. Servers of 0.3.0 understand only the
-    /// database's paging state, which is the cursor until the update is finalised.
-    async fn account_page(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<Account>, StoreError> {
-        let after = cursor.and_then(|text| text.parse::<UserId>().ok());
-        let mut state = cursor.filter(|_| after.is_none()).map(str::to_owned);
-        // A paging state contains a user id. The database may misread a shorter text instead of refusing it.
-        if state.as_ref().is_some_and(|text| text.len() <= size_of::<UserId>()) {
-            return Err(listing::invalid_cursor());
-        }
-        // ScyllaDB returns empty pages while it skips tombstones.
-        loop {
-            let mut page: Listing<Account> = match after {
-                Some(user) => {
-                    self.scan(&self.statements.accounts_after, (user.to_bytes(),), state.as_deref(), limit)
-                        .await?
-                }
-                None => self.scan(&self.statements.all_accounts, (), state.as_deref(), limit).await?,
-            };
-            if page.next.is_none() || (after.is_none() && !self.is_finalised.load(Relaxed)) {
-                return Ok(page);
-            }
-            if let Some(last) = page.items.last() {
-                page.next = Some(last.record.user.to_string());
-                return Ok(page);
-            }
-            state = page.next;
-        }
-    }
-
     async fn devices(&self, user: UserId) -> Result<Vec<DeviceId>, StoreError> {
         let found = self.rows(&self.statements.sign_ins_of, (user.to_bytes(),)).await?;
         Ok(found.into_iter().map(|(device,)| device).collect())
@@ -336,7 +307,7 @@ impl Accounts for ScyllaStore {
         // From the table itself: the list of names lacks the users of backends.
         let mut cursor = cursor.map(str::to_owned);
         loop {
-            let Listing { items, next } = self.core.account_page(cursor.as_deref(), limit).await?;
+            let Listing { items, next } = self.account_page(cursor.as_deref(), limit).await?;
             let items: Vec<_> =
                 items.into_iter().filter(|account| account.is_ready).map(|account| account.record).collect();
             if !items.is_empty() || next.is_none() {

@@ -13,13 +13,14 @@ use scylla::{
     statement::prepared::PreparedStatement,
 };
 
-use super::{Core, ScyllaStore, codec::limit, decode::Decode};
+use super::{Core, ScyllaStore, accounts::Account, codec::limit, decode::Decode};
 use crate::{
-    Inventory, Listing, StoreError,
+    Inventory, Listing, StoreError, Updates,
     traits::{
         inventory::{PAGE, RowCounts, StoredDocument, document_key},
         listing,
         paging::Pager,
+        updates::Release,
     },
 };
 
@@ -73,6 +74,42 @@ impl Core {
                 .count() as u64;
         }
         Ok(count)
+    }
+}
+
+impl ScyllaStore {
+    /// A page of the table of accounts. Clients get its cursor, so that is the last user id. Servers of 0.3.0 understand only the
+    /// database's paging state, which is the cursor until the update is finalised.
+    pub(super) async fn account_page(
+        &self,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<Account>, StoreError> {
+        let core = &self.core;
+        let after = cursor.and_then(|text| text.parse::<UserId>().ok());
+        let mut state = cursor.filter(|_| after.is_none()).map(str::to_owned);
+        // A paging state contains a user id. The database may misread a shorter text instead of refusing it.
+        if state.as_ref().is_some_and(|text| text.len() <= size_of::<UserId>()) {
+            return Err(listing::invalid_cursor());
+        }
+        // ScyllaDB returns empty pages while it skips tombstones.
+        loop {
+            let mut page: Listing<Account> = match after {
+                Some(user) => {
+                    core.scan(&core.statements.accounts_after, (user.to_bytes(),), state.as_deref(), limit)
+                        .await?
+                }
+                None => core.scan(&core.statements.all_accounts, (), state.as_deref(), limit).await?,
+            };
+            if page.next.is_none() || (after.is_none() && !self.is_finalised(Release::V0_4).await?) {
+                return Ok(page);
+            }
+            if let Some(last) = page.items.last() {
+                page.next = Some(last.record.user.to_string());
+                return Ok(page);
+            }
+            state = page.next;
+        }
     }
 }
 
