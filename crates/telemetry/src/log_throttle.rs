@@ -99,9 +99,9 @@ impl LogThrottle {
         let suppressed = self.lock().values_mut().filter_map(CallSite::take_suppressed).collect::<Vec<_>>();
         for LoggedProblem { is_error, times, at, message, .. } in suppressed {
             if is_error {
-                tracing::error!(times, at, message, "more of the same");
+                tracing::error!(times, at, suppressed = message, "more of the same");
             } else {
-                tracing::warn!(times, at, message, "more of the same");
+                tracing::warn!(times, at, suppressed = message, "more of the same");
             }
         }
     }
@@ -242,7 +242,8 @@ mod tests {
         });
         assert_eq!(lines.len(), 2, "{lines:?}");
         assert!(lines[0].contains("the disk is gone") && lines[0].contains("code=5"));
-        assert!(lines[1].contains("times=999") && lines[1].contains("the disk is gone"), "{lines:?}");
+        assert!(lines[1].contains("times=999"), "{lines:?}");
+        assert!(lines[1].contains(r#"suppressed="the disk is gone""#), "{lines:?}");
         assert!(lines[1].contains("log_throttle.rs:"), "{lines:?}");
     }
 
