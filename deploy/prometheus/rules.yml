@@ -247,7 +247,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
-          action: "Check the network, the link port and the certificates. docs/operate/cluster.md describes what clients notice."
+          action: "Check the network, the link port and the certificates. docs/reference/cluster-failures.md describes what clients notice."
       - alert: RookeryCertificateExpires
         expr: instance:rookery_certificate_left:seconds < 14 * 86400
         for: 5m

@@ -58,7 +58,7 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
-    /// Unlink an account from its identity providers. Its sessions expire, and its password works again if it has one.
+    /// Unlink an account from its identity providers. Its login sessions expire, and its password works again if it has one.
     Unlink {
         /// Name or id of the user.
         user: String,
@@ -333,7 +333,7 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
-    /// List the nodes of the cluster as this server sees them, with its links to them and the state of the update.
+    /// List the nodes of the cluster as this server sees them, with its cluster links to them and the state of the update.
     Nodes,
     /// Finalise the update now, even if it is held. Afterwards, the previous release can't start. Can't be undone.
     #[command(alias = "finalize-update")]

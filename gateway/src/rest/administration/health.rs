@@ -38,7 +38,7 @@ struct ClusterHealth {
     job_backlog: u64,
     /// The outgoing webhooks whose last attempt has failed.
     failing_webhooks: Vec<IntegrationView>,
-    /// The labels of the identity providers that are down. Absent on servers of version 0.2.0.
+    /// The labels of the identity providers that are down. Older servers leave it out.
     #[schema(required = false)]
     providers_down: Vec<String>,
     /// Whether a mail server is configured.
@@ -47,7 +47,7 @@ struct ClusterHealth {
     servers: Vec<ServerState>,
     /// What needs attention.
     problems: Vec<HealthProblem>,
-    /// The update from the previous release. Absent on servers of version 0.2.0.
+    /// The update from the previous release. Older servers leave it out.
     #[schema(required = false)]
     update: ClusterUpdate,
 }

@@ -49,7 +49,7 @@ struct ServerSettings {
     /// Who needs a second factor besides their password.
     #[schema(value_type = schema::SecondFactorRule)]
     second_factor: SecondFactorRule,
-    /// Whether everybody but guests has to sign in through an identity provider. Absent on servers of version 0.2.0.
+    /// Whether everybody but guests has to sign in through an identity provider. Older servers leave it out.
     #[schema(required = false)]
     require_sso: bool,
     /// The settings that the configuration sets, and that can't be changed here: `registration` and `bot_creators`.

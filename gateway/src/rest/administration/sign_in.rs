@@ -89,7 +89,7 @@ async fn reset_second_factor(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Unlink an account from all providers. Its sessions expire, and its password works again if it has one.
+/// Unlink an account from all providers. Its login sessions expire, and its password works again if it has one.
 #[utoipa::path(post, path = "/v1/admin/users/{user}/unlink", tag = "administration", operation_id = "unlink_account",
     params(("user" = String, Path)), request_body = Confirmation, responses((status = 204)))]
 async fn unlink(

@@ -52,10 +52,10 @@ struct AdminAccount {
     online: bool,
     /// Whether the account is erased.
     erased: bool,
-    /// Its kind. Absent on servers of version 0.2.0.
+    /// Its kind. Older servers leave it out.
     #[schema(value_type = schema::AccountKind, required = false)]
     kind: AccountKind,
-    /// Its state. Absent on servers of version 0.2.0.
+    /// Its state. Older servers leave it out.
     #[schema(value_type = schema::AccountState, required = false)]
     state: AccountState,
     /// The user's role on the server, if they have one.

@@ -44,7 +44,7 @@ struct InboxItemView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::Entry>, nullable = false)]
     target: Option<CurrentMessage>,
-    /// Whether the entry is after your read mark in its room or thread. Version 0.2.0 leaves it out.
+    /// Whether the entry is after your read mark in its room or thread. Older servers leave it out.
     #[schema(required = false)]
     unread: bool,
 }
