@@ -1,7 +1,7 @@
 //! A keyspace on the shared database node. A snapshot is a copy of its cells with their timestamps and times to live.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
     sync::{
         atomic::{AtomicUsize, Ordering},
@@ -145,15 +145,31 @@ impl Keyspace {
         catalogue.retain(|table, _| !table.ends_with("$paxos"));
         let mut tables = BTreeMap::new();
         for (table, columns) in catalogue {
-            let rows = self.rows(&table, &columns).await;
+            let mut rows = self.rows(&table, &columns).await;
+            if columns.iter().any(|(_, kind)| kind == "static") {
+                self.remove_stale_keys(&table, &columns, &mut rows).await;
+            }
             tables.insert(table, rows);
         }
         tables
     }
 
+    /// In a scan with `WRITETIME` or `TTL`, ScyllaDB gives a partition without rows the clustering key of the row before it.
+    async fn remove_stale_keys(&self, table: &str, columns: &[(String, String)], rows: &mut [Vec<Cell>]) {
+        let key = |row: &[Cell]| -> Vec<String> {
+            row.iter().filter(|cell| is_key(&cell.kind)).map(|cell| literal(&cell.value)).collect()
+        };
+        let key_columns = Vec::from_iter(columns.iter().filter(|(_, kind)| is_key(kind)).cloned());
+        let keys: BTreeSet<_> = self.rows(table, &key_columns).await.iter().map(|row| key(row)).collect();
+        for row in rows.iter_mut().filter(|row| row.iter().all(|cell| cell.kind != "regular")) {
+            if !keys.contains(&key(row)) {
+                row.retain(|cell| cell.kind != "clustering");
+            }
+        }
+    }
+
     /// The cells that are not null. `columns` are names and kinds.
     async fn rows(&self, table: &str, columns: &[(String, String)]) -> Vec<Vec<Cell>> {
-        let is_key = |kind: &str| matches!(kind, "partition_key" | "clustering");
         let selector = |(name, kind): &(String, String)| {
             if is_key(kind) { name.clone() } else { format!("{name}, WRITETIME({name}), TTL({name})") }
         };
@@ -194,6 +210,10 @@ impl Keyspace {
     }
 }
 
+fn is_key(kind: &str) -> bool {
+    matches!(kind, "partition_key" | "clustering")
+}
+
 /// One statement for all cells of a row that were written together.
 fn inserts(table: &str, row: &[Cell]) -> Vec<String> {
     let mut writes = BTreeMap::<_, Vec<&Cell>>::new();
@@ -224,7 +244,8 @@ fn inserts(table: &str, row: &[Cell]) -> Vec<String> {
 
 fn literal(value: &CqlValue) -> String {
     match value {
-        CqlValue::Blob(bytes) => format!("0x{}", HEXLOWER.encode(bytes)),
+        // ScyllaDB needs the type for a clustering column in descending order.
+        CqlValue::Blob(bytes) => format!("(blob)0x{}", HEXLOWER.encode(bytes)),
         CqlValue::Text(text) => format!("'{}'", text.replace('\'', "''")),
         other => other.to_string(),
     }

@@ -75,6 +75,8 @@ async fn load(release: Release, session: &Session, keyspace: &str) {
         run(session, &statement.replacen(" TABLE ", &format!(" TABLE {keyspace}."), 1)).await;
     }
     for row in statements(release, "rows.cql") {
+        // ScyllaDB needs the type for a clustering column in descending order.
+        let row = row.replace(", 0x", ", (blob)0x");
         run(session, &row.replacen("INSERT INTO ", &format!("INSERT INTO {keyspace}."), 1)).await;
     }
 }
@@ -88,6 +90,8 @@ async fn columns(session: &Session, keyspace: &str) -> Columns {
         let (table, column, of_type, kind) = row.unwrap();
         columns.entry(table).or_default().insert(column, (of_type, kind));
     }
+    // ScyllaDB's own tables for conditional writes.
+    columns.retain(|table, _| !table.ends_with("$paxos"));
     columns
 }
 

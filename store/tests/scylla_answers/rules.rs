@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use rookery_test_cassandra::Scylla;
+use rookery_test_cassandra::{Scylla, is_scylla};
 use scylla::value::Row;
 
 use crate::support::keyspaces::{options_for, session};
@@ -32,6 +32,16 @@ async fn statements_are_refused_at_the_limits_of_scylladb() {
     ] {
         assert!(!passes(statement).await, "{statement}");
     }
+
+    let descending = "(k int, c blob, PRIMARY KEY (k, c)) WITH CLUSTERING ORDER BY (c DESC)";
+    assert!(passes(&format!("CREATE TABLE limits.audit {descending}")).await);
+    assert!(!passes("INSERT INTO limits.audit (k, c) VALUES (1, 0x01)").await);
+    assert!(passes("INSERT INTO limits.audit (k, c) VALUES (1, (blob)0x01)").await);
+
+    // ScyllaDB itself accepts the scan with a function, and returns a wrong clustering key.
+    assert!(passes("CREATE TABLE limits.content (k int, c int, s int static, PRIMARY KEY (k, c))").await);
+    assert!(passes("SELECT k, c, s FROM limits.content").await);
+    assert_eq!(passes("SELECT k, c, ttl(s) FROM limits.content").await, is_scylla());
 
     let write = "UPDATE limits.t USING TIMESTAMP ? SET v = 1 WHERE k = ? AND c = 1";
     for (days, key_bytes, is_accepted) in [(2, 65_533, true), (4, 1, false), (2, 65_534, false)] {

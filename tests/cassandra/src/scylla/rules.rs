@@ -40,6 +40,8 @@ pub(super) fn check(
     grants.map_or(Ok(()), |grants| permissions(statement, grants))?;
     timestamps(statement, values, now)?;
     lists(statement, values)?;
+    blob_literals(statement)?;
+    scans_with_functions(statement)?;
     partition_keys(statement, values)
 }
 
@@ -72,6 +74,27 @@ fn lists(statement: &Statement, values: &[Value<'_>]) -> Outcome {
     let bound = bound.filter_map(|list| usize::try_from(Reader::new(list).int()?).ok());
     let count: usize = literal.chain(bound).product();
     refuse_if(count > 100, SERVER_ERROR, || format!("size of IN list {count} is greater than maximum 100"))
+}
+
+/// `cql3/expr/prepare_expr.cc`: `untyped_constant_parsed_value`. A clustering column in descending order accepts `(blob)0x01`, but not
+/// `0x01`. Only the table `audit` has such a column.
+fn blob_literals(statement: &Statement) -> Outcome {
+    let mut outside_texts = statement.text.split('\'').step_by(2);
+    let lacks_type = outside_texts.any(|part| part.contains(" 0x") || part.contains("(0x"));
+    refuse_if(lacks_type && statement.text.contains(".audit "), SERVER_ERROR, || {
+        "Non-hex characters in a blob literal without (blob)".to_owned()
+    })
+}
+
+/// In a scan with `WRITETIME` or `TTL`, ScyllaDB 2026.1.11 gives a partition that has only static cells the clustering key of the row
+/// before it. The proxy refuses such a scan of the tables with static columns, instead of returning wrong keys.
+fn scans_with_functions(statement: &Statement) -> Outcome {
+    let text = statement.text.to_lowercase();
+    let has_function = text.contains("writetime(") || text.contains("ttl(");
+    let scans_statics = [".room_log", ".content", ".preference"].iter().any(|table| text.ends_with(table));
+    refuse_if(has_function && scans_statics, INVALID, || {
+        "this scan can return wrong clustering keys".to_owned()
+    })
 }
 
 /// `validation.cc`: `max_key_size`, which includes two bytes for the length of each part.
