@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::{Clock, SecureRandom};
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use store::{
     StoreError,
@@ -31,6 +31,9 @@ pub(crate) struct MigrationChoices {
     /// Create the keyspace although the database can lose acknowledged messages.
     #[arg(long)]
     pub(crate) accept_risks: bool,
+    /// Confirm that the server of an old keyspace has stopped, if it ran without a cluster and with another data folder.
+    #[arg(long)]
+    pub(crate) server_stopped: bool,
 }
 
 pub(crate) async fn migrate(config: &Config, choices: MigrationChoices) -> Result<()> {
@@ -44,7 +47,7 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices) -> Resul
 }
 
 async fn migrate_keyspace(config: &Config, choices: MigrationChoices) -> Result<()> {
-    let MigrationChoices { home_data_centre, while_running, accept_risks } = choices;
+    let MigrationChoices { home_data_centre, while_running, accept_risks, server_stopped } = choices;
     let chooses_home = home_data_centre.is_some() && !while_running;
     let mut options = settings::scylla(&config.scylla)?;
     options.migration =
@@ -54,6 +57,12 @@ async fn migrate_keyspace(config: &Config, choices: MigrationChoices) -> Result<
             if has_server_without_lease(config).await {
                 bail!("servers use {}, and {error}", stores::describe(config));
             }
+            ensure!(
+                config.cluster.enabled || server_stopped || has_served_here(config),
+                "{error}. Nothing was changed: a server without a cluster can be found only through its data folder, and none has \
+                 used {}. Run this command with that server's folder, or make sure that it has stopped and add --server-stopped",
+                config.store.folder.display()
+            );
             options.migration.lock_out_old_releases = true;
             run(&options).await?
         }
@@ -64,7 +73,7 @@ async fn migrate_keyspace(config: &Config, choices: MigrationChoices) -> Result<
     }
     if done.to < scylla::SCHEMA_VERSION {
         return say(
-            "the tables are ready for this version, and the previous release can use them until the update is finalised",
+            "the tables are ready for this version, and 0.3.0 can use them until the update is finalised",
         );
     }
     if done.from == done.to {
@@ -95,6 +104,11 @@ async fn has_server_without_lease(config: &Config) -> bool {
         warn(&format!("can't ask cluster.seeds whether servers run, so only their lease counts: {error:#}"));
         false
     })
+}
+
+/// Whether a server has ever locked the data folder.
+fn has_served_here(config: &Config) -> bool {
+    config.store.folder.join("rookery.lock").exists()
 }
 
 /// A new home data centre may lack the last messages. This also runs when the command is repeated, which may follow an interruption.

@@ -132,11 +132,25 @@ async fn old_releases_are_locked_out_only_when_none_of_their_servers_gossips() {
     let session =
         SessionBuilder::new().known_node_addr(shared().unwrap().contact_points()[0]).build().await.unwrap();
     let age = format!("UPDATE {}.schema_version SET version = 1 WHERE slot = 0 IF EXISTS", nodes.keyspace);
-    session.query_unpaged(age, ()).await.unwrap();
+    session.query_unpaged(&*age, ()).await.unwrap();
     for command in ["migrate", "serve"] {
         let refusal = tokio::task::block_in_place(|| server.error(&[command], ""));
         assert!(refusal.contains("Stop all its servers and run `rookery migrate`"), "{refusal}");
     }
     within("the end of its gossip", old.stop()).await;
+
+    // Without a cluster, only the data folder shows a server.
+    let mut single = nodes.another("single", &[("CLUSTER__ENABLED", "false"), NO_STOP_DELAY]);
+    let refusal = tokio::task::block_in_place(|| single.error(&["migrate"], ""));
+    assert!(refusal.contains("add --server-stopped"), "{refusal}");
+    tokio::task::block_in_place(|| {
+        assert!(single.output(&["migrate", "--server-stopped"], "").status.success());
+        single.run();
+    });
+    stop(&mut single).await;
+    session.query_unpaged(&*age, ()).await.unwrap();
+    assert!(tokio::task::block_in_place(|| single.output(&["migrate"], "")).status.success());
+
+    session.query_unpaged(age, ()).await.unwrap();
     start(&mut server, present());
 }
