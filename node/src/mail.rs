@@ -1,13 +1,13 @@
 //! Sends mails to users through the configured mail server, one after the other.
 //!
 //! A mail that the mail server can't take now is tried again later; others pass it meanwhile. What waits is only in memory:
-//! after a crash, people ask for another mail.
+//! after a crash, people ask for another mail. Digests use a connection of their own, so they delay no other mail.
 
+mod backlog;
 mod message;
 mod smtp;
 
 use std::{
-    collections::BTreeMap,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -18,23 +18,26 @@ use std::{
 use actors::{Clock, SecureRandom};
 use anyhow::{Context, Result};
 use lettre::{Address, address::Envelope};
-use operations::mail::{Mail, MailAddress, MailCounters, Mailer};
+use operations::{
+    digest::Digests,
+    mail::{Mail, MailAddress, MailCounters, MailFailure, Mailer},
+};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep, sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
-use self::smtp::{MailServer, SmtpError};
+use self::{
+    backlog::Backlog,
+    smtp::{MailServer, SmtpError},
+};
 use crate::{
     config::{Config, Sender},
     context::NodeContext,
     settings,
 };
 
-/// Pauses before further tries. Together they are shorter than the shortest time for which a link in a mail is valid.
-const PAUSES: [Duration; 4] =
-    [Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(120), Duration::from_secs(600)];
 /// When the server stops, the mails that wait are sent within this time.
 const LAST_SENDS: Duration = Duration::from_secs(3);
 
@@ -55,6 +58,20 @@ pub(crate) fn start(node: &NodeContext) -> Result<Option<Mailer>> {
     Ok(Some(mailer))
 }
 
+/// Starts the task that sends digests.
+///
+/// # Errors
+/// As [`start`].
+pub(crate) fn start_digests(node: &NodeContext, mailer: &Mailer, digests: Digests) -> Result<()> {
+    let client = MailClient::new(node, mailer.counters().clone(), mailer.takes_utf8().clone())?;
+    let stop = node.stop.clone();
+    node.tasks.spawn(async move {
+        let client = &client;
+        digests.run(|mail| async move { Box::pin(client.send(&mail)).await }, stop).await;
+    });
+    Ok(())
+}
+
 /// Makes one attempt to send a mail, past the queue.
 ///
 /// # Errors
@@ -69,13 +86,6 @@ pub(crate) async fn send_now(node: &NodeContext, counters: Arc<MailCounters>, ma
 /// Fails if [`start`] would.
 pub(crate) fn check(config: &Config) -> Result<()> {
     MailServer::new(&config.mail, &settings::public_url(&config.listen), Arc::default()).map(drop)
-}
-
-/// A mail that is tried again later.
-struct Waiting {
-    mail: Mail,
-    /// How often it was tried.
-    tries: usize,
 }
 
 struct MailClient {
@@ -106,50 +116,51 @@ impl MailClient {
             Some(Err(error)) => tracing::warn!(%error, "the mail server does not accept connections"),
             None => {}
         }
-        let mut later: BTreeMap<Instant, Vec<Waiting>> = BTreeMap::new();
-        loop {
-            let due = later.first_key_value().map(|(at, _)| *at);
-            let next = tokio::select! {
-                biased;
-                () = stop.cancelled() => break,
-                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
-                    later.pop_first().map(|(_, waiting)| waiting).unwrap_or_default()
-                }
-                mail = mails.recv() => match mail {
-                    Some(mail) => vec![Waiting { mail, tries: 0 }],
-                    None => break,
-                },
-            };
-            for mut waiting in next {
-                let is_over = async {
-                    stop.cancelled().await;
-                    sleep(LAST_SENDS).await;
-                };
-                let pause = tokio::select! {
-                    sent = self.send(&waiting.mail) => match sent {
-                        Ok(()) => continue,
-                        Err(Failure::Final) => None,
-                        Err(Failure::Temporary) => PAUSES.get(waiting.tries).copied(),
-                    },
-                    () = is_over => None,
-                };
-                waiting.tries += 1;
-                match pause {
-                    Some(pause) => later.entry(Instant::now() + pause).or_default().push(waiting),
-                    None => self.give_up(&waiting.mail),
-                }
+        let mut backlog = Backlog::default();
+        let is_over = async {
+            stop.cancelled().await;
+            sleep(LAST_SENDS).await;
+        };
+        let send_all = async {
+            while !stop.is_cancelled() {
+                self.send_next(&mut backlog, &mut mails, &stop).await;
             }
-        }
-        let last = async {
-            let waiting = later.into_values().flatten().map(|waiting| waiting.mail);
-            for mail in waiting.chain(std::iter::from_fn(|| mails.try_recv().ok())) {
-                if self.send(&mail).await.is_err() {
-                    self.give_up(&mail);
+            receive(&mut backlog, &mut mails);
+            for mail in backlog.into_mails() {
+                if self.send(&mail).await != Err(MailFailure::Temporary) {
+                    self.counters.waiting.leave();
                 }
             }
         };
-        if timeout(LAST_SENDS, last).await.is_err() {
-            tracing::warn!("some mails were not sent before the server stopped");
+        tokio::select! {
+            () = Box::pin(send_all) => {}
+            () = is_over => {}
+        }
+        if let unsent @ 1.. = self.counters.waiting.get() {
+            self.counters.give_up(unsent, "the server stops");
+        }
+    }
+
+    /// Sends the most urgent mail, or waits until there may be one.
+    async fn send_next(
+        &self,
+        backlog: &mut Backlog,
+        mails: &mut mpsc::Receiver<Mail>,
+        stop: &CancellationToken,
+    ) {
+        receive(backlog, mails);
+        let Some(next) = backlog.take(Instant::now()) else {
+            let due = backlog.next_due();
+            return tokio::select! {
+                () = stop.cancelled() => {}
+                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
+                Some(mail) = mails.recv() => backlog.add(mail, Instant::now()),
+            };
+        };
+        if self.send(&next.mail).await != Err(MailFailure::Temporary) {
+            self.counters.waiting.leave();
+        } else if !backlog.retry(next, Instant::now()) {
+            self.counters.give_up(1, "the mail server is not available");
         }
     }
 
@@ -169,30 +180,33 @@ impl MailClient {
         sent
     }
 
-    async fn send(&self, mail: &Mail) -> Result<(), Failure> {
-        let (envelope, message) = self.compose(mail).ok_or(Failure::Final)?;
-        if let Err(error) = self.deliver(&envelope, &message).await {
-            tracing::warn!(%error, subject = mail.subject, "a mail could not be sent");
-            return Err(if error.is_final() { Failure::Final } else { Failure::Temporary });
+    /// Makes one attempt, and counts a final result.
+    async fn send(&self, mail: &Mail) -> Result<(), MailFailure> {
+        let sent = self.try_send(mail).await;
+        match sent {
+            Ok(()) => self.counters.sent.add(1),
+            Err(MailFailure::Final) => self.counters.failed.add(1),
+            Err(MailFailure::Temporary) => {}
         }
-        self.counters.sent.add(1);
-        self.counters.waiting.leave();
-        Ok(())
+        sent
     }
 
-    fn give_up(&self, mail: &Mail) {
-        tracing::warn!(subject = mail.subject, "a mail is given up");
-        self.counters.failed.add(1);
-        self.counters.waiting.leave();
+    async fn try_send(&self, mail: &Mail) -> Result<(), MailFailure> {
+        let Some((envelope, message)) = self.compose(mail) else {
+            tracing::warn!(subject = mail.subject, "a mail has an invalid recipient");
+            return Err(MailFailure::Final);
+        };
+        self.deliver(&envelope, &message).await.map_err(|error| {
+            tracing::warn!(%error, subject = mail.subject, "a mail could not be sent");
+            if error.is_final() { MailFailure::Final } else { MailFailure::Temporary }
+        })
     }
 }
 
-/// Why a mail was not sent.
-enum Failure {
-    /// The mail server may take it later.
-    Temporary,
-    /// It will never take it.
-    Final,
+fn receive(backlog: &mut Backlog, mails: &mut mpsc::Receiver<Mail>) {
+    while let Ok(mail) = mails.try_recv() {
+        backlog.add(mail, Instant::now());
+    }
 }
 
 /// The recipient's address. Earlier releases have stored some that can't get mail.

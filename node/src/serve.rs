@@ -82,7 +82,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let mut server = Server::start_services(node, join.as_ref().map(ClusterJoin::peers)).await?;
     let gateway = server.start_gateway().await?;
     server.join_cluster(join, &gateway, reload).await?;
-    server.start_digests();
+    server.start_digests()?;
     server.start_deliveries();
     let metrics = server.start_metrics(&gateway, repeats, clock_check)?;
     health::offer(&metrics);
@@ -230,12 +230,11 @@ impl Server {
     }
 
     /// Starts the mails about unread messages, if they are configured.
-    fn start_digests(&self) {
-        let NodeContext { config, store, clock, tasks, stop, .. } = self.node.clone();
+    fn start_digests(&self) -> Result<()> {
+        let NodeContext { config, store, clock, .. } = self.node.clone();
         let RestSettings { public_url, digest_interval: interval, .. } = settings::rest(&config);
-        if let Some(mailer) = self.operations.mailer.clone().filter(|_| interval > 0) {
-            tasks.spawn(Digests { store, clock, mailer, public_url, interval }.run(stop));
-        }
+        let Some(mailer) = self.operations.mailer.as_ref().filter(|_| interval > 0) else { return Ok(()) };
+        mail::start_digests(&self.node, mailer, Digests { store, clock, public_url, interval })
     }
 
     /// Starts the outgoing webhooks and the feeds. Before the cluster is joined, all rooms would count as those of this server.

@@ -1,7 +1,10 @@
 //! Mails about unread messages: at most one every so many hours for each user who has chosen them.
 //!
 //! Every server looks for users whose next mail is due. Before it reads their rooms it claims them in the store, so that only one
-//! server sends the mail. If that server crashes in between, the next mail has the same messages.
+//! server sends the mail. The mail counts as sent only when the mail server has accepted it; otherwise it is due again when the claim
+//! ends. A server writes one mail at a time, just before it sends it, so a slow mail server delays digests and loses none.
+
+mod unread;
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -11,10 +14,8 @@ use std::{
 
 use actors::{Clock, rooms::is_group};
 use protocol::{
-    Entry, Millis, RoomId, Seq, UserId,
+    Millis, RoomId, Seq, UserId,
     entry::{Durability, Visibility},
-    mentions::Mentions,
-    threads::ThreadReply,
 };
 use store::{
     Store, StoreError,
@@ -24,8 +25,6 @@ use store::{
             notify::NotificationRule,
         },
         people::strangers::{is_from_stranger, know_each_other},
-        read_marks::read_state::ReadState,
-        reading::{readable::Readable, reader::ReadAs},
     },
     traits::{
         documents::Records,
@@ -37,9 +36,10 @@ use store::{
 };
 use tokio_util::sync::CancellationToken;
 
+use self::unread::Unread;
 use crate::{
     auth::secret::EndSecret,
-    mail::{self, Mail, Mailer},
+    mail::{self, Mail, MailFailure},
     sign_in::sso::lacks_provider_session,
 };
 
@@ -47,15 +47,14 @@ use crate::{
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5 * 60);
 /// If there is nothing to send to a user, their rooms are read again after this time.
 const CHECK_INTERVAL: Millis = 60 * 60 * 1_000;
-/// Younger messages wait for the next mail: people may just be reading them.
-const MIN_AGE: Millis = 60 * 60 * 1_000;
 /// Users who are read from the store at once.
-const BATCH: usize = 100;
+const BATCH: usize = 1_000;
 /// Most rooms in a mail. The mail says if there are more.
 const MAX_LISTED: usize = 20;
 /// Most direct rooms from strangers among them. They come last.
 const MAX_FROM_STRANGERS: usize = 5;
-/// Most entries after a read mark that are read of a room, and most mentions besides. Beyond that, a mail says "at least".
+/// Entries of a room, or mentions, that are examined together. The first such part with unread messages is listed, and the mail says
+/// "at least".
 const MAX_ENTRIES: usize = 1_000;
 /// Most messages of a room whose text is in a mail.
 const MAX_TEXTS: usize = 5;
@@ -68,18 +67,10 @@ pub struct Digests {
     pub store: Arc<dyn Store>,
     /// The wall clock.
     pub clock: Arc<dyn Clock>,
-    /// Queues the mails.
-    pub mailer: Mailer,
     /// The public URL of this server, with which links begin.
     pub public_url: String,
     /// Time between two mails to one user.
     pub interval: Millis,
-}
-
-/// An unread message that is for the user.
-struct Unread {
-    from: UserId,
-    text: String,
 }
 
 /// A room with unread messages that may be for the user.
@@ -101,50 +92,56 @@ struct Candidate {
 }
 
 impl Digests {
-    /// Sends mails until `stop`.
-    pub async fn run(self, stop: CancellationToken) {
+    /// Sends mails with `send` until `stop`.
+    pub async fn run<F>(self, mut send: impl FnMut(Mail) -> F, stop: CancellationToken)
+    where
+        F: Future<Output = Result<(), MailFailure>>,
+    {
         while stop.run_until_cancelled(tokio::time::sleep(SEARCH_INTERVAL)).await.is_some() {
-            if let Some(Err(error)) = stop.run_until_cancelled(self.send_due()).await {
+            if let Some(Err(error)) = stop.run_until_cancelled(Box::pin(self.send_due(&mut send))).await {
                 tracing::warn!(%error, "can't look for unread messages to mail: trying again in 5 minutes");
             }
         }
     }
 
-    /// Sends the mails that are due.
+    /// Sends the mails that are due. `send` makes one attempt to hand a mail to the mail server.
     ///
     /// # Errors
     /// When the store can't say whose mails are due, or a claim fails.
-    pub async fn send_due(&self) -> Result<(), StoreError> {
+    pub async fn send_due<F>(&self, mut send: impl FnMut(Mail) -> F) -> Result<(), StoreError>
+    where
+        F: Future<Output = Result<(), MailFailure>>,
+    {
+        let mut after = None;
         loop {
             let now = self.clock.now();
             // Later times come from a clock that was ahead.
             let latest = now + self.interval + 2 * CHECK_INTERVAL;
-            let due = self.store.due_digests(now, latest, BATCH).await?;
+            let due = self.store.due_digests(now, latest, after, BATCH).await?;
             for digest in &due {
-                self.send(digest).await?;
+                let now = self.clock.now();
+                let claimed = Digest { next_at: now + CHECK_INTERVAL, ..digest.clone() };
+                if self.store.claim_digest(digest.user, digest.next_at, claimed.next_at).await?
+                    && let Some(mail) = self.current_mail(&claimed).await?
+                    && send(mail).await != Err(MailFailure::Temporary)
+                {
+                    self.store.claim_digest(digest.user, claimed.next_at, now + self.interval).await?;
+                }
             }
-            if due.len() < BATCH {
-                return Ok(());
-            }
+            let Some(last) = due.get(BATCH - 1) else { return Ok(()) };
+            after = Some(last.user);
         }
     }
 
-    async fn send(&self, digest: &Digest) -> Result<(), StoreError> {
-        let (user, now) = (digest.user, self.clock.now());
-        let check_again = now + CHECK_INTERVAL;
-        if !self.store.claim_digest(user, digest.next_at, check_again).await? {
-            return Ok(());
-        }
-        let mail = self.compose(digest).await.unwrap_or_else(|error| {
+    /// `None` also if the user has chosen something else meanwhile.
+    async fn current_mail(&self, claimed: &Digest) -> Result<Option<Mail>, StoreError> {
+        let user = claimed.user;
+        let mail = self.compose(claimed).await.unwrap_or_else(|error| {
             tracing::warn!(%user, %error, "can't read a user's unread messages: trying again in an hour");
             None
         });
-        let Some(mail) = mail else { return Ok(()) };
-        // Fails if the user has chosen something else meanwhile.
-        if self.store.claim_digest(user, check_again, now + self.interval).await? {
-            self.mailer.send(mail);
-        }
-        Ok(())
+        let Some(mail) = mail else { return Ok(None) };
+        Ok((self.store.digest(user).await?.as_ref() == Some(claimed)).then_some(mail))
     }
 
     /// The mail for a user; `None` without a confirmed address, without anything to say, or if their provider may have disabled them.
@@ -158,7 +155,7 @@ impl Digests {
         let rule = NotificationRule::load(&*self.store, user.user, self.clock.now()).await?;
         let (mut parts, mut from_strangers, mut found) = (Vec::new(), Vec::new(), 0);
         for candidate in self.candidates(user.user, &rule).await? {
-            let unread = self.unread(&candidate, &rule).await?;
+            let unread = unread::find(&*self.store, &candidate, &rule, self.clock.now()).await?;
             let Some(first) = unread.first() else { continue };
             found += 1;
             if !is_from_stranger(&*self.store, &candidate.room, &candidate.member, first.from).await? {
@@ -234,43 +231,6 @@ impl Digests {
         Ok(addressed)
     }
 
-    /// The messages that notify the user and are old enough, as they are after later edits and deletions.
-    async fn unread(
-        &self,
-        candidate: &Candidate,
-        rule: &NotificationRule,
-    ) -> Result<Vec<Unread>, StoreError> {
-        let (store, user, room) = (&*self.store, candidate.member.user, candidate.room.room);
-        let Some(log) = Readable::if_any(store, user, ReadAs::Member, room).await? else {
-            return Ok(Vec::new());
-        };
-        let addressed = Vec::from_iter(candidate.addressed.iter().rev().take(MAX_ENTRIES).copied());
-        let mut entries = log.entries(&addressed).await?;
-        if candidate.has_counted {
-            let mut counted = log.range(candidate.mark, log.head(), MAX_ENTRIES).await?;
-            counted
-                .retain(|entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()));
-            entries.extend(counted.into_iter().map(|entry| (entry.seq, entry)));
-        }
-        let mut read = ReadState::new(store, user, room, candidate.member.joined_seq, candidate.mark);
-        let (now, mut seqs) = (self.clock.now(), Vec::new());
-        for entry in entries.values() {
-            // The age of a message from the future is unknown.
-            let is_old = entry.at.abs_diff(now) >= MIN_AGE;
-            let is_listed = !candidate.only_mentions || mentions(entry, user);
-            if is_old && is_listed && rule.notifies(&mut read, candidate.is_conversation, entry).await? {
-                seqs.push(entry.seq);
-            }
-        }
-        let messages = log.messages(&seqs).await?.into_iter();
-        Ok(messages
-            .map(|message| Unread {
-                from: message.entry.from,
-                text: message.plain_text().unwrap_or_default(),
-            })
-            .collect())
-    }
-
     /// What a mail says about one room.
     async fn part(
         &self,
@@ -310,11 +270,6 @@ impl Digests {
 /// What ends a user's digests without signing in.
 pub(crate) fn end_token(digest: &Digest) -> String {
     format!("{}.{}", digest.user, EndSecret::from_bytes(digest.secret).text())
-}
-
-fn mentions(entry: &Entry, user: UserId) -> bool {
-    let mentions = entry.body.as_ref().and_then(|body| Mentions::of(&entry.kind, body));
-    mentions.is_some_and(|mentions| mentions.room || mentions.users.contains(&user))
 }
 
 fn counted(count: usize, what: &str) -> String {

@@ -12,18 +12,20 @@ use std::sync::{
 };
 
 use protocol::ErrorCode;
-use telemetry::metrics::{Counter, Gauge};
+use telemetry::metrics::{Counter, Gauge, LastEvent};
 use tokio::sync::mpsc;
 
 pub use self::address::{AddressError, MailAddress};
 use crate::error::Error;
 
 /// Mails that wait to be sent, with those that are tried again later. Further ones are dropped: without its mail server, the
-/// server must not fill its memory, and people ask for a mail again if none comes.
+/// server must not fill its memory. Digests don't use this queue.
 const QUEUE: usize = 1_000;
+/// Further places, only for [awaited](Mail::is_awaited) mails.
+const RESERVED: usize = 1_000;
 
 /// A mail in plain text.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Mail {
     /// The recipient's address.
     pub to: String,
@@ -33,6 +35,17 @@ pub struct Mail {
     pub text: String,
     /// A link that ends such mails when a program sends `POST` to it (RFC 8058).
     pub unsubscribe: Option<String>,
+    /// Whether its recipient has just asked for it, so that it goes before other mails.
+    pub is_awaited: bool,
+}
+
+/// Why a mail was not sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MailFailure {
+    /// The mail server may take it later.
+    Temporary,
+    /// It will never take it.
+    Final,
 }
 
 /// Without the text, which has a secret link.
@@ -49,12 +62,24 @@ pub struct MailCounters {
     pub waiting: Gauge,
     /// Mails that the mail server has accepted.
     pub sent: Counter,
-    /// Mails that it has refused, or that could not be sent in time.
+    /// Mails that it has refused.
     pub failed: Counter,
-    /// Mails dropped because too many were waiting.
+    /// Mails that were given up: too many were waiting, or the mail server was not available in time.
     pub dropped: Counter,
+    /// When one was last given up.
+    pub last_drop: LastEvent,
     /// Whether the last attempt has failed.
     pub is_failing: AtomicBool,
+}
+
+impl MailCounters {
+    /// Records that so many of the waiting mails will never be sent.
+    pub fn give_up(&self, count: u64, reason: &str) {
+        tracing::warn!(count, reason, "mails are given up");
+        (0..count).for_each(|_| self.waiting.leave());
+        self.dropped.add(count);
+        self.last_drop.note();
+    }
 }
 
 /// Queues mails. Cheap to clone.
@@ -68,18 +93,17 @@ pub struct Mailer {
 impl Mailer {
     /// A queue, and its other end for the task that sends the mails.
     pub fn new() -> (Self, mpsc::Receiver<Mail>) {
-        let (queue, mails) = mpsc::channel(QUEUE);
+        let (queue, mails) = mpsc::channel(QUEUE + RESERVED);
         (Self { queue, counters: Arc::default(), takes_utf8: Arc::default() }, mails)
     }
 
     /// Queues a mail, or drops it if too many are waiting.
     pub(crate) fn send(&self, mail: Mail) {
         self.counters.waiting.enter();
-        // The task that sends the mails takes those that it tries again later out of the queue.
-        if self.counters.waiting.get() > QUEUE as u64 || self.queue.try_send(mail).is_err() {
-            self.counters.waiting.leave();
-            self.counters.dropped.add(1);
-            tracing::warn!("a mail was dropped, because too many are waiting");
+        let places = if mail.is_awaited { QUEUE + RESERVED } else { QUEUE };
+        // The task that sends the mails takes them out of the channel while they still wait.
+        if self.counters.waiting.get() > places as u64 || self.queue.try_send(mail).is_err() {
+            self.counters.give_up(1, "too many mails are waiting");
         }
     }
 
@@ -122,7 +146,13 @@ pub(crate) fn confirm_email(to: &str, name: &str, server: &str, link: &str) -> M
          {link}\n\n\
          If not, ignore this mail: without the link, the address is not used.\n"
     );
-    Mail { to: to.to_owned(), subject: "Confirm your e-mail address".into(), text, unsubscribe: None }
+    Mail {
+        to: to.to_owned(),
+        subject: "Confirm your e-mail address".into(),
+        text,
+        is_awaited: true,
+        ..Mail::default()
+    }
 }
 
 /// Has the link to choose a new password.
@@ -135,7 +165,13 @@ pub(crate) fn reset_password(to: &str, name: &str, server: &str, link: &str) -> 
          It works once. Your new password signs out all your devices.\n\n\
          If it wasn't you, ignore this mail: your password stays as it is.\n"
     );
-    Mail { to: to.to_owned(), subject: "Choose a new password".into(), text, unsubscribe: None }
+    Mail {
+        to: to.to_owned(),
+        subject: "Choose a new password".into(),
+        text,
+        is_awaited: true,
+        ..Mail::default()
+    }
 }
 
 /// Tells the owner of an account that an administrator can take it over.
@@ -150,7 +186,7 @@ pub(crate) fn reset_link_created(to: &str, name: &str, server: &str) -> Mail {
         to: to.to_owned(),
         subject: "A link to reset your password was created".into(),
         text,
-        unsubscribe: None,
+        ..Mail::default()
     }
 }
 
@@ -175,7 +211,7 @@ pub(crate) fn invitation(
         to: to.to_owned(),
         subject: format!("{inviter} has invited you to {place}"),
         text,
-        unsubscribe: None,
+        ..Mail::default()
     }
 }
 
@@ -185,13 +221,13 @@ pub(crate) fn notice(to: &str, name: &str, server: &str, subject: &str, notice: 
         "This concerns your account {name}\nat {server}\n\n{}\n",
         notice.replace('`', "").replace(". ", ".\n")
     );
-    Mail { to: to.to_owned(), subject: subject.to_owned(), text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: subject.to_owned(), text, ..Mail::default() }
 }
 
 /// Shows an administrator that mail works.
 pub(crate) fn test(to: &str, server: &str) -> Mail {
     let text = format!("An administrator has sent this mail to test the settings of {server}\n");
-    Mail { to: to.to_owned(), subject: "Test mail".into(), text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Test mail".into(), text, ..Mail::default() }
 }
 
 /// The refusal of an administrator's request that needs mail.
@@ -207,7 +243,7 @@ pub(crate) fn email_changed(to: &str, name: &str, server: &str) -> Mail {
          If you have changed or removed it yourself, there is nothing to do.\n\n\
          If not, somebody else knows your password: change it now, and tell the people who run the server.\n"
     );
-    Mail { to: to.to_owned(), subject: "Your e-mail address was changed".into(), text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Your e-mail address was changed".into(), text, ..Mail::default() }
 }
 
 /// Lists rooms with unread messages. `end` is the secret part of the link that ends these mails.
@@ -220,7 +256,7 @@ pub(crate) fn digest(to: &str, server: &str, rooms: &[String], end: &str) -> Mai
          {server}/#/end-digest/{end}\n"
     );
     let unsubscribe = Some(format!("{server}/v1/digest-end/{end}"));
-    Mail { to: to.to_owned(), subject: "Unread messages".into(), text, unsubscribe }
+    Mail { to: to.to_owned(), subject: "Unread messages".into(), text, unsubscribe, is_awaited: false }
 }
 
 #[cfg(test)]
@@ -239,5 +275,7 @@ mod tests {
         assert_eq!(mails.len(), QUEUE - 1);
         let counters = mailer.counters();
         assert_eq!((counters.waiting.get(), counters.dropped.get()), (QUEUE as u64, 1));
+        mailer.send(reset_password("ann@example.org", "ann", "https://chat.example", "link"));
+        assert_eq!((mails.len(), counters.dropped.get()), (QUEUE, 1), "an awaited mail still has a place");
     }
 }

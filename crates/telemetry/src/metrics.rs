@@ -11,8 +11,11 @@ pub use export::{ExportError, Exporter, Period};
 pub use family::{Family, Labels, Number, Values};
 
 use std::{
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
-    time::Duration,
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::{Duration, Instant},
 };
 
 /// Upper bounds of the buckets for durations, in microseconds: 100 µs to 10 s.
@@ -27,6 +30,22 @@ pub const TIMES_US: &[u64] = &[
 
 /// Upper bounds of the buckets for sizes of groups. They double up to 256, the largest group that a room appends.
 pub const SIZES: &[u64] = &[1, 2, 4, 8, 16, 32, 64, 128, 256];
+
+/// When a rare event has last happened.
+#[derive(Debug, Default)]
+pub struct LastEvent(Mutex<Option<Instant>>);
+
+impl LastEvent {
+    /// It happens now.
+    pub fn note(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    }
+
+    /// Whether it has happened within this time.
+    pub fn is_within(&self, time: Duration) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|at| at.elapsed() < time)
+    }
+}
 
 /// A number that only increases.
 #[derive(Debug, Default)]

@@ -454,7 +454,7 @@ pass_on! { Emails:
     fn take_mail_link(hash: [u8; 32]) -> bool;
     fn digest(user: UserId) -> Option<Digest>;
     fn put_digest(digest: &Digest) -> ();
-    fn due_digests(now: Millis, latest: Millis, limit: usize) -> Vec<Digest>;
+    fn due_digests(now: Millis, latest: Millis, after: Option<UserId>, limit: usize) -> Vec<Digest>;
     fn claim_digest(user: UserId, expected: Millis, next_at: Millis) -> bool;
 }
 

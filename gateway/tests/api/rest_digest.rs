@@ -1,7 +1,12 @@
 //! Mails about unread messages.
 
+use std::{future::ready, sync::Arc};
+
 use actors::Clock;
-use operations::{digest::Digests, mail::Mail};
+use operations::{
+    digest::Digests,
+    mail::{Mail, MailFailure},
+};
 use rookery_gateway::rest::settings::RestSettings;
 use serde_json::{Value, json};
 use store::traits::notifications::RoomNotifications;
@@ -19,19 +24,27 @@ async fn choose(server: &RestServer, user: &SignedInUser, digest: &str, status: 
     server.put("/v1/me/digest").by(user).json(choice).send().await.expect(status);
 }
 
-/// The mails that the servers of a cluster send now.
-async fn sent(server: &RestServer) -> Vec<Mail> {
+/// The mails that two servers of a cluster try to send at this time, if each attempt has this result.
+pub(crate) async fn attempted(
+    server: &RestServer,
+    clock: Arc<dyn Clock>,
+    result: Result<(), MailFailure>,
+) -> Vec<Mail> {
+    let digests =
+        Digests { store: server.store.clone(), clock, public_url: ORIGIN.to_owned(), interval: DAY };
+    let mut mails = Vec::new();
     for _ in 0..2 {
-        let digests = Digests {
-            store: server.store.clone(),
-            clock: server.clock.clone(),
-            mailer: server.mailer.clone(),
-            public_url: ORIGIN.to_owned(),
-            interval: DAY,
+        let send = |mail| {
+            mails.push(mail);
+            ready(result)
         };
-        digests.send_due().await.unwrap();
+        digests.send_due(send).await.unwrap();
     }
-    server.mails().await
+    mails
+}
+
+pub(crate) async fn sent(server: &RestServer) -> Vec<Mail> {
+    attempted(server, server.clock.clone(), Ok(())).await
 }
 
 async fn send(server: &RestServer, by: &SignedInUser, room: &str, entry: Value) -> u64 {
@@ -197,4 +210,37 @@ async fn strangers_come_last_in_a_mail_and_their_names_are_no_links() {
     assert_eq!((titles.len(), titles[0]), (6, "1 message from @bob.smith"), "{text}");
     assert!(text.contains("More rooms have unread messages"), "{text}");
     assert!(text.contains("[.]example: Hello") && !text.contains(".example"), "{text}");
+}
+
+#[tokio::test]
+async fn a_mail_counts_as_sent_only_when_the_mail_server_has_answered_for_good() {
+    let server = server().await;
+    let (ann, bob, _, direct) = ann_and_bob(&server).await;
+    choose(&server, &ann, "rooms", 204).await;
+    send(&server, &bob, &direct, message("Hello")).await;
+    let (temporary, refused) = (Err(MailFailure::Temporary), Err(MailFailure::Final));
+    for (wait, result, attempts) in
+        [(DAY, temporary, 1), (HOUR, Ok(()), 1), (HOUR, Ok(()), 0), (DAY, refused, 1), (HOUR, Ok(()), 0)]
+    {
+        server.clock.advance(wait);
+        assert_eq!(attempted(&server, server.clock.clone(), result).await.len(), attempts, "{result:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_mention_of_the_room_is_mailed_however_much_lies_before_it() {
+    let server = server().await;
+    let (ann, bob, room, _) = ann_and_bob(&server).await;
+    choose(&server, &ann, "messages", 204).await;
+    let to_all =
+        |text: &str| json!({ "kind": "message", "body": { "text": text, "mentions": { "room": true } } });
+    let deleted = send(&server, &bob, &room, to_all("withdrawn")).await;
+    send(&server, &bob, &room, json!({ "kind": "deletion", "target": deleted, "body": {} })).await;
+    for _ in 0..2_100 {
+        send(&server, &bob, &room, message("to nobody")).await;
+    }
+    send(&server, &bob, &room, to_all("fire drill")).await;
+    server.clock.advance(DAY);
+    let text = &sent(&server).await[0].text;
+    assert!(text.contains("1 mention in Harbour") && text.contains("@bob: fire drill"), "{text}");
 }

@@ -75,8 +75,7 @@ mod tests {
     use super::*;
 
     fn composed(text: &str, name: &str) -> String {
-        let mail =
-            Mail { to: String::new(), subject: "Hello".into(), text: text.to_owned(), unsubscribe: None };
+        let mail = Mail { subject: "Hello".into(), text: text.to_owned(), ..Mail::default() };
         let sender = Sender { name: name.to_owned(), address: "chat@example.com".parse().unwrap() };
         let date = UNIX_EPOCH + Duration::from_secs(784_111_777);
         compose(&mail, &"ann@example.org".parse().unwrap(), &sender, date, 7)
@@ -110,10 +109,9 @@ mod tests {
             assert_eq!(ascii_url(url).as_deref(), Some(expected));
         }
         let mail = Mail {
-            to: String::new(),
             subject: "Hello".into(),
-            text: String::new(),
             unsubscribe: Some("https://chat.example/v1/x".to_owned()),
+            ..Mail::default()
         };
         let sender = Sender { name: String::new(), address: "chat@example.com".parse().unwrap() };
         let mail = compose(&mail, &"ann@example.org".parse().unwrap(), &sender, UNIX_EPOCH, 7);

@@ -134,9 +134,14 @@ pub trait Emails: Send + Sync {
     /// Stores what a user has chosen.
     async fn put_digest(&self, digest: &Digest) -> Result<(), StoreError>;
 
-    /// Some of those whose `next_at` has come, or is after `latest` without being [`DIGEST_NEVER`].
-    async fn due_digests(&self, now: Millis, latest: Millis, limit: usize)
-    -> Result<Vec<Digest>, StoreError>;
+    /// Those whose `next_at` has come, or is after `latest` without being [`DIGEST_NEVER`]: the first `limit` after a user, by id.
+    async fn due_digests(
+        &self,
+        now: Millis,
+        latest: Millis,
+        after: Option<UserId>,
+        limit: usize,
+    ) -> Result<Vec<Digest>, StoreError>;
 
     /// Changes `next_at` if it is still `expected`. Of several servers at once, one succeeds.
     async fn claim_digest(&self, user: UserId, expected: Millis, next_at: Millis)

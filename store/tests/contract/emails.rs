@@ -84,7 +84,7 @@ pub(crate) async fn a_link_is_taken_once_and_in_time(store: Arc<dyn Store>) {
 
 pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store>) {
     let digest = |user, next_at| Digest { user, choice: DigestChoice::Rooms, secret: [7; 16], next_at };
-    let due = async |now| store.due_digests(now, 1_000, 10).await.unwrap();
+    let due = async |now| store.due_digests(now, 1_000, None, 10).await.unwrap();
     for (user, name) in [(ALICE, "alice"), (BOB, "bob")] {
         store.create_user(&account(user, name)).await.unwrap();
         assert_eq!(store.digest(user).await.unwrap(), None);
@@ -92,7 +92,11 @@ pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store
     }
     assert_eq!(due(99).await, []);
     assert_eq!(due(100).await.len(), 2);
-    assert_eq!(store.due_digests(100, 1_000, 1).await.unwrap().len(), 1);
+    let mut after = None;
+    for expected in [vec![digest(ALICE.min(BOB), 100)], vec![digest(ALICE.max(BOB), 100)], Vec::new()] {
+        assert_eq!(store.due_digests(100, 1_000, after, 1).await.unwrap(), expected);
+        after = expected.first().map(|last| last.user);
+    }
     assert!(store.claim_digest(ALICE, 100, 200).await.unwrap());
     assert!(!store.claim_digest(ALICE, 100, 300).await.unwrap());
     assert_eq!(due(199).await, [digest(BOB, 100)]);
@@ -102,7 +106,7 @@ pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store
     assert_eq!(store.digest(BOB).await.unwrap(), Some(off));
     assert_eq!(due(200).await, [digest(ALICE, 200)]);
     assert_eq!(
-        store.due_digests(50, 199, 10).await.unwrap(),
+        store.due_digests(50, 199, None, 10).await.unwrap(),
         [digest(ALICE, 200)],
         "from a clock that was ahead"
     );

@@ -356,7 +356,7 @@ async fn assert_people(store: &dyn Store) {
     for digest in digests() {
         assert_eq!(store.digest(digest.user).await, Ok(Some(digest)));
     }
-    assert_eq!(store.due_digests(NOW, NOW + 1_000, 10).await.unwrap(), digests()[..1]);
+    assert_eq!(store.due_digests(NOW, NOW + 1_000, None, 10).await.unwrap(), digests()[..1]);
 }
 
 async fn assert_files(store: &dyn Store) {

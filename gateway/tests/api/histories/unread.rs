@@ -3,7 +3,6 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use actors::Clock;
-use operations::digest::Digests;
 use protocol::{Entry, RoomId, Seq, mentions::Mentions, threads::ThreadReply};
 use rookery_test_fakes::FakeClock;
 use serde_json::Value;
@@ -19,7 +18,7 @@ use store::{
     traits::emails::{Digest, DigestChoice},
 };
 
-use crate::support::rest::{ORIGIN, RestServer, SignedInUser};
+use crate::support::rest::{RestServer, SignedInUser};
 
 const DAY: u64 = 24 * 60 * 60_000;
 
@@ -180,12 +179,8 @@ impl Reader<'_> {
         server.store.put_digest(&digest).await.unwrap();
         let clock = Arc::new(FakeClock::default());
         clock.advance(server.clock.now() + DAY - clock.now());
-        let (store, mailer) = (server.store.clone(), server.mailer.clone());
-        Digests { store, clock, mailer, public_url: ORIGIN.to_owned(), interval: DAY }
-            .send_due()
-            .await
-            .unwrap();
-        let mail = server.mails().await.into_iter().find(|mail| mail.to == address);
+        let mails = crate::rest_digest::attempted(server, clock, Ok(())).await;
+        let mail = mails.into_iter().find(|mail| mail.to == address);
         let text = mail.map(|mail| mail.text).unwrap_or_default();
         let title = text.split("\n\n").find(|part| part.contains(&self.room.to_string()));
         let mailed: usize = title.map_or(0, |title| title.split(' ').next().unwrap().parse().unwrap());

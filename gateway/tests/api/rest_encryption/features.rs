@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use operations::digest::Digests;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -11,11 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::{ann_and_bob, device, person};
 use crate::{
     rest_mail::confirmed,
-    support::{
-        PATIENCE,
-        other_servers::OtherServer,
-        rest::{ORIGIN, server},
-    },
+    support::{PATIENCE, other_servers::OtherServer, rest::server},
 };
 
 #[tokio::test]
@@ -88,9 +83,7 @@ async fn a_mail_counts_sealed_messages_and_quotes_none() {
     bob.keys.encrypt(room, &[ann.id]).await.unwrap();
     bob.say(room, "Sealed").await;
     server.clock.advance(DAY);
-    let (store, clock, mailer) = (server.store.clone(), server.clock.clone(), server.mailer.clone());
-    Digests { store, clock, mailer, public_url: ORIGIN.to_owned(), interval: DAY }.send_due().await.unwrap();
-    let text = server.mails().await.pop().unwrap().text;
+    let text = crate::rest_digest::sent(&server).await.pop().unwrap().text;
     assert!(text.contains("2 messages from @bob"), "{text}");
     assert_eq!(
         text.lines().filter(|line| line.contains("@bob:")).collect::<Vec<_>>(),

@@ -7,7 +7,7 @@ use std::{
 
 use actors::Clock;
 use futures_util::{StreamExt, stream};
-use operations::{digest::Digests, mail::Mailer};
+use operations::digest::Digests;
 use protocol::Millis;
 use serde_json::json;
 
@@ -52,11 +52,13 @@ pub(super) async fn check_links(site: &Installation) -> Vec<(Loss, String)> {
 
 /// Digests are due only after hours, so this sends them from the store of the stopped server.
 pub(super) async fn check_digests(site: &Installation, users: Vec<(Loss, String)>) {
-    let (store, (mailer, mut queue)) = (site.storage.open().await, Mailer::new());
-    let digests =
-        Digests { store, clock: Arc::new(InTwoDays), mailer, public_url: String::new(), interval: DAY };
-    digests.send_due().await.unwrap();
-    let mails: Vec<_> = std::iter::from_fn(|| queue.try_recv().ok()).collect();
+    let (store, mut mails) = (site.storage.open().await, Vec::new());
+    let digests = Digests { store, clock: Arc::new(InTwoDays), public_url: String::new(), interval: DAY };
+    let send = |mail| {
+        mails.push(mail);
+        std::future::ready(Ok(()))
+    };
+    digests.send_due(send).await.unwrap();
     for (loss, address) in users {
         let is_sent = mails.iter().any(|mail| mail.to == address && mail.text.contains(NEWS));
         if Some(is_sent) != expected(loss, Holding::Digest) {

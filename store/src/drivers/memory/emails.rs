@@ -76,13 +76,13 @@ impl Emails for MemoryStore {
         &self,
         now: Millis,
         latest: Millis,
+        after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<Digest>, StoreError> {
         let state = self.state();
-        let due = state
-            .digests
-            .values()
-            .filter(|digest| crate::traits::emails::is_due(digest.next_at, now, latest));
+        let due = state.digests.values().filter(|digest| {
+            Some(digest.user) > after && crate::traits::emails::is_due(digest.next_at, now, latest)
+        });
         Ok(due.take(limit).cloned().collect())
     }
 

@@ -6,7 +6,12 @@
 use async_trait::async_trait;
 use protocol::{Millis, UserId};
 
-use super::{Core, ScyllaStore, account_keys::Key, accounts::TRIES, codec::int};
+use super::{
+    Core, ScyllaStore,
+    account_keys::Key,
+    accounts::TRIES,
+    codec::{self, int},
+};
 use crate::{
     Emails, StoreError,
     traits::{
@@ -19,6 +24,9 @@ use crate::{
 
 /// Partitions of the table of digests: one per value of the user's first four bits.
 const DIGEST_SLOTS: i32 = 16;
+
+/// Rows in one read of that table.
+const DIGEST_PAGE: usize = 1_000;
 
 fn digest_slot(user: UserId) -> i32 {
     i32::from(user.to_bytes()[0] >> 4)
@@ -130,19 +138,23 @@ impl Emails for ScyllaStore {
         &self,
         now: Millis,
         latest: Millis,
+        after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<Digest>, StoreError> {
-        let mut due = Vec::new();
-        for slot in 0..DIGEST_SLOTS {
+        let (mut due, mut slot) = (Vec::new(), after.map_or(0, digest_slot));
+        let mut after = after.map_or_else(Vec::new, |user| user.to_bytes().to_vec());
+        while slot < DIGEST_SLOTS && due.len() < limit {
+            let values = (slot, &after, codec::limit(DIGEST_PAGE));
             let found: Vec<(UserId, String, u128, Millis)> =
-                self.core.rows(&self.core.statements.digests_of_slot, (slot,)).await?;
+                self.core.rows(&self.core.statements.digests_after, values).await?;
+            match found.get(DIGEST_PAGE - 1) {
+                Some((last, ..)) => after = last.to_bytes().to_vec(),
+                None => slot += 1,
+            }
             for (user, choice, secret, next_at) in found {
                 if crate::traits::emails::is_due(next_at, now, latest) {
                     due.push(digest_of(user, (NamedEnum::from_name(&choice)?, secret, next_at)));
                 }
-            }
-            if due.len() >= limit {
-                break;
             }
         }
         due.truncate(limit);

@@ -282,7 +282,7 @@ statements! {
     claim_digest: Conditional =
         "UPDATE {ks}.digest SET next_at = ? WHERE slot = ? AND user = ? IF next_at = ?";
     drop_digest: Conditional = "DELETE FROM {ks}.digest WHERE slot = ? AND user = ? IF EXISTS";
-    digests_of_slot: Read = "SELECT user, choice, secret, next_at FROM {ks}.digest WHERE slot = ?";
+    digests_after: Read = "SELECT user, choice, secret, next_at FROM {ks}.digest WHERE slot = ? AND user > ? LIMIT ?";
     signing_keys: Serial = "SELECT key_id, private, created_at FROM {ks}.signing_key WHERE slot = 0";
     put_signing_key: Conditional =
         "INSERT INTO {ks}.signing_key (slot, key_id, private, created_at) VALUES (0, ?, ?, ?) IF NOT EXISTS";

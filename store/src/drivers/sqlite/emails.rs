@@ -86,11 +86,14 @@ impl Emails for SqliteStore {
         &self,
         now: Millis,
         latest: Millis,
+        after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<Digest>, StoreError> {
         let sql = "SELECT user, choice, secret, next_at FROM digest
-                       WHERE next_at <= ?1 OR (next_at > ?2 AND next_at < ?3) LIMIT ?4";
-        let values = [int(now), int(latest), int(crate::traits::emails::DIGEST_NEVER), codec::rows(limit)];
+                       WHERE (next_at <= ?1 OR (next_at > ?2 AND next_at < ?3)) AND user > ?4 ORDER BY user LIMIT ?5";
+        let after = after.map_or_else(Vec::new, |user| user.to_bytes().to_vec());
+        let values =
+            (int(now), int(latest), int(crate::traits::emails::DIGEST_NEVER), after, codec::rows(limit));
         self.all(sql, values, digest_of).await
     }
 
