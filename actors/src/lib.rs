@@ -11,7 +11,7 @@
 //! Beside that way:
 //!
 //! * `flush_scheduler`: coalesces writes while tasks wait for a processor;
-//! * [`changed_rooms`]: which rooms have changed, for work in the background;
+//! * [`changed_rooms`]: which rooms have changed, for work in the background; [`committed`]: their messages, for notifications;
 //! * `messages`: what these actors send each other; [`streamed`]: the same for messages that are still being written;
 //! * [`imported`]: what an import asks a room to append;
 //! * [`users`]: the handle to all connected users; their status, their read marks and who watches them;
@@ -37,6 +37,7 @@ pub mod bench;
 mod bot_owners;
 pub mod changed_rooms;
 mod children;
+pub mod committed;
 pub mod counters;
 pub mod environment;
 mod flush_scheduler;

@@ -8,10 +8,8 @@ use protocol::{
     client::{HistoryFrom, RequestId},
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Role, Visibility},
-    mentions::Mentions,
     moderation::{Permitted, RoomPermissions},
     server::{Ack, Gap, Opened, Page, Reset},
-    threads::ThreadReply,
 };
 use serde::{Deserialize, Serialize};
 use store::traits::{
@@ -199,50 +197,6 @@ pub enum AdminCommand {
     Announce,
     /// Make a user a member, for whom earlier messages are unread. For a backend and its staff.
     Assign(UserId),
-}
-
-/// Messages and replies that a room has just committed, for those who notify users who are not connected.
-#[derive(Debug)]
-pub struct CommittedMessages {
-    /// The room.
-    pub room: RoomId,
-    /// In a direct room or group conversation: its members. In a backend's room: its staff. Otherwise empty.
-    pub people: Vec<UserId>,
-    /// The messages, oldest first.
-    pub messages: Vec<CommittedMessage>,
-    /// Their place in the queue.
-    pub(crate) _permit: AdmissionPermit,
-}
-
-/// What decides whom a message concerns. It has no body, so that long messages don't fill the queue.
-#[derive(Debug)]
-pub struct CommittedMessage {
-    /// Its place in the log.
-    pub seq: Seq,
-    /// When it was committed.
-    pub at: Millis,
-    /// Its author.
-    pub from: UserId,
-    /// Whom it mentions.
-    pub mentions: Mentions,
-    /// Its thread, if it is in one.
-    pub thread: Option<ThreadReply>,
-}
-
-impl CommittedMessage {
-    pub(crate) fn of(Entry { seq, at, from, kind, target, body, .. }: &Entry) -> Option<Self> {
-        kind.is_message().then(|| Self {
-            seq: *seq,
-            at: *at,
-            from: *from,
-            mentions: body.as_ref().and_then(|body| Mentions::of(kind, body)).unwrap_or_default(),
-            thread: body.as_ref().and_then(|body| ThreadReply::of(kind, *target, body)),
-        })
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        size_of::<Self>() + size_of_val(&*self.mentions.users)
-    }
 }
 
 /// The result of a retention run.

@@ -45,7 +45,7 @@ use store::{
 };
 use telemetry::TraceContext;
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
+    sync::{OwnedSemaphorePermit, Semaphore, oneshot},
     time::Instant,
 };
 
@@ -65,11 +65,12 @@ use crate::{
     backend_cache::BackendCache,
     changed_rooms::ChangedRooms,
     children::Children,
+    committed::CommittedQueue,
     environment::Environment,
     message_hooks::{HookCaller, Verdict},
     messages::{
-        BotOwners, CommandRequest, CommandResponder, CommittedMessages, LatestEntries, LatestRequest,
-        NewRoom, OpenAttempt, OpenRequest, RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
+        BotOwners, CommandRequest, CommandResponder, LatestEntries, LatestRequest, NewRoom, OpenAttempt,
+        OpenRequest, RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
     },
     peers::PeerId,
     remote::{RemoteNodes, receipts::CommitTimes, rpc::PendingCalls},
@@ -183,12 +184,6 @@ impl Mailbox {
     }
 }
 
-/// Committed messages that wait for whoever notifies users.
-pub(crate) struct CommittedQueue {
-    pub(crate) admission: Arc<Admission>,
-    pub(crate) sender: mpsc::Sender<CommittedMessages>,
-}
-
 pub(crate) type RoomMap = Children<RoomId, RoomMessage, Mailbox>;
 
 /// What all rooms of a node share.
@@ -210,7 +205,7 @@ pub(crate) struct RoomContext {
     /// The start of the clock for [`Mailbox::used_at`].
     pub(crate) since: Instant,
     /// Takes what rooms have committed. Set if somebody is notified of it.
-    pub(crate) committed: OnceLock<CommittedQueue>,
+    pub(crate) committed: OnceLock<Arc<CommittedQueue>>,
     pub(crate) backends: Arc<BackendCache>,
     pub(crate) hook_caller: OnceLock<Box<dyn HookCaller>>,
     /// Learns which rooms change.

@@ -34,10 +34,7 @@ use store::{
     traits::members::RoomRecord,
 };
 use telemetry::TraceContext;
-use tokio::{
-    sync::{mpsc, watch},
-    time::Instant,
-};
+use tokio::{sync::watch, time::Instant};
 
 pub use self::listing::{ListError, ListedRoom};
 use crate::{
@@ -45,6 +42,7 @@ use crate::{
     audience::AudienceMessage,
     changed_rooms::ChangedRooms,
     children::{Child, CrashLoop},
+    committed::CommittedQueue,
     counters::{MailboxDepth, RoomCounters},
     flush_scheduler::FlushScheduler,
     messages::{OpenAttempt, OpenGuard, ReplyTo},
@@ -54,14 +52,14 @@ use crate::{
         servers::Servers,
         wire::{PeerMessage, RawId},
     },
-    room::{CommittedQueue, Mailbox, RoomActor, RoomContext, RoomMessage},
+    room::{Mailbox, RoomActor, RoomContext, RoomMessage},
     session::{Refusal, Session},
 };
 pub use crate::{
     groups::{GROUP_MEMBERS, group_room, is_group},
     messages::{
-        AdminCommand, CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, PermissionChange,
-        ReadPosition, RetentionOutcome, RoomCommand,
+        AdminCommand, NewEntry, NewRoom, OpenRequest, PermissionChange, ReadPosition, RetentionOutcome,
+        RoomCommand,
     },
 };
 
@@ -389,13 +387,9 @@ impl Rooms {
         }
     }
 
-    /// The messages that rooms of this node commit from now on, in groups. When so many groups exist, or bytes in them,
-    /// further ones are left out. Only the first caller gets any.
-    pub fn committed_messages(&self, groups: usize, bytes: usize) -> mpsc::Receiver<CommittedMessages> {
-        let (sender, receiver) = mpsc::channel(groups);
-        let queue = CommittedQueue { admission: Admission::new(groups, bytes), sender };
-        let _ = self.context.committed.set(queue); // a later caller's receiver is closed
-        receiver
+    /// The queue of the messages that rooms of this node commit. The first call creates it, with this size.
+    pub fn committed_messages(&self, max_bytes: usize) -> Arc<CommittedQueue> {
+        Arc::clone(self.context.committed.get_or_init(|| Arc::new(CommittedQueue::new(max_bytes))))
     }
 
     /// Whether work for this key is placed on this node, so that one node does it. While placement changes, it may be none or two.

@@ -42,14 +42,9 @@ impl Notifications {
         };
         let public_key = Some(key.public());
         let push = WebPush::new(client, key, contact(config));
-        let notifier = Notifier::new(
-            store.clone(),
-            actors.users.clone(),
-            clock.clone(),
-            push,
-            NotifierSettings::default(),
-        );
-        tasks.spawn(Arc::clone(&notifier).run(actors.rooms.clone(), stop.clone()));
+        let settings = NotifierSettings::default();
+        let notifier = Notifier::new(store.clone(), actors, clock.clone(), push, settings, stop.clone());
+        tasks.spawn(Arc::clone(&notifier).run());
         Ok(Self { public_key, notifier: Some(notifier) })
     }
 }

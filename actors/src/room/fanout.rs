@@ -22,9 +22,8 @@ use super::{
     state::RoomState,
 };
 use crate::{
-    messages::{
-        AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, Responder, RoomSnapshot,
-    },
+    committed::CommittedMessages,
+    messages::{AdmittedSession, Delivery, ReplyTo, Responder, RoomSnapshot},
     peers::{PeerId, Priority},
     remote::{
         receipts::MAX_SAMPLED_NODES,
@@ -271,17 +270,9 @@ impl RoomActor {
     /// Passes committed messages to whoever notifies users who are not connected. Never waits.
     fn pass_on_messages(&self, state: &RoomState, entries: &[Entry]) {
         let Some(committed) = self.context.committed.get() else { return };
-        let messages: Vec<_> =
-            entries.iter().filter(|entry| !entry.is_imported()).filter_map(CommittedMessage::of).collect();
-        if messages.is_empty() {
-            return;
+        if let Some(batch) = CommittedMessages::among(self.id, entries, || state.people()) {
+            committed.push(batch);
         }
-        let Some(permit) = committed.admission.take(messages.iter().map(CommittedMessage::bytes).sum())
-        else {
-            return tracing::warn!("too many messages wait for notifications: nobody is notified of some");
-        };
-        let group = CommittedMessages { room: self.id, people: state.people(), messages, _permit: permit };
-        let _ = committed.sender.try_send(group); // there is a place for each permit, until the server stops
     }
 
     /// Sends the group to all subscribed nodes. It is encoded once; the answers for a node's own sessions are

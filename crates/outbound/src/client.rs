@@ -23,7 +23,7 @@ use crate::{
     AddressFilter, OutboundSettings,
     addresses::is_public,
     connector::{ConnectError, GuardedConnector},
-    limits::{ConnectionLimit, RequestLimits},
+    limits::{ConnectionLimit, RequestLimits, RequestPermit},
     stream::Stream,
 };
 
@@ -148,8 +148,19 @@ impl GuardedClient {
         user: impl Hash,
         request: Request<Bytes>,
     ) -> Result<Response<Bytes>, RequestError> {
-        let response = self.send_for_start(user, request, |_| MAX_RESPONSE_BYTES + 1).await?;
-        if response.body().len() > MAX_RESPONSE_BYTES { Err(RequestError::TooLarge) } else { Ok(response) }
+        self.wait_for_turn(user, request.uri()).await?.send(request).await
+    }
+
+    /// The waiting part of [`Self::send`], for a caller who writes the request only when it can be sent.
+    ///
+    /// # Errors
+    /// [`RequestError::Url`], [`RequestError::Forbidden`] and [`RequestError::Busy`].
+    pub async fn wait_for_turn(&self, user: impl Hash, url: &Uri) -> Result<Turn<'_>, RequestError> {
+        self.check(url)?;
+        let destination = url.authority().map(|authority| authority.as_str().to_ascii_lowercase());
+        let destination = destination.unwrap_or_default();
+        let admission = timeout(self.max_wait, self.limits.admit(user, &destination)).await;
+        Ok(Turn { client: self, _permit: admission.map_err(|_| RequestError::Busy)? })
     }
 
     /// The same client, with other limits for the wait before a request and for the request itself.
@@ -184,14 +195,7 @@ impl GuardedClient {
         most_bytes: impl FnOnce(&HeaderMap) -> usize,
         write: impl FnMut(&[u8]),
     ) -> Result<Response<()>, RequestError> {
-        self.check(request.uri())?;
-        let destination = request.uri().authority().map(|authority| authority.as_str().to_ascii_lowercase());
-        let destination = destination.unwrap_or_default();
-        let admission = timeout(self.max_wait, self.limits.admit(user, &destination)).await;
-        let _permit = admission.map_err(|_| RequestError::Busy)?;
-        timeout(self.timeout, self.exchange(request, most_bytes, write))
-            .await
-            .unwrap_or(Err(RequestError::Timeout))
+        self.wait_for_turn(user, request.uri()).await?.download(request, most_bytes, write).await
     }
 
     async fn exchange(
@@ -216,6 +220,40 @@ impl GuardedClient {
             left = left.saturating_sub(data.len());
         }
         Ok(Response::from_parts(head, ()))
+    }
+}
+
+/// The permission for one request to the URL that it was granted for.
+pub struct Turn<'a> {
+    client: &'a GuardedClient,
+    _permit: RequestPermit<'a>,
+}
+
+impl Turn<'_> {
+    /// Sends the request, and reads the whole response.
+    ///
+    /// # Errors
+    /// As [`GuardedClient::send`].
+    pub async fn send(self, request: Request<Bytes>) -> Result<Response<Bytes>, RequestError> {
+        let mut body = Vec::new();
+        let head =
+            self.download(request, |_| MAX_RESPONSE_BYTES + 1, |part| body.extend_from_slice(part)).await?;
+        if body.len() > MAX_RESPONSE_BYTES {
+            Err(RequestError::TooLarge)
+        } else {
+            Ok(head.map(|()| body.into()))
+        }
+    }
+
+    async fn download(
+        self,
+        request: Request<Bytes>,
+        most_bytes: impl FnOnce(&HeaderMap) -> usize,
+        write: impl FnMut(&[u8]),
+    ) -> Result<Response<()>, RequestError> {
+        self.client.check(request.uri())?;
+        let exchange = self.client.exchange(request, most_bytes, write);
+        timeout(self.client.timeout, exchange).await.unwrap_or(Err(RequestError::Timeout))
     }
 }
 

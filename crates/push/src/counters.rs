@@ -1,6 +1,6 @@
 //! Counters of notifications, for metrics.
 
-use telemetry::metrics::Counter;
+use telemetry::metrics::{Counter, LastEvent};
 
 /// What became of a notification for one browser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,7 +11,7 @@ pub enum PushOutcome {
     Gone,
     /// The push service has refused it, or was not reached.
     Failed,
-    /// Too many were waiting.
+    /// It was given up before the push service was asked, for example because too many were waiting.
     Dropped,
 }
 
@@ -32,11 +32,15 @@ impl PushOutcome {
 
 /// How many notifications had which outcome.
 #[derive(Debug, Default)]
-pub struct PushCounters([Counter; PushOutcome::ALL.len()]);
+pub struct PushCounters {
+    outcomes: [Counter; PushOutcome::ALL.len()],
+    /// When one was last [dropped](PushOutcome::Dropped).
+    pub last_drop: LastEvent,
+}
 
 impl PushCounters {
     /// How many had this outcome.
     pub fn of(&self, outcome: PushOutcome) -> &Counter {
-        &self.0[outcome as usize]
+        &self.outcomes[outcome as usize]
     }
 }

@@ -12,7 +12,7 @@
 //!   room ─▶ queue ─▶ direct? mentioned? wants all? ─ 3 s ─ connected? read? muted? blocked? ─▶ encrypt ─▶ push service ─▶ browser
 //! ```
 //!
-//! Notifications are best effort: those that wait while a server stops are lost. The log has every message.
+//! A full queue delays notifications, and a server that stops passes them on. Only a crash loses those that wait.
 
 pub mod counters;
 mod encryption;

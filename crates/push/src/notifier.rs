@@ -1,51 +1,47 @@
 //! Decides who is notified of a message, and sends that.
 //!
-//! In reading order: [`Notifier`], [`candidates`]: whom a message concerns; [`store::rules::notifications::notify`]: who wants to know; [`delivery`]: what
-//! is sent, and to which browsers.
+//! In reading order: [`Notifier`]; [`intake`]: reads what rooms have committed; [`candidates`]: whom a message concerns; [`broadcasts`]:
+//! works through the members for `@room`; [`store::rules::notifications::notify`]: who wants to know; [`delivery`]: what is sent, and to
+//! which browsers; [`unsent`]: keeps the work of a server that stops.
 //!
 //! A message concerns the other person of a direct room, the people whom it mentions, and those who want to know of all messages of
 //! the room. Each of them gets a task that first waits for some seconds, because they may be reading it just then. Further messages
 //! of the same room during this time share its notification.
 
-pub(crate) mod candidates;
+mod broadcasts;
+mod candidates;
 mod delivery;
+mod intake;
+mod unsent;
 
 use std::{
-    collections::{HashMap, hash_map::Entry},
+    collections::HashMap,
+    fmt::Display,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
-use actors::{Clock, Rooms, Users};
-use futures_util::{StreamExt, stream};
-use protocol::{RoomId, UserId};
-use store::{Store, rules::people::strangers::StrangerLimits};
+use actors::{Actors, Clock, Rooms, Users, committed::CommittedQueue, session::Refusal};
+use protocol::{ErrorCode, RoomId, UserId};
+use store::{Store, StoreError, rules::people::strangers::StrangerLimits};
 use tokio::{
-    sync::Semaphore,
-    task::JoinSet,
+    sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, sleep, sleep_until},
 };
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use self::candidates::{Candidate, Watchers};
+use self::{broadcasts::Broadcasts, candidates::Candidate, intake::Intake};
 use crate::{
     counters::{PushCounters, PushOutcome},
-    web_push::WebPush,
+    web_push::{MAX_WAIT, WebPush},
 };
 
-/// Groups of committed messages that wait for the notifier, and bytes in them. Beyond it, nobody is notified of further ones.
-const QUEUE: usize = 16_384;
-const QUEUE_BYTES: usize = 16 << 20;
-/// How long groups collect in that queue after others were taken. Otherwise each message would wake the notifier, and with it
-/// another thread.
-const COLLECT: Duration = Duration::from_millis(50);
-/// Notifications that wait, are being prepared or sent. Those for users who are connected wait, too. Each takes less than 1 KiB while
-/// it waits. Beyond it, further ones are dropped.
-const MAX_UNDER_WAY: usize = 50_000;
 /// Users are sorted into so many places. Those of one place share [`NotifierSettings::per_user`].
 const PLACES: u128 = 1_024;
-/// Groups of messages, and notifications, that are looked up in the database at the same time.
+/// Lookups in the database that run at the same time.
 const CONCURRENT_LOOKUPS: usize = 16;
+/// The pause between two attempts of a lookup grows to this multiple of [`NotifierSettings::retry`].
+const MAX_RETRY_FACTOR: u32 = 12;
 
 /// How long notifications wait, and how many.
 #[derive(Debug, Clone, Copy)]
@@ -55,11 +51,16 @@ pub struct NotifierSettings {
     /// Before it is dropped, if the receiver is connected. Longer than others see somebody as online who has just left. Default
     /// 10 s.
     pub connected_delay: Duration,
-    /// Before each further attempt when a push service is not available. Default 5 s.
+    /// Before the second attempt when a push service or the database is not available. Default 5 s.
     pub retry: Duration,
-    /// Rooms of which one user can have notifications under way, so that nobody takes the place of all others. Further ones are
-    /// dropped. Default 100.
+    /// Notifications that are being sent to one user, so that a slow browser's can't take the place of all others. Further ones are
+    /// given up. Default 100.
     pub per_user: usize,
+    /// Personal notifications that wait or are being sent, including those for connected users. Each takes less than 1 KiB while it
+    /// waits. Further messages stay in the queue. Default 50,000.
+    pub under_way: usize,
+    /// Size of the queue of committed messages. Further messages are read from the log. Default 8 MiB.
+    pub queue_bytes: usize,
 }
 
 impl Default for NotifierSettings {
@@ -69,6 +70,26 @@ impl Default for NotifierSettings {
             connected_delay: Duration::from_secs(10),
             retry: Duration::from_secs(5),
             per_user: 100,
+            under_way: 50_000,
+            queue_bytes: 8 << 20,
+        }
+    }
+}
+
+/// Why a lookup has failed.
+#[derive(Debug, thiserror::Error)]
+enum LookupError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Room(#[from] Refusal),
+}
+
+impl LookupError {
+    const fn is_transient(&self) -> bool {
+        match self {
+            Self::Store(error) => !matches!(error, StoreError::Corrupt(_) | StoreError::Invalid(_)),
+            Self::Room(refusal) => matches!(refusal.code, ErrorCode::Unavailable | ErrorCode::Overloaded),
         }
     }
 }
@@ -77,39 +98,51 @@ impl Default for NotifierSettings {
 pub struct Notifier {
     store: Arc<dyn Store>,
     stranger_limits: StrangerLimits,
+    rooms: Rooms,
     users: Users,
     clock: Arc<dyn Clock>,
     push: Arc<WebPush>,
     counters: Arc<PushCounters>,
     settings: NotifierSettings,
+    queue: Arc<CommittedQueue>,
+    broadcasts: Broadcasts,
     /// What people will be notified of, unless they read it.
     waiting: Mutex<HashMap<(UserId, RoomId), Candidate>>,
     under_way: Arc<Semaphore>,
-    per_user: Vec<Arc<Semaphore>>,
+    per_user: Vec<Semaphore>,
     lookups: Semaphore,
+    /// One task for each notification.
+    tasks: TaskTracker,
+    stop: CancellationToken,
 }
 
 impl Notifier {
-    /// Creates the notifier.
+    /// Creates the notifier for all messages that the rooms of this node commit from now on, until `stop`. A node has one.
     pub fn new(
         store: Arc<dyn Store>,
-        users: Users,
+        actors: &Actors,
         clock: Arc<dyn Clock>,
         push: Arc<WebPush>,
         settings: NotifierSettings,
+        stop: CancellationToken,
     ) -> Arc<Self> {
         Arc::new(Self {
             stranger_limits: StrangerLimits::new(Arc::clone(&store)),
             store,
-            users,
+            rooms: actors.rooms.clone(),
+            users: actors.users.clone(),
             clock,
             push,
             counters: Arc::default(),
             settings,
+            queue: actors.rooms.committed_messages(settings.queue_bytes),
+            broadcasts: Broadcasts::default(),
             waiting: Mutex::default(),
-            under_way: Arc::new(Semaphore::new(MAX_UNDER_WAY)),
-            per_user: (0..PLACES).map(|_| Arc::new(Semaphore::new(settings.per_user))).collect(),
+            under_way: Arc::new(Semaphore::new(settings.under_way)),
+            per_user: (0..PLACES).map(|_| Semaphore::new(settings.per_user)).collect(),
             lookups: Semaphore::new(CONCURRENT_LOOKUPS),
+            tasks: TaskTracker::new(),
+            stop,
         })
     }
 
@@ -120,69 +153,99 @@ impl Notifier {
 
     /// Notifications that wait, are being prepared or sent.
     pub fn under_way(&self) -> usize {
-        MAX_UNDER_WAY - self.under_way.available_permits()
+        self.tasks.len()
     }
 
-    /// Notifies users of all messages that the rooms of this node commit, until `stop`. Notifications that wait then are lost.
-    pub async fn run(self: Arc<Self>, rooms: Rooms, stop: CancellationToken) {
-        stop.run_until_cancelled(self.notify_of_all(rooms)).await;
+    /// Notifies users until it is stopped. Then it stores its unfinished work for the next server.
+    pub async fn run(self: Arc<Self>) {
+        let mut intake = Intake::default();
+        let work = async { tokio::join!(intake.run(&self), self.broadcast_forever(), self.resume_forever()) };
+        self.stop.run_until_cancelled(Box::pin(work)).await;
+        self.tasks.close();
+        self.tasks.wait().await;
+        self.store_unsent(intake).await;
     }
 
-    async fn notify_of_all(self: &Arc<Self>, rooms: Rooms) {
-        let mut queue = rooms.committed_messages(QUEUE, QUEUE_BYTES);
-        let watchers = Watchers::default();
-        let (mut groups, mut tasks) = (Vec::new(), JoinSet::new());
-        while queue.recv_many(&mut groups, QUEUE).await > 0 {
-            let next = Instant::now() + COLLECT;
-            while tasks.try_join_next().is_some() {} // only those that still run are kept
-            let mut lookups = stream::iter(std::mem::take(&mut groups))
-                .map(|committed| self.candidates(committed, &watchers))
-                .buffered(CONCURRENT_LOOKUPS); // keeps the order: the newest message counts
-            while let Some(candidates) = lookups.next().await {
-                match candidates {
-                    Ok(candidates) => {
-                        candidates.for_each(|candidate| self.add(candidate, &rooms, &mut tasks))
-                    }
-                    Err(error) => tracing::warn!(%error, "can't look up whom to notify of a message"),
+    /// Waits until another personal notification may be under way.
+    async fn free_place(&self) -> OwnedSemaphorePermit {
+        Arc::clone(&self.under_way).acquire_owned().await.expect("the semaphore is never closed")
+    }
+
+    /// Lets a candidate wait, together with earlier ones of the same room. The delays count from `since`.
+    fn add(self: &Arc<Self>, new: Candidate, since: Instant, place: OwnedSemaphorePermit) {
+        let key = (new.user, new.room);
+        if self.put_waiting(new) {
+            let notifier = Arc::clone(self);
+            self.tasks.spawn(async move {
+                notifier.notify(key, since).await;
+                drop(place);
+            });
+        }
+    }
+
+    /// Returns whether the candidate is the first of its user and room.
+    fn put_waiting(&self, new: Candidate) -> bool {
+        let mut waiting = self.waiting();
+        let key = (new.user, new.room);
+        let Some(earlier) = waiting.get_mut(&key) else { return waiting.insert(key, new).is_none() };
+        earlier.merge(new);
+        false
+    }
+
+    /// If the notifier stops first, the candidate stays among the waiting ones.
+    async fn notify(&self, key: (UserId, RoomId), since: Instant) {
+        let Some(is_attentive) = self.stop.run_until_cancelled(self.stays_attentive(key.0, since)).await
+        else {
+            return;
+        };
+        let Some(candidate) = self.waiting().remove(&key).filter(|_| !is_attentive) else { return };
+        // Boxed, so that those that wait take little memory.
+        if self.stop.run_until_cancelled(Box::pin(self.send(&candidate))).await.is_none() {
+            self.put_waiting(candidate);
+        }
+    }
+
+    /// Waits for the delay, and returns whether the user is using a client then.
+    async fn stays_attentive(&self, user: UserId, since: Instant) -> bool {
+        sleep_until(since + self.settings.delay).await;
+        if !self.users.is_attentive(user).await {
+            return false;
+        }
+        // They may have left just now.
+        sleep_until(since + self.settings.connected_delay).await;
+        self.users.is_attentive(user).await
+    }
+
+    /// Runs one of the few lookups that may run at the same time, and repeats it during an outage. `None` if it is given up.
+    async fn look_up<T, F>(&self, lookup: impl Fn() -> F) -> Option<T>
+    where
+        F: Future<Output = Result<T, LookupError>>,
+    {
+        let (deadline, mut factor) = (Instant::now() + MAX_WAIT, 1);
+        loop {
+            let permit = self.lookups.acquire().await;
+            let found = lookup().await;
+            drop(permit);
+            match found {
+                Ok(found) => return Some(found),
+                Err(error) if error.is_transient() && Instant::now() < deadline => {
+                    tracing::warn!(%error, "can't prepare a notification: trying again");
+                }
+                Err(error) => {
+                    self.give_up(1, error);
+                    return None;
                 }
             }
-            sleep_until(next).await;
+            sleep(self.settings.retry * factor).await;
+            factor = MAX_RETRY_FACTOR.min(2 * factor);
         }
     }
 
-    /// Lets a candidate wait, together with earlier ones of the same room.
-    fn add(self: &Arc<Self>, new: Candidate, rooms: &Rooms, tasks: &mut JoinSet<()>) {
-        let key = (new.user, new.room);
-        match self.waiting().entry(key) {
-            Entry::Occupied(mut waiting) => return waiting.get_mut().merge(new),
-            Entry::Vacant(place) => place.insert(new),
-        };
-        let of_user = &self.per_user[(key.0.as_u128() % PLACES) as usize];
-        let permits = [of_user, &self.under_way].map(|permits| Arc::clone(permits).try_acquire_owned().ok());
-        let [Some(of_user), Some(of_all)] = permits else {
-            self.waiting().remove(&key);
-            return self.counters.of(PushOutcome::Dropped).add(1);
-        };
-        let (notifier, rooms) = (Arc::clone(self), rooms.clone());
-        tasks.spawn(async move {
-            let _permits = (of_user, of_all);
-            notifier.notify(key, &rooms).await;
-        });
-    }
-
-    async fn notify(&self, key: (UserId, RoomId), rooms: &Rooms) {
-        let connected_delay = Instant::now() + self.settings.connected_delay;
-        sleep(self.settings.delay).await;
-        if self.users.is_attentive(key.0).await {
-            // They may have left just now.
-            sleep_until(connected_delay).await;
-        }
-        let Some(candidate) = self.waiting().remove(&key) else { return };
-        if self.users.is_attentive(key.0).await {
-            return;
-        }
-        // Boxed, so that those that wait take little memory.
-        Box::pin(self.send(&candidate, rooms)).await;
+    /// Records notifications that will never be sent. The messages of a room count as one while their recipients are unknown.
+    fn give_up(&self, count: usize, reason: impl Display) {
+        tracing::warn!(count, %reason, "notifications are given up");
+        self.counters.of(PushOutcome::Dropped).add(count as u64);
+        self.counters.last_drop.note();
     }
 
     fn waiting(&self) -> MutexGuard<'_, HashMap<(UserId, RoomId), Candidate>> {

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use actors::Clock;
 use bytes::Bytes;
 use http::{Request, StatusCode, Uri, header};
-use outbound::{GuardedClient, RequestError, retry_after};
+use outbound::{GuardedClient, OutboundSettings, RequestError, Turn, retry_after};
 use store::traits::notifications::PushSubscription;
 
 use crate::{
@@ -13,8 +13,11 @@ use crate::{
     vapid::VapidKey,
 };
 
-/// How long a push service keeps a notification for a browser that is not running, in seconds.
-const TTL_SECONDS: u64 = 24 * 60 * 60;
+/// How long a push service keeps a notification for a browser that is not running.
+pub(crate) const TTL: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long a notification waits for its turn at a push service, or for the database. At the default rate, a working push service
+/// takes all waiting notifications in a third of this time.
+pub(crate) const MAX_WAIT: Duration = Duration::from_secs(30 * 60);
 /// Longest `Retry-After` that is waited for. After a longer one the notification would be outdated, so it is given up.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(5 * 60);
 
@@ -39,8 +42,8 @@ pub enum PushError {
     /// This server can't call the subscription's URL.
     #[error("the URL of the subscription is invalid")]
     InvalidUrl,
-    /// Too many notifications wait for the push service, or for the user.
-    #[error("too many notifications are waiting")]
+    /// Its turn has not come in time.
+    #[error("too many notifications wait for the push service")]
     Busy,
     /// It may be taken later, after this time if the push service says so.
     #[error("the push service is not available: {reason}")]
@@ -58,6 +61,20 @@ pub enum PushError {
     Refused(StatusCode),
 }
 
+impl From<RequestError> for PushError {
+    fn from(error: RequestError) -> Self {
+        match error {
+            RequestError::Url => Self::InvalidUrl,
+            RequestError::Busy => Self::Busy,
+            // Forbidden addresses may come from a wrong answer of a resolver.
+            RequestError::Forbidden
+            | RequestError::Timeout
+            | RequestError::TooLarge
+            | RequestError::Failed(_) => Self::Later { reason: error.to_string(), after: None },
+        }
+    }
+}
+
 /// Sends notifications. A server has one.
 #[derive(Debug)]
 pub struct WebPush {
@@ -69,7 +86,14 @@ pub struct WebPush {
 impl WebPush {
     /// `contact` is a `mailto:` or `https:` URL under which push services reach the operator.
     pub fn new(client: GuardedClient, key: VapidKey, contact: Option<String>) -> Arc<Self> {
+        let client = client.with_deadlines(MAX_WAIT, OutboundSettings::default().timeout);
         Arc::new(Self { client, key, contact })
+    }
+
+    /// Waits until the limits of the push service and of the user allow another request.
+    pub(crate) async fn wait_for_turn(&self, to: &PushSubscription) -> Result<Turn<'_>, PushError> {
+        let endpoint: Uri = to.endpoint.parse().map_err(|_| PushError::InvalidUrl)?;
+        Ok(self.client.wait_for_turn(to.user, &endpoint).await?)
     }
 
     /// Encrypts a payload and hands it to the browser's push service. While the browser is not running, a later notification
@@ -79,6 +103,7 @@ impl WebPush {
     /// When the push service does not take it.
     pub(crate) async fn send(
         &self,
+        turn: Turn<'_>,
         to: &PushSubscription,
         payload: &[u8],
         topic: &str,
@@ -99,20 +124,12 @@ impl WebPush {
             .header(header::CONTENT_ENCODING, "aes128gcm")
             .header(header::CONTENT_TYPE, "application/octet-stream")
             .header(header::USER_AGENT, concat!("Rookery/", env!("CARGO_PKG_VERSION")))
-            .header("ttl", TTL_SECONDS)
+            .header("ttl", TTL.as_secs())
             .header("topic", topic)
             .header("urgency", urgency)
             .body(Bytes::from(body))
             .map_err(|_| PushError::InvalidUrl)?;
-        let response = self.client.send(to.user, request).await.map_err(|error| match error {
-            RequestError::Url => PushError::InvalidUrl,
-            RequestError::Busy => PushError::Busy,
-            // Forbidden addresses may come from a wrong answer of a resolver.
-            error @ (RequestError::Forbidden
-            | RequestError::Timeout
-            | RequestError::TooLarge
-            | RequestError::Failed(_)) => PushError::Later { reason: error.to_string(), after: None },
-        })?;
+        let response = turn.send(request).await?;
         match response.status() {
             status if status.is_success() => Ok(()),
             StatusCode::NOT_FOUND | StatusCode::GONE => Err(PushError::Gone),

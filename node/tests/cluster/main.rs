@@ -46,6 +46,7 @@ mod mass_return;
 mod message_hook;
 mod monitoring;
 mod nodes;
+mod notifications;
 mod ordering;
 mod partitions;
 mod pauses;

@@ -14,6 +14,8 @@ const EXCEPTIONS: &[&str] = &[
     "document preview_picture",
     // Only the servers of a cluster write it.
     "document server_heartbeat",
+    // It exists only between a stop and the next start, which `cluster/notifications.rs` tests.
+    "document unsent_notifications",
     // It has rows only during a migration and while a cluster runs.
     "Cql table schema_lock",
 ];

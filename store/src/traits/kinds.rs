@@ -122,6 +122,7 @@ kinds! {
 
     ServerHeartbeat = "server_heartbeat", Nobody, Expiring;
     Job = "job", Server, Permanent;
+    UnsentNotifications = "unsent_notifications", Server, Expiring;
     PendingPurge = "pending_purge", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;

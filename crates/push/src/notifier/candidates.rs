@@ -7,38 +7,36 @@ use std::{
     time::Duration,
 };
 
-use actors::rooms::CommittedMessages;
+use actors::committed::{CommittedMessage, CommittedMessages};
 use protocol::{Millis, RoomId, Seq, UserId};
-use store::{
-    Store, StoreError,
-    traits::{members::MemberState, paging::Pager},
-};
+use serde::{Deserialize, Serialize};
+use store::{Store, StoreError};
 use tokio::time::Instant;
 
-use super::Notifier;
+use super::{LookupError, Notifier};
 
 /// How long it is remembered who wants to know of all messages of a room. Who has just chosen that waits so long.
 const REMEMBERED: Duration = Duration::from_secs(30);
 /// Rooms of which it is remembered. Beyond it, everything is forgotten.
 const MAX_ROOMS: usize = 10_000;
-/// Members in one query.
-const PAGE: usize = 500;
 /// Messages that are remembered for one notification, in case the best ones are deleted or may not be shown.
-const MAX_CHOICES: usize = 8;
+pub(super) const MAX_CHOICES: usize = 8;
 
-/// Somebody whom messages of a room concern.
-#[derive(Debug, Clone)]
+/// Somebody whom messages of a room concern. Its JSON is a stored format.
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Candidate {
     pub(crate) user: UserId,
     pub(crate) room: RoomId,
     /// Whether the room is a direct room or group conversation.
     pub(crate) is_conversation: bool,
+    /// Whether the messages concern them only as one of all members.
+    pub(crate) is_broadcast: bool,
     /// The best first: the newest one counts, but a mention is not hidden by other messages.
     pub(crate) messages: Vec<NewMessage>,
 }
 
 /// A message that concerns somebody. What it says is read when the notification is sent.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct NewMessage {
     pub(crate) seq: Seq,
     pub(crate) at: Millis,
@@ -49,13 +47,25 @@ pub(crate) struct NewMessage {
     pub(crate) thread: Option<Seq>,
 }
 
+impl NewMessage {
+    pub(super) fn of(message: &CommittedMessage, is_mentioned: bool) -> Self {
+        let CommittedMessage { seq, at, from, thread, .. } = *message;
+        Self { seq, at, from, is_mentioned, thread: thread.map(|reply| reply.root) }
+    }
+}
+
 impl Candidate {
+    pub(super) const fn new(user: UserId, room: RoomId, is_conversation: bool) -> Self {
+        Self { user, room, is_conversation, is_broadcast: false, messages: Vec::new() }
+    }
+
     /// Adds later messages of the same room.
     pub(crate) fn merge(&mut self, later: Self) {
+        self.is_broadcast &= later.is_broadcast;
         later.messages.into_iter().for_each(|message| self.add(message));
     }
 
-    fn add(&mut self, new: NewMessage) {
+    pub(super) fn add(&mut self, new: NewMessage) {
         match self.messages.iter_mut().find(|known| (known.seq, known.at) == (new.seq, new.at)) {
             Some(known) => known.is_mentioned |= new.is_mentioned,
             None => self.messages.push(new),
@@ -93,48 +103,38 @@ impl Watchers {
 }
 
 impl Notifier {
-    /// The people whom these messages concern, without their authors, each once.
+    /// The people whom these messages concern personally, without their authors, each once.
     pub(super) async fn candidates(
         &self,
-        committed: CommittedMessages,
+        batch: &CommittedMessages,
         watchers: &Watchers,
-    ) -> Result<impl Iterator<Item = Candidate> + use<>, StoreError> {
-        let CommittedMessages { room, people, messages, .. } = &committed;
+    ) -> Result<Vec<Candidate>, LookupError> {
+        let CommittedMessages { room, people, messages } = batch;
         let is_conversation = !people.is_empty();
         let watchers =
             if is_conversation { Arc::default() } else { watchers.of(&*self.store, *room).await? };
         let mut candidates: BTreeMap<UserId, Candidate> = BTreeMap::new();
         for message in messages {
-            let mut mentioned = message.mentions.users.clone();
-            if message.mentions.room {
-                let everybody = if is_conversation { people.clone() } else { self.members(*room).await? };
-                mentioned.extend(everybody);
-            }
-            let thread = message.thread.map(|reply| reply.root);
-            // Replies in threads concern only followers, those whom they mention, and the people in a conversation.
-            let is_in_room = message.thread.is_none_or(|reply| reply.also_in_room);
-            let watchers = if is_in_room { &*watchers } else { &[] };
-            let followers = match thread {
-                Some(root) => self.followers(*room, root).await?,
-                None => Vec::new(),
-            };
-            let others = people.iter().chain(watchers).chain(&followers).map(|user| (*user, false));
-            for (user, is_mentioned) in others.chain(mentioned.into_iter().map(|user| (user, true))) {
-                if user == message.from {
-                    continue;
+            let mut others = people.clone();
+            // A broadcast reaches all members of other rooms.
+            if is_conversation || !message.mentions.room {
+                // Replies in threads concern only followers, those whom they mention, and the people in a conversation.
+                if message.thread.is_none_or(|reply| reply.also_in_room) {
+                    others.extend(&*watchers);
                 }
-                let first = Candidate { user, room: *room, is_conversation, messages: Vec::new() };
-                let (seq, at, from) = (message.seq, message.at, message.from);
-                candidates.entry(user).or_insert(first).add(NewMessage {
-                    seq,
-                    at,
-                    from,
-                    is_mentioned,
-                    thread,
-                });
+                if let Some(reply) = message.thread {
+                    others.extend(self.followers(*room, reply.root).await?);
+                }
+            }
+            let others =
+                others.into_iter().map(|user| (user, message.mentions.room && people.contains(&user)));
+            let named = message.mentions.users.iter().map(|user| (*user, true));
+            for (user, is_mentioned) in others.chain(named).filter(|(user, _)| *user != message.from) {
+                let first = Candidate::new(user, *room, is_conversation);
+                candidates.entry(user).or_insert(first).add(NewMessage::of(message, is_mentioned));
             }
         }
-        Ok(candidates.into_values())
+        Ok(candidates.into_values().collect())
     }
 
     /// Who follows a thread, and who has begun it: they may not be listed yet at its first reply.
@@ -147,14 +147,5 @@ impl Notifier {
             }
         }
         Ok(followers)
-    }
-
-    async fn members(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        let (mut members, mut pager) = (Vec::new(), Pager::default());
-        while pager.has_more() {
-            let page = self.store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?;
-            members.extend(pager.advance(page).into_iter().map(|member| member.user));
-        }
-        Ok(members)
     }
 }

@@ -1,11 +1,12 @@
 //! What is sent, and to which browsers.
 
-use actors::{Rooms, rooms::is_group, session::Refusal};
+use std::time::Duration;
+
+use actors::{rooms::is_group, session::Refusal};
 use futures_util::future::join_all;
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::Serialize;
 use store::{
-    StoreError,
     rules::{
         notifications::notify::NotificationRule, people::strangers::is_from_stranger,
         programs::backends::BackendId, read_marks::read_state::ReadState,
@@ -15,10 +16,10 @@ use store::{
         notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
     },
 };
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{
-    Notifier,
+    LookupError, Notifier, PLACES,
     candidates::{Candidate, NewMessage},
 };
 use crate::{
@@ -29,6 +30,8 @@ use crate::{
 
 /// Attempts to hand a notification to a push service.
 const ATTEMPTS: u32 = 3;
+/// A notification that has waited longer for its turn at a push service is prepared again.
+const FRESH_FOR: Duration = Duration::from_secs(1);
 /// Characters of a message that a notification shows.
 const TEXT_CHARS: usize = 500;
 
@@ -65,51 +68,38 @@ struct Notification {
     urgency: Urgency,
     /// Whether it is for a direct room that a stranger has begun.
     is_from_stranger: bool,
-}
-
-/// Why a notification can't be prepared.
-#[derive(Debug, thiserror::Error)]
-enum LookupError {
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    #[error(transparent)]
-    Room(#[from] Refusal),
+    prepared_at: Instant,
 }
 
 impl Notifier {
     /// Sends a notification to all browsers of the user.
-    pub(super) async fn send(&self, candidate: &Candidate, rooms: &Rooms) {
-        let subscriptions = self.look_up(async { Ok(self.valid_subscriptions(candidate.user).await?) }).await;
-        let Some(subscriptions) = subscriptions.filter(|all: &Vec<_>| !all.is_empty()) else { return };
-        let Some(notification) = self.look_up(self.prepare(candidate, rooms)).await.flatten() else { return };
+    pub(super) async fn send(&self, candidate: &Candidate) {
+        let _turn = if candidate.is_broadcast { Some(self.broadcasts.sends.acquire().await) } else { None };
+        let subscriptions = self.look_up(|| self.valid_subscriptions(candidate.user)).await;
+        let Some(subscriptions) = subscriptions.filter(|all| !all.is_empty()) else { return };
+        let Some(notification) = self.look_up(|| self.prepare(candidate)).await.flatten() else { return };
         if notification.is_from_stranger && !self.counts_for_strangers(candidate.user).await {
             return;
         }
+        let Ok(_place) = self.per_user[(candidate.user.as_u128() % PLACES) as usize].try_acquire() else {
+            return self.give_up(1, "too many notifications are being sent to one user");
+        };
         let deliveries = subscriptions.iter().map(async |subscription| {
-            let outcome = self.deliver_to(subscription, notification.clone(), candidate, rooms).await;
-            self.counters.of(outcome).add(1);
+            if let Some(outcome) = self.deliver_to(subscription, &notification, candidate).await {
+                self.counters.of(outcome).add(1);
+            }
         });
         join_all(deliveries).await;
     }
 
     /// Counts a notification from a stranger; `false` if the user has got too many.
     async fn counts_for_strangers(&self, user: UserId) -> bool {
-        let counted = async { Ok(self.stranger_limits.notification(user, self.clock.now()).await?) };
-        self.look_up(counted).await == Some(true)
-    }
-
-    /// Runs one of the few lookups that may run at the same time; `None` if it fails.
-    async fn look_up<T>(&self, lookup: impl Future<Output = Result<T, LookupError>>) -> Option<T> {
-        let _permit = self.lookups.acquire().await;
-        lookup.await.inspect_err(|error| tracing::warn!(%error, "can't prepare a notification")).ok()
+        let count = || async { Ok(self.stranger_limits.notification(user, self.clock.now()).await?) };
+        self.look_up(count).await == Some(true)
     }
 
     /// Looks up whether the user wants and may have a notification at this moment, and what it says.
-    async fn prepare(
-        &self,
-        candidate: &Candidate,
-        rooms: &Rooms,
-    ) -> Result<Option<Notification>, LookupError> {
+    async fn prepare(&self, candidate: &Candidate) -> Result<Option<Notification>, LookupError> {
         let Candidate { user, room, is_conversation, .. } = candidate;
         let rule = NotificationRule::load(&*self.store, *user, self.clock.now()).await?;
         if rule.level(*room, *is_conversation) == NotificationLevel::Nothing {
@@ -119,7 +109,7 @@ impl Notifier {
         let (Some(record), Some(member)) = (self.store.room(*room).await?, member) else { return Ok(None) };
         let mine = UserRoom { room: record, member };
         let read = ReadState::load(&*self.store, *user, *room, mine.unread_after()).await?;
-        let Some((message, current)) = Self::choose(candidate, &rule, read, rooms).await? else {
+        let Some((message, current)) = self.choose(candidate, &rule, read).await? else {
             return Ok(None);
         };
         let Some(author) = self.store.user(message.from).await? else { return Ok(None) };
@@ -152,19 +142,19 @@ impl Notifier {
         let urgency = if *is_conversation || is_meant(&message) { Urgency::High } else { Urgency::Normal };
         let is_from_stranger = payload.is_direct
             && is_from_stranger(&*self.store, &mine.room, &mine.member, message.from).await?;
-        Ok(Some(Notification { payload: encoded, urgency, is_from_stranger }))
+        Ok(Some(Notification { payload: encoded, urgency, is_from_stranger, prepared_at: Instant::now() }))
     }
 
     /// The best message that notifies the user, as it is now.
     async fn choose(
+        &self,
         candidate: &Candidate,
         rule: &NotificationRule,
         mut read: ReadState<'_>,
-        rooms: &Rooms,
     ) -> Result<Option<(NewMessage, CurrentMessage)>, LookupError> {
-        let Candidate { user, room, is_conversation, messages } = candidate;
+        let Candidate { user, room, is_conversation, messages, .. } = candidate;
         let seqs: Vec<Seq> = messages.iter().map(|message| message.seq).collect();
-        let found = match rooms.messages(*user, *room, &seqs).await {
+        let found = match self.rooms.messages(*user, *room, &seqs).await {
             Err(Refusal {
                 code: ErrorCode::NotFound | ErrorCode::NotAMember | ErrorCode::Banned, ..
             }) => return Ok(None),
@@ -184,7 +174,7 @@ impl Notifier {
     }
 
     /// The user's newest subscriptions. Deletes those whose sign-in has expired.
-    async fn valid_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscription>, StoreError> {
+    async fn valid_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscription>, LookupError> {
         let mut valid = Vec::new();
         for subscription in self.store.push_subscriptions(user).await?.into_iter().take(MAX_BROWSERS) {
             let sign_in = self.store.sign_in(subscription.device).await?;
@@ -198,42 +188,66 @@ impl Notifier {
         Ok(valid)
     }
 
+    /// `None` if the notification has become obsolete, or is given up.
     async fn deliver_to(
         &self,
         to: &PushSubscription,
-        mut notification: Notification,
+        notification: &Notification,
         candidate: &Candidate,
-        rooms: &Rooms,
-    ) -> PushOutcome {
-        let topic = topic(to, candidate.room);
+    ) -> Option<PushOutcome> {
         let mut attempt = 1;
         loop {
-            match self.push.send(to, &notification.payload, &topic, notification.urgency, &*self.clock).await
-            {
-                Ok(()) => return PushOutcome::Sent,
+            match self.attempt(to, (attempt == 1).then_some(notification), candidate).await? {
+                Ok(()) => return Some(PushOutcome::Sent),
                 Err(PushError::Gone) => {
                     self.delete(to).await;
-                    return PushOutcome::Gone;
+                    return Some(PushOutcome::Gone);
                 }
-                Err(PushError::Busy) => return PushOutcome::Dropped,
+                Err(error @ PushError::Busy) => {
+                    self.give_up(1, error);
+                    return None;
+                }
                 Err(PushError::Later { after, .. }) if attempt < ATTEMPTS => {
                     sleep(after.unwrap_or(self.settings.retry * attempt)).await;
                     attempt += 1;
-                    // The message, and whether the user may read it, may have changed meanwhile.
-                    match Box::pin(self.look_up(self.prepare(candidate, rooms))).await.flatten() {
-                        Some(again) => notification = again,
-                        None => return PushOutcome::Dropped,
-                    }
                 }
                 Err(error) => {
                     tracing::warn!(user.id = %to.user, %error, "a notification was not sent");
                     if matches!(error, PushError::InvalidKey) {
                         self.delete(to).await;
                     }
-                    return PushOutcome::Failed;
+                    return Some(PushOutcome::Failed);
                 }
             }
         }
+    }
+
+    /// Waits for the turn at the push service, and sends what the user may have then; `None` if that is nothing.
+    async fn attempt(
+        &self,
+        to: &PushSubscription,
+        prepared: Option<&Notification>,
+        candidate: &Candidate,
+    ) -> Option<Result<(), PushError>> {
+        let turn = match self.push.wait_for_turn(to).await {
+            Ok(turn) => turn,
+            Err(error) => return Some(Err(error)),
+        };
+        let Notification { payload, urgency, .. } = match prepared {
+            Some(prepared) if prepared.prepared_at.elapsed() < FRESH_FOR => prepared.clone(),
+            _ => Box::pin(self.look_up(|| self.prepare_again(to, candidate))).await.flatten()?,
+        };
+        Some(self.push.send(turn, to, &payload, &topic(to, candidate.room), urgency, &*self.clock).await)
+    }
+
+    /// The message, the user's rights and the browser's login session may have changed meanwhile.
+    async fn prepare_again(
+        &self,
+        to: &PushSubscription,
+        candidate: &Candidate,
+    ) -> Result<Option<Notification>, LookupError> {
+        let is_subscribed = self.valid_subscriptions(to.user).await?.iter().any(|valid| valid.id == to.id);
+        if is_subscribed { self.prepare(candidate).await } else { Ok(None) }
     }
 
     async fn delete(&self, subscription: &PushSubscription) {

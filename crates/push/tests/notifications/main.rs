@@ -1,6 +1,7 @@
 //! From a message in a room to the notification that a browser reads, through a real push service on loopback.
 #![allow(clippy::unwrap_used, reason = "a test that panics says where")]
 
+mod queues;
 mod support;
 mod wake_ups;
 
@@ -14,7 +15,7 @@ use store::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::support::{FORBIDDEN, NOW, always, scene, scene_with};
+use self::support::{FORBIDDEN, NOW, scene, scene_with, settings};
 
 #[tokio::test]
 async fn a_direct_message_reaches_the_browser_of_the_other_one() {
@@ -218,36 +219,6 @@ async fn a_sign_in_that_has_expired_by_a_clock_far_ahead_keeps_its_subscription(
 }
 
 #[tokio::test]
-async fn nobody_takes_the_place_of_everybody_elses_notifications() {
-    let scene = scene_with(1, always()).await;
-    let (ann, bob, cyd) =
-        (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await, scene.sign_up(3, "/cyd").await);
-    let room = scene.create_room(&[ann, bob, cyd]).await;
-    let direct = scene.create_direct(ann, bob).await;
-    scene.send(room, ann, "Hello", &[bob, cyd]).await;
-    scene.send(direct, ann, "Bob?", &[]).await;
-    scene.received("/cyd", 1).await;
-    assert_eq!(scene.all_received().await.len(), 2);
-    assert_eq!(scene.notifier.counters().of(PushOutcome::Dropped).get(), 1);
-}
-
-#[tokio::test]
-async fn nobody_is_forgotten_while_the_database_is_slow() {
-    let answers = CancellationToken::new();
-    let scene = scene_with(1, answers.clone()).await;
-    let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
-    let room = scene.create_room(&[ann, bob]).await;
-    // Together they are larger than the queue.
-    let text = "x".repeat(2_000);
-    for _ in 0..10_000 {
-        scene.send(room, ann, &text, &[]).await;
-    }
-    let last = scene.send(room, ann, &text, &[bob]).await;
-    answers.cancel();
-    assert_eq!(scene.received("/bob", 1).await[0].payload()["seq"], last);
-}
-
-#[tokio::test]
 async fn a_subscription_with_an_invalid_key_is_deleted() {
     let scene = scene().await;
     let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
@@ -264,7 +235,7 @@ async fn a_subscription_with_an_invalid_key_is_deleted() {
 #[tokio::test]
 async fn a_notification_has_what_its_receiver_may_read_when_it_is_sent() {
     let answers = CancellationToken::new();
-    let scene = scene_with(9, answers.clone()).await;
+    let scene = scene_with(settings(), answers.clone()).await;
     let (ann, bob, cyd) =
         (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await, scene.sign_up(3, "/cyd").await);
     let room = scene.create_room(&[ann, bob]).await;

@@ -35,6 +35,7 @@ use store::{
     },
 };
 use telemetry::{TraceContext, Tracer};
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) const NOW: Millis = 1_800_000_000_000;
@@ -126,6 +127,9 @@ pub(crate) struct Scene {
     server: HttpsServer,
     received: Arc<Mutex<Vec<Received>>>,
     sends: AtomicU64,
+    released: CancellationToken,
+    push: Arc<WebPush>,
+    running: JoinHandle<()>,
     stop: CancellationToken,
 }
 
@@ -156,9 +160,19 @@ impl Received {
 }
 
 /// A server with a push service. That answers the first request for `/first/STATUS` or `/first/STATUS/RETRY_AFTER` as the path says,
-/// with `_` for a space.
+/// with `_` for a space. It answers requests for `/held/…` only after [`Scene::release`].
 pub(crate) async fn scene() -> Scene {
-    scene_with(NotifierSettings::default().per_user, always()).await
+    scene_with(settings(), always()).await
+}
+
+/// With short delays.
+pub(crate) fn settings() -> NotifierSettings {
+    NotifierSettings {
+        delay: Duration::from_millis(100),
+        connected_delay: Duration::from_millis(150),
+        retry: Duration::from_millis(20),
+        ..NotifierSettings::default()
+    }
 }
 
 /// For [`scene_with`]: the database answers from the beginning.
@@ -168,11 +182,12 @@ pub(crate) fn always() -> CancellationToken {
     answers
 }
 
-/// The same, with so many notifications for one user at the same time, and a database that doesn't say whom to notify until `answers`
+/// The same, with other settings, and a database that doesn't say whom to notify until `answers`
 /// is cancelled.
-pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> Scene {
+pub(crate) async fn scene_with(settings: NotifierSettings, answers: CancellationToken) -> Scene {
     let received = Arc::new(Mutex::new(Vec::<Received>::new()));
-    let log = Arc::clone(&received);
+    let (log, released) = (Arc::clone(&received), CancellationToken::new());
+    let held = released.clone();
     let server = HttpsServer::start(move |request| {
         let path = request.uri().path().to_owned();
         let (head, body) = request.into_parts();
@@ -189,7 +204,11 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
                 response = response.header("retry-after", after.replace('_', " "));
             }
         }
-        async move { response.body(Bytes::new()).unwrap() }
+        let held = if path.starts_with("/held/") { held.clone() } else { always() };
+        async move {
+            held.cancelled().await;
+            response.body(Bytes::new()).unwrap()
+        }
     })
     .await;
     let memory = MemoryStore::new();
@@ -208,25 +227,30 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
     let outbound = OutboundSettings {
         allowed: Arc::new(|address: IpAddr| address.is_loopback() && address != FORBIDDEN),
         ca_file: Some(server.ca_file.clone()),
+        per_second: 10_000,
         ..OutboundSettings::default()
     };
     let key = VapidKey::from_pkcs8(&VapidKey::generate()).unwrap();
     let public_key = key.public();
     let push = WebPush::new(GuardedClient::new(&outbound).unwrap(), key, Some(CONTACT.to_owned()));
-    let settings = NotifierSettings {
-        delay: Duration::from_millis(100),
-        connected_delay: Duration::from_millis(150),
-        retry: Duration::from_millis(20),
-        per_user,
-    };
-    let users = actors.users.clone();
-    let clock = Arc::new(FixedClock::default());
-    let notifier = Notifier::new(Arc::new(asked), users, clock.clone(), push, settings);
-    let stop = CancellationToken::new();
-    tokio::spawn(Arc::clone(&notifier).run(actors.rooms.clone(), stop.clone()));
-    // Until the notifier has taken its queue, rooms pass nothing on.
-    tokio::task::yield_now().await;
-    Scene { store, clock, actors, public_key, notifier, server, received, sends: AtomicU64::new(0), stop }
+    let (clock, stop) = (Arc::new(FixedClock::default()), CancellationToken::new());
+    let notifier =
+        Notifier::new(Arc::new(asked), &actors, clock.clone(), push.clone(), settings, stop.clone());
+    let (running, sends) = (tokio::spawn(Arc::clone(&notifier).run()), AtomicU64::new(0));
+    Scene {
+        store,
+        clock,
+        actors,
+        public_key,
+        notifier,
+        server,
+        received,
+        sends,
+        released,
+        push,
+        running,
+        stop,
+    }
 }
 
 pub(crate) fn user(number: u128) -> UserId {
@@ -234,14 +258,33 @@ pub(crate) fn user(number: u128) -> UserId {
 }
 
 impl Scene {
+    /// Lets the push service answer the requests that it holds, and all later ones.
+    pub(crate) fn release(&self) {
+        self.released.cancel();
+    }
+
+    /// Stops the notifier, as a server that shuts down does.
+    pub(crate) async fn stop_notifier(&mut self) {
+        self.stop.cancel();
+        tokio::time::timeout(PATIENCE, &mut self.running).await.expect("the notifier stops").unwrap();
+    }
+
+    /// Starts another notifier, with a database that answers.
+    pub(crate) fn start_notifier(&mut self) {
+        self.stop = CancellationToken::new();
+        let (store, clock, push) = (self.store.clone(), self.clock.clone(), self.push.clone());
+        self.notifier = Notifier::new(store, &self.actors, clock, push, settings(), self.stop.clone());
+        self.running = tokio::spawn(Arc::clone(&self.notifier).run());
+    }
+
     /// The origin of the push service.
     pub(crate) fn origin(&self) -> String {
         self.server.url("")
     }
 
-    /// Creates a user who is signed in on one device, with a browser that is subscribed at this path.
-    pub(crate) async fn sign_up(&self, number: u128, path: &str) -> UserId {
-        let (user, device) = (user(number), DeviceId::from_u128(number));
+    /// Creates a user without a browser.
+    pub(crate) async fn create_account(&self, number: u128) -> UserId {
+        let user = user(number);
         let account = UserRecord {
             user,
             name: format!("user{number}"),
@@ -257,6 +300,12 @@ impl Scene {
             avatar: None,
         };
         self.store.create_user(&account).await.unwrap();
+        user
+    }
+
+    /// Creates a user who is signed in on one device, with a browser that is subscribed at this path.
+    pub(crate) async fn sign_up(&self, number: u128, path: &str) -> UserId {
+        let (user, device) = (self.create_account(number).await, DeviceId::from_u128(number));
         let sign_in = SignIn {
             device,
             user,
@@ -367,28 +416,30 @@ impl Scene {
         tokio::time::timeout(PATIENCE, ended).await.expect("the subscription ends");
     }
 
+    /// What the push service has got so far.
+    pub(crate) fn requests(&self) -> Vec<Received> {
+        self.received.lock().unwrap().clone()
+    }
+
     /// Waits until no notification is being prepared or sent any more, and returns all that the push service has got.
     pub(crate) async fn all_received(&self) -> Vec<Received> {
-        let idle = async {
-            while self.notifier.under_way() > 0 {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        };
-        tokio::time::timeout(PATIENCE, idle).await.expect("all notifications end");
-        self.received.lock().unwrap().clone()
+        until("the end of all notifications", || self.notifier.under_way() == 0).await;
+        self.requests()
     }
 
     /// Waits until the push service has got so many notifications at this path, and returns all that it has got.
     pub(crate) async fn received(&self, path: &str, count: usize) -> Vec<Received> {
-        let waited = tokio::time::timeout(PATIENCE, async {
-            loop {
-                let received = self.received.lock().unwrap().clone();
-                if received.iter().filter(|received| received.path == path).count() >= count {
-                    return received;
-                }
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        });
-        waited.await.unwrap_or_else(|_| panic!("{count} notifications at {path}"))
+        let is_there = || self.requests().iter().filter(|received| received.path == path).count() >= count;
+        until(&format!("{count} notifications at {path}"), is_there).await;
+        self.requests()
     }
+}
+
+pub(crate) async fn until(what: &str, holds: impl Fn() -> bool) {
+    let wait = async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(PATIENCE, wait).await.expect(what);
 }

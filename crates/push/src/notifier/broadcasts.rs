@@ -1,0 +1,168 @@
+//! A *broadcast* notifies all members of a room of an `@room`. It reads them page by page, as fast as the push services allow.
+//!
+//! Broadcasts have their own few places, and send only a few notifications at a time. So their memory does not grow with the room, and
+//! a personal notification never waits behind them for long.
+
+use std::{
+    collections::BTreeMap,
+    ops::Bound,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use actors::committed::CommittedMessages;
+use protocol::{RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use store::traits::members::MemberState;
+use tokio::{
+    sync::{Notify, Semaphore},
+    time::Instant,
+};
+
+use super::{
+    Notifier,
+    candidates::{Candidate, MAX_CHOICES, NewMessage},
+};
+
+/// Members in one query. Rooms take turns page by page.
+const PAGE: usize = 200;
+/// Notifications of broadcasts that wait or are being sent. The next page is read when its members fit.
+const UNDER_WAY: usize = 1_000;
+/// Of these, so many are being sent. It is enough to use the permitted rate of a push service, and delays others by a third of a second.
+const CONCURRENT_SENDS: usize = 32;
+
+/// The broadcasts of a node: at most one for each room.
+pub(super) struct Broadcasts {
+    rooms: Mutex<BTreeMap<RoomId, Broadcast>>,
+    added: Notify,
+    under_way: Arc<Semaphore>,
+    pub(super) sends: Semaphore,
+}
+
+/// A pass over the members of a room. Its JSON is a stored format.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Broadcast {
+    room: RoomId,
+    mentions: Vec<RoomMention>,
+    /// Where the next page of members begins.
+    cursor: Option<String>,
+    /// The mentions that came during this pass, and wait for the next one.
+    later: Vec<RoomMention>,
+    #[serde(skip, default = "Instant::now")]
+    since: Instant,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct RoomMention {
+    message: NewMessage,
+    /// The users whom it also mentions by name. They get a personal notification instead.
+    named: Vec<UserId>,
+}
+
+impl Broadcast {
+    fn new(room: RoomId, mentions: Vec<RoomMention>) -> Self {
+        Self { room, mentions, cursor: None, later: Vec::new(), since: Instant::now() }
+    }
+
+    /// `None` if none of the mentions is for this member.
+    fn candidate(&self, user: UserId) -> Option<Candidate> {
+        let mut candidate = Candidate { is_broadcast: true, ..Candidate::new(user, self.room, false) };
+        for RoomMention { message, named } in &self.mentions {
+            if message.from != user && !named.contains(&user) {
+                candidate.add(*message);
+            }
+        }
+        (!candidate.messages.is_empty()).then_some(candidate)
+    }
+}
+
+impl Default for Broadcasts {
+    fn default() -> Self {
+        Self {
+            rooms: Mutex::default(),
+            added: Notify::new(),
+            under_way: Arc::new(Semaphore::new(UNDER_WAY)),
+            sends: Semaphore::new(CONCURRENT_SENDS),
+        }
+    }
+}
+
+impl Broadcasts {
+    /// Starts a broadcast for each `@room` in a batch. The few people of a conversation get personal notifications instead.
+    pub(super) fn add_room_mentions(&self, batch: CommittedMessages) {
+        for message in batch.messages.into_iter().filter(|one| one.mentions.room && batch.people.is_empty()) {
+            let mention =
+                RoomMention { message: NewMessage::of(&message, true), named: message.mentions.users };
+            self.add(Broadcast::new(batch.room, vec![mention]));
+        }
+    }
+
+    pub(super) fn add(&self, new: Broadcast) {
+        let mut rooms = self.rooms();
+        let Some(Broadcast { later, .. }) = rooms.get_mut(&new.room) else {
+            rooms.insert(new.room, new);
+            return self.added.notify_one();
+        };
+        later.extend(new.mentions.into_iter().chain(new.later));
+        later.drain(..later.len().saturating_sub(MAX_CHOICES));
+    }
+
+    pub(super) fn take_all(&self) -> Vec<Broadcast> {
+        std::mem::take(&mut *self.rooms()).into_values().collect()
+    }
+
+    /// Waits for the broadcast whose turn follows that of the `last` room.
+    async fn next_after(&self, last: Option<RoomId>) -> Broadcast {
+        let later = (last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        loop {
+            let next = {
+                let rooms = self.rooms();
+                rooms.range(later).chain(&*rooms).next().map(|(_, next)| next.clone())
+            };
+            match next {
+                Some(next) => return next,
+                None => self.added.notified().await,
+            }
+        }
+    }
+
+    /// Without a `cursor`, the pass is over.
+    fn advance(&self, room: RoomId, cursor: Option<String>) {
+        let mut rooms = self.rooms();
+        let Some(broadcast) = rooms.remove(&room) else { return };
+        if cursor.is_some() {
+            rooms.insert(room, Broadcast { cursor, ..broadcast });
+        } else if !broadcast.later.is_empty() {
+            rooms.insert(room, Broadcast::new(room, broadcast.later));
+        }
+    }
+
+    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomId, Broadcast>> {
+        self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Notifier {
+    /// Never returns.
+    pub(super) async fn broadcast_forever(self: &Arc<Self>) {
+        let mut last = None;
+        loop {
+            let broadcast = self.broadcasts.next_after(last).await;
+            let cursor = self.start_page(&broadcast).await;
+            self.broadcasts.advance(broadcast.room, cursor);
+            last = Some(broadcast.room);
+        }
+    }
+
+    /// Starts the notifications of the next page of members, and returns the cursor after it.
+    async fn start_page(self: &Arc<Self>, broadcast: &Broadcast) -> Option<String> {
+        let places = Arc::clone(&self.broadcasts.under_way).acquire_many_owned(PAGE as u32).await;
+        let mut places = places.expect("the semaphore is never closed");
+        let (room, cursor) = (broadcast.room, broadcast.cursor.as_deref());
+        let read = || async { Ok(self.store.members(room, Some(MemberState::Joined), cursor, PAGE).await?) };
+        let page = self.look_up(read).await?;
+        for candidate in page.items.iter().filter_map(|member| broadcast.candidate(member.user)) {
+            self.add(candidate, broadcast.since, places.split(1).expect("each member of a page has a place"));
+        }
+        page.next
+    }
+}
