@@ -158,6 +158,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="RookeryClockNotTrusted",instance="bad"}', value: 1 }
 
+  # On `good`, one recipient of each kind fails.
+  - name: mails and notifications are lost
+    interval: 1m
+    input_series:
+      - { series: 'rookery_mails_total{instance="good",outcome="failed"}', values: "0+1x10" }
+      - { series: 'rookery_mails_total{instance="bad",outcome="dropped"}', values: "0x5 1x5" }
+      - { series: 'rookery_notifications_total{instance="good",outcome="sent"}', values: "0+20x10" }
+      - { series: 'rookery_notifications_total{instance="good",outcome="failed"}', values: "0+5x10" }
+      - { series: 'rookery_notifications_total{instance="bad",outcome="sent"}', values: "0x10" }
+      - { series: 'rookery_notifications_total{instance="bad",outcome="failed"}', values: "0+5x10" }
+      - { series: 'rookery_notifications_total{instance="bad",outcome="dropped"}', values: "0x5 1x5" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"}) by (alertname, instance)
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RookeryMailsDropped",instance="bad"}', value: 1 }
+          - { labels: '{alertname="RookeryNotificationsDropped",instance="bad"}', value: 1 }
+          - { labels: '{alertname="RookeryNotificationsFail",instance="bad"}', value: 1 }
+
   # A rolling restart raises no alert.
   - name: a rolling restart
     interval: 1m

@@ -82,6 +82,14 @@ groups:
         expr: rookery_certificate_expiry_timestamp_seconds - time()
       - record: instance:rookery_clock_trusted:now
         expr: rookery_clock_trusted
+      - record: instance:rookery_mails_dropped:increase15m
+        expr: sum by (instance) (increase(rookery_mails_total{outcome="dropped"}[15m]))
+      - record: instance:rookery_notifications_dropped:increase15m
+        expr: sum by (instance) (increase(rookery_notifications_total{outcome="dropped"}[15m]))
+      - record: instance:rookery_notifications_failed:excess15m
+        expr: >-
+          sum by (instance) (increase(rookery_notifications_total{outcome="failed"}[15m]))
+          - sum by (instance) (increase(rookery_notifications_total{outcome="sent"}[15m]))
       - record: instance:rookery_link_up:now
         expr: min by (instance, peer) (rookery_link_up)
       - record: job:rookery_cluster_ready:spread
@@ -262,6 +270,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not trust its clock, and deletes nothing for age"
           action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/operate/running.md."
+      - alert: RookeryMailsDropped
+        expr: instance:rookery_mails_dropped:increase15m > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has given up mails"
+          action: "Check the mail server. Users have to ask for their links again, and invitations have to be sent again."
+      - alert: RookeryNotificationsDropped
+        expr: instance:rookery_notifications_dropped:increase15m > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has given up push notifications"
+          action: "Its log has the reason. If push services are the limit, raise `outbound.requests_per_host_per_second`."
+      # Single browsers fail all the time.
+      - alert: RookeryNotificationsFail
+        expr: instance:rookery_notifications_failed:excess15m > 10
+        labels: { severity: ticket }
+        annotations:
+          summary: "Most push notifications of {{ $labels.instance }} fail"
+          action: "Its log has the responses. Check outgoing port 443, the CA certificates and `push.contact`."
       - alert: RookeryServersDisagree
         expr: job:rookery_cluster_ready:spread > 0
         for: 5m

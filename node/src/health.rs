@@ -1,13 +1,16 @@
 //! Tells the administrators' page how this server and the others are doing.
 
-use std::sync::{Arc, Weak, atomic::Ordering};
+use std::{
+    sync::{Arc, Weak, atomic::Ordering},
+    time::Duration,
+};
 
 use actors::Clock;
 use async_trait::async_trait;
 use cluster::gossip::ClusterMember;
 use futures_util::future::join_all;
 use operations::{
-    mail::Mail,
+    mail::{Mail, Mailer},
     server::health::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
 };
 use protocol::Millis;
@@ -18,6 +21,8 @@ use crate::{cluster_view::own_load, config::StoreKind, mail, metrics::Metrics};
 
 /// The log statements in a report.
 const ERRORS: usize = 50;
+/// How long a mail or a notification that was given up counts as a problem.
+const DROPS_SHOWN: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Lets the operations and the other servers ask this one, as long as `metrics` exists.
 pub(crate) fn offer(metrics: &Arc<Metrics>) {
@@ -105,14 +110,14 @@ impl Metrics {
             times,
             at: now.saturating_sub(ago.as_millis() as Millis),
         };
+        let mail = self.operations.mailer.as_ref().map(Mailer::counters);
+        let push = self.notifier.as_ref().map(|notifier| notifier.counters());
         ServerReport {
             job_backlog: self.operations.jobs.backlog() as u64,
             is_clock_ahead: self.clock_check.is_far_ahead(),
-            is_mail_failing: self
-                .operations
-                .mailer
-                .as_ref()
-                .is_some_and(|mailer| mailer.counters().is_failing.load(Ordering::Relaxed)),
+            is_mail_failing: mail.is_some_and(|mail| mail.is_failing.load(Ordering::Relaxed)),
+            has_dropped_mail: mail.is_some_and(|mail| mail.last_drop.is_within(DROPS_SHOWN)),
+            has_dropped_notifications: push.is_some_and(|push| push.last_drop.is_within(DROPS_SHOWN)),
             disks: self.disks.latest(),
             errors: self.repeats.problems().into_iter().take(ERRORS).map(error).collect(),
         }

@@ -99,6 +99,10 @@ pub struct ServerReport {
     pub is_clock_ahead: bool,
     /// Whether the last attempt to send a mail has failed.
     pub is_mail_failing: bool,
+    /// Whether it has given up a mail in the last day.
+    pub has_dropped_mail: bool,
+    /// The same for push notifications.
+    pub has_dropped_notifications: bool,
     /// The file systems that it writes to.
     pub disks: Vec<Disk>,
     /// Its latest warnings and errors, the newest first.
@@ -162,6 +166,8 @@ problems! {
     DiskFull = "disk_full", "A disk is almost full.", "Enlarge it, or set a retention for large rooms.";
     JobBacklog = "job_backlog", "Background jobs are overdue or have failed.", "They are repeated automatically. If this lasts, look at the server's errors and at the database.";
     MailFailing = "mail_failing", "The last mail could not be sent.", "Send a test mail to see the reason, and check the section `mail` of the configuration.";
+    MailDropped = "mail_dropped", "Mails were given up in the last 24 hours.", "Check the mail server. Users have to ask for their links again, and invitations have to be sent again.";
+    NotificationsDropped = "notifications_dropped", "Push notifications were given up in the last 24 hours.", "The server's log has the reason. The messages are still unread for their recipients.";
     ClockUntrusted = "clock_untrusted", "The clock has jumped ahead, so nothing is deleted for its age.", "Check the server's clock, and run `rookery admin confirm-time` with today's date.";
 }
 
@@ -205,6 +211,8 @@ impl ServerHealth {
             ),
             (Problem::JobBacklog, report.job_backlog > 0),
             (Problem::MailFailing, report.is_mail_failing),
+            (Problem::MailDropped, report.has_dropped_mail),
+            (Problem::NotificationsDropped, report.has_dropped_notifications),
             (Problem::ClockUntrusted, report.is_clock_ahead),
         ])
     }
@@ -234,6 +242,8 @@ mod tests {
             job_backlog: 1,
             is_clock_ahead: true,
             is_mail_failing: true,
+            has_dropped_mail: true,
+            has_dropped_notifications: true,
             ..ServerReport::default()
         };
         let servers = vec![
@@ -249,6 +259,8 @@ mod tests {
             (Problem::Outdated, Some("old")),
             (Problem::JobBacklog, Some("troubled")),
             (Problem::MailFailing, Some("troubled")),
+            (Problem::MailDropped, Some("troubled")),
+            (Problem::NotificationsDropped, Some("troubled")),
             (Problem::ClockUntrusted, Some("troubled")),
             (Problem::FailingWebhooks, None),
         ];

@@ -22,6 +22,14 @@ const en = {
       advice: "Under Settings, let only invited people create an account, or require single sign-on.",
     },
     mail_failing: { text: "Mail can't be sent.", advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration." },
+    mail_dropped: {
+      text: "Mails were given up in the last 24 hours.",
+      advice: "Check the mail server. People have to ask for their links again, and invitations have to be sent again.",
+    },
+    notifications_dropped: {
+      text: "Push notifications were given up in the last 24 hours.",
+      advice: "The server's log has the reason. The messages are still unread for their recipients.",
+    },
     server_unreachable: { text: "The server does not respond.", advice: "Check that it is running and that the other servers can reach it, and read its log." },
     outdated_server: { text: "The server runs an older version.", advice: "Update it." },
     old_server_vanished: {
@@ -103,6 +111,14 @@ const de: typeof en = {
       advice: "Erlaube unter „Einstellungen“ nur Eingeladenen ein neues Konto, oder verlange Single Sign-on.",
     },
     mail_failing: { text: "Mails lassen sich nicht senden.", advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration." },
+    mail_dropped: {
+      text: "In den letzten 24 Stunden wurden Mails verworfen.",
+      advice: "Prüfe den Mailserver. Links müssen neu angefordert und Einladungen neu gesendet werden.",
+    },
+    notifications_dropped: {
+      text: "In den letzten 24 Stunden wurden Push-Benachrichtigungen verworfen.",
+      advice: "Der Grund steht im Log des Servers. Die Nachrichten bleiben für ihre Empfänger ungelesen.",
+    },
     server_unreachable: { text: "Der Server antwortet nicht.", advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log." },
     outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn." },
     old_server_vanished: {
