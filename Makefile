@@ -338,12 +338,18 @@ production-test: rust node client-web/node_modules/.package-lock.json cassandra 
 	$(BUILD) --bin rookery-chaos --bin rookery-test-cassandra-nodes
 	scripts/production-test $(IMAGE) $(STEPS)
 
-# CI runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
-test-scylla: rust web
+test-scylla:
 	scylla=$$(scripts/scylla) && for tablets in yes no; do \
-		ROOKERY_TEST_SCYLLA="$$scylla" ROOKERY_TEST_TABLETS=$$tablets \
-			cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb || exit; \
+		ROOKERY_TEST_SCYLLA="$$scylla" ROOKERY_TEST_TABLETS=$$tablets $(MAKE) database-suites || exit; \
 	done
+
+# The tests that depend on the kind of CQL database. Requests are counted by a proxy that works only with Cassandra.
+database-suites: test-update faults
+	cargo test --workspace --locked --test store -- contract::scylla:: formats::cql _of_scylladb scylla_faults::access scylla_faults::risks
+	cargo test --workspace --locked --no-fail-fast --test cluster --test installation -- --skip costs::
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --minutes 0.5 --rate 10 --database-nodes 3 \
+		--faults kill,pause,database-pause,database-kill,database-join $(CHAOS)
 
 # === What the targets above need ===
 

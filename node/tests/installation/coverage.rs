@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rookery_test_cassandra::{is_scylla, wants_tablets};
 use store::traits::kinds::Kind;
 
 use crate::storage::{Dump, Engine};
@@ -36,8 +37,11 @@ impl Coverage {
     }
 
     pub(crate) fn gaps(&self) -> Vec<String> {
-        let empty =
-            self.0.iter().filter(|(name, is_filled)| !**is_filled && !EXCEPTIONS.contains(&name.as_str()));
+        // On ScyllaDB, a keyspace without tablets is made by naming no data centre.
+        let has_no_home = is_scylla() && !wants_tablets();
+        let is_excepted =
+            |name: &str| EXCEPTIONS.contains(&name) || (has_no_home && name == "Cql table home_data_centre");
+        let empty = self.0.iter().filter(|(name, is_filled)| !**is_filled && !is_excepted(name));
         empty.map(|(name, _)| format!("{name} was never filled: use its feature in features.rs")).collect()
     }
 }
