@@ -1,4 +1,11 @@
 <script lang="ts" module>
+  import { keepItemsOnSend } from "./lib/inbox/sends.js";
+  import { inboxStates } from "./lib/inbox/states.svelte.js";
+
+  // Before the shell is shown, because messages of the last visit are sent as soon as there is a connection.
+  inboxStates.begin();
+  keepItemsOnSend();
+
   /** From here, so that the components that both use stay in one file. Browsers repeat a failed import only after a reload. */
   export const loadEncryption = () => import("./encryption/encryption.js").catch((error: unknown) => {
     update.ready = true;
@@ -56,7 +63,7 @@
 
   resumeLastRoom();
   views.followRoute();
-  later.follow(() => views.current === "later");
+  later.follow(() => views.current === "later" || views.current === "inbox");
   onMount(() => {
     void update.begin();
     notifier.begin();

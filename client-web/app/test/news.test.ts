@@ -8,6 +8,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { InboxFeed } from "../src/inbox/feed.svelte.js";
 import { itemsOf } from "../src/inbox/items.js";
 import { chat } from "../src/lib/chat.svelte.js";
+import { Overrides, stateOf } from "../src/lib/inbox/overrides.js";
 import { notifications } from "../src/lib/notifications/notifications.svelte.js";
 import { notifier } from "../src/lib/notifications/notifier.svelte.js";
 import { playSound } from "../src/lib/notifications/sound.js";
@@ -82,6 +83,7 @@ beforeEach(async () => {
   await vi.advanceTimersByTimeAsync(10_000);
   announcingLists.clear();
   chat.status = "online";
+  chat.overrides = undefined;
   vi.clearAllMocks();
   feed = new InboxFeed(rookery);
   return feed.follow();
@@ -96,7 +98,8 @@ async function places(room: string) {
   await vi.advanceTimersByTimeAsync(1_900);
   const tools = textOf(render(ListTools, { props: { onopen() {} } }).body);
   const items = itemsOf("all", {
-    me: "ada", listed: feed.items, rooms: chat.rooms, threads: chat.threads.followed!, drafts: [], saved: [], opened: new Set(), reactionsSeen: 0, countFor: (one) => chat.highlightsOf(one),
+    me: "ada", listed: feed.items, rooms: chat.rooms, threads: chat.threads.followed!, drafts: [], saved: [], opened: new Set(), reactionsSeen: 0,
+    overrides: chat.overrides ?? new Overrides(), reminders: [], countFor: (one) => chat.highlightsOf(one),
   });
   return {
     row: textOf(render(RoomRow, { props: { room: chat.room(room)!, isCurrent: false, hasMenu: false, onmenu() {}, onkeydown() {} } }).body).split(room).at(-1)!.trim(),
@@ -177,6 +180,33 @@ test.each([[["Cellar"]], [["Attic", "Cellar"]]])("invitations to %j", async (nam
 test("a mention does not hide the reply in a thread that came just before it", async () => {
   arrive("Yard", replyTo(HERS), MENTION);
   expect(await places("Yard")).toMatchObject({ phone: 2, inbox: ["mention", "thread"], spoken: ["Bob in Yard: Hi", "New reply in a thread in Yard"] });
+});
+
+test.each([["Yard", MENTION], ["Bob", MENTION], ["Yard", replyTo(HERS, MENTION)]])("a mention in %s that is ticked off counts nowhere, and notifies nobody", async (room, message) => {
+  arrive(room, message);
+  chat.overrides = new Overrides([stateOf(room, log.at(-1)!, "ada", false)]);
+  expect(await places(room)).toMatchObject({ row: "", inboxCount: 0, threadsCount: 0, phone: 0, inbox: [], notified: [] });
+});
+
+test("mentions that are kept new count everywhere, though their room and thread are read", async () => {
+  arrive("Yard", MENTION, replyTo(HERS, MENTION));
+  chat.overrides = new Overrides(log.slice(-2).map((entry) => stateOf("Yard", entry, "ada", true)));
+  threads = threads.map((thread) => ({ ...thread, unread: 0, read_seq: log.length }));
+  setRooms([newRoom("Yard")]);
+  expect(await places("Yard")).toMatchObject({ row: `${IN_THREAD} @1 mentions`, inboxCount: 2, threadsCount: 1, phone: 2, inbox: ["mention", "mention"] });
+});
+
+test("the user's scheduled reply neither reads its thread nor is news", async () => {
+  arrive("Yard", replyTo(HERS));
+  await vi.advanceTimersByTimeAsync(10_000);
+  vi.clearAllMocks();
+  const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "ada", kind: "reply", target: HERS, body: inThread({ text: "Later", mark_read: false }) });
+  threads = threads.map((thread) => ({ ...thread, last }));
+  rookery.timelines["emit"]("entries", { room: "Yard", entries: [last], live: true });
+  emit("threads", [{ room: "Yard", root: HERS, head: last.seq }]);
+  expect(chat.badge).toBe(1);
+  expect(await places("Yard")).toMatchObject({ threadsCount: 1, spoken: [], sounds: 0 });
+  expect(chat.threads.find("Yard", HERS)).toMatchObject({ unread: 1, read_seq: HERS });
 });
 
 test("of all events at once, each is counted, five are spoken, and then the number of the others", async () => {

@@ -48,8 +48,8 @@ export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type H
 export { Refusal, type SecondFactorNeeded } from "./protocol/refusal.js";
 export { Rest } from "./rest/rest.js";
 export type {
-  Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
+  Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxChange, InboxItem, InboxState, Invite, InvitePreview, List, Member,
+  MessageReport, MyRoom, NewInvite, NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
   RoomFilter, RoomNotifications, RoomPage, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./rest/resources.js";
 export type { NewScheduledItem, ScheduledChange, ScheduledItem } from "./rest/scheduled.js";

@@ -149,10 +149,12 @@ test("late confirmations bring back no unread messages, and cause no second mark
   expect(world.server.of("read")).toHaveLength(2);
 });
 
-test("an own message with `mark_read: false` is unread, and does not stand in for a mark", async () => {
+test("an own message with `mark_read: false` is not unread, and does not stand in for a mark", async () => {
   alice.send(room.id, { text: "I am away", mark_read: false });
   await pass();
-  expect(alice.room(room.id)?.unread).toBe(4);
+  expect(alice.room(room.id)?.unread).toBe(3);
+  expect(world.server.of("read")).toEqual([]);
   await read(3);
-  expect(alice.room(room.id)?.unread).toBe(1);
+  expect(alice.room(room.id)?.unread).toBe(0);
+  expect(world.server.of("read")).toHaveLength(1);
 });

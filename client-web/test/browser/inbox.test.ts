@@ -1,6 +1,6 @@
 /** What concerns a user reaches them: the title, the icon, screen readers, the inbox, and mentions by reply, alias and edit. */
-import { inThread, Rookery, withMentions, type Id } from "@rookery/sdk";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { inThread, Rookery, textOf, withMentions, type Id } from "@rookery/sdk";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, PASSWORD } from "../users.js";
 import { isFirefox, Person } from "./person.js";
@@ -121,6 +121,149 @@ test("a thread in a direct room counts also under a message of its sender", asyn
   await field.fill("It is at noon");
   await field.press("Enter");
   await counts(4);
+});
+
+describe("an item has a state of its own", () => {
+  let shed: Id;
+  let otherDevice: Rookery;
+  const changes: string[] = [];
+  const post = async (text: string, users: Id[] = []) => (await linus.rest.post(shed, { kind: "message", body: withMentions(text, { users }) })).seq;
+  const chatter = () => Promise.all(Array.from({ length: 40 }, (_, at) => post(`Small talk ${at}`)));
+  const row = (text: string) => inbox().getByRole("listitem").filter({ hasText: text });
+  const isNew = (text: string) => row(text).getByRole("button", { name: /^New:/ }).waitFor();
+  const stored = (...states: [string, boolean][]) => expect.poll(async () => {
+    const { items } = await otherDevice.rest.inboxStates();
+    return items.filter(({ room }) => room === shed).map(({ entry, unread }) => [textOf(entry), unread]).sort();
+  }, { timeout: 20_000 }).toEqual(states);
+  const isRead = () => until(async () => !(await otherDevice.rest.room(shed)).unread, "the read mark");
+
+  beforeAll(async () => {
+    otherDevice = new Rookery({ server: server.url, client: "sdk" });
+    await otherDevice.signIn("ada", PASSWORD);
+    shed = (await linus.rest.createRoom({ name: "Shed", visibility: "public" })).id;
+    await otherDevice.rest.join(shed);
+    await ada.page.keyboard.press("Shift+Escape");
+    await counts(0);
+    ada.page.on("request", (request) => void (request.method() === "PATCH" && request.url().endsWith("/inbox") && changes.push(request.postData()!)));
+  });
+  afterAll(() => otherDevice.close());
+
+  test("ticking one off and answering another leave the rest new, on all devices", async () => {
+    await post("order paper", [adaId]);
+    await chatter();
+    const sign = await post("sign today", [adaId]);
+    await chatter();
+    await post("thanks for the cake", [adaId]);
+    await counts(3);
+    await ada.page.keyboard.press("Control+j");
+    await row("the cake").getByRole("button", { name: "Mark as read" }).click();
+    await counts(2);
+    await stored(["thanks for the cake", false]);
+    expect((await otherDevice.rest.room(shed)).unread).toBe(83);
+    await row("the cake").getByRole("button", { name: "Make new again" }).click();
+    await counts(3);
+
+    await row("order paper").getByRole("button", { name: /^New:/ }).click();
+    await counts(2);
+    await ada.say("Yes, two boxes");
+    await isRead();
+    // The answer has shown the end of the room.
+    await stored(["sign today", true]);
+    await counts(1);
+    await isNew("sign today");
+
+    await otherDevice.rest.changeInbox(shed, { done: [sign] });
+    await counts(0);
+    await otherDevice.rest.changeInbox(shed, { unread: [sign] });
+    await ada.page.getByRole("link", { name: /^Shed.*1 mention/ }).waitFor();
+    await row("sign today").getByRole("button", { name: /^New:/ }).click();
+    await stored();
+    await counts(0);
+  });
+
+  test("ordinary chatting changes no state, and a mention that is marked as unread stays new on the screen", async () => {
+    await ada.say("Signed");
+    await ada.hears("Signed");
+    changes.length = 0;
+    await post("one more form", [adaId]);
+    await ada.hears("one more form");
+    await isRead();
+    await ada.say("Which one?");
+    await post("The blue one");
+    await ada.hears("The blue one");
+    await isRead();
+    expect(changes).toEqual([]);
+
+    await ada.stored("one more form").hover();
+    await ada.stored("one more form").getByRole("button", { name: "More" }).click();
+    await ada.page.getByRole("menuitem", { name: "Mark unread from here" }).click();
+    await post("No hurry");
+    await ada.hears("No hurry");
+    await isRead();
+    await stored(["one more form", true]);
+    await counts(1);
+    await ada.page.keyboard.press("Shift+Escape");
+    await stored();
+    await counts(0);
+  });
+
+  test("a message that was written offline leaves the mention new that it lands after", async () => {
+    await ada.offline(true);
+    await ada.page.getByRole("textbox", { name: /^Message to/ }).fill("From the tunnel");
+    await ada.page.keyboard.press("Enter");
+    await post("the roof leaks", [adaId]);
+    await chatter();
+    await ada.page.getByRole("link", { name: /^Elsewhere/ }).click();
+    await ada.offline(false);
+    await stored(["the roof leaks", true]);
+    await isRead();
+    await counts(1);
+  });
+
+  test("a due reminder is one item, which shows its message", async () => {
+    const { scheduled } = otherDevice.rest;
+    const id = "a1".repeat(16);
+    await scheduled.create(id, { type: "reminder", room: shed, target: await post("Who books the train?"), note: "Ask Grace", at: Date.now() + 3_600_000 });
+    await scheduled.change(id, { at: 0 });
+    await counts(2);
+    await ada.page.keyboard.press("Control+j");
+    await row("Ask Grace").getByText("Who books the train?").waitFor();
+    expect(await inbox().getByRole("button", { name: /^New:/ }).count()).toBe(2);
+    await ada.shot("inbox-reminder");
+    await row("Ask Grace").getByRole("button", { name: "Mark as done" }).click();
+    await counts(1);
+    await until(async () => !(await scheduled.list()).items.length, "the end of the reminder");
+  });
+
+  test("opening a later mention of a thread leaves the earlier one new", async () => {
+    const target = await post("Plans for the move");
+    const reply = (text: string, users: Id[] = []) => linus.rest.post(shed, { kind: "reply", target, body: inThread(withMentions(text, { users })) });
+    await reply("rent a van", [adaId]);
+    await Promise.all(Array.from({ length: 40 }, (_, at) => reply(`Box ${at}`)));
+    await reply("bring gloves", [adaId]);
+    await counts(2);
+    // The page of replies arrives before the room is open, which must not lead to the first unread reply.
+    const openRoom = await ada.page.evaluateHandle(() => {
+      const [{ send }, held] = [WebSocket.prototype, [] as (() => void)[]];
+      WebSocket.prototype.send = function (data) {
+        held.push(() => send.call(this, data));
+      };
+      return () => {
+        WebSocket.prototype.send = send;
+        for (const release of held) release();
+      };
+    });
+    await row("bring gloves").getByRole("button", { name: /^New:.*mentioned you/ }).click();
+    await ada.page.getByRole("complementary", { name: "Thread" }).getByText("bring gloves").waitFor();
+    await openRoom.evaluate((release) => release());
+    await stored(["rent a van", true], ["the roof leaks", true]);
+    await until(async () => !(await otherDevice.rest.findFollowedThreads({ unread: true })).items.length, "the thread's read mark");
+    await isNew("rent a van");
+    await counts(2);
+    await row("rent a van").getByRole("button", { name: "Mark as read" }).click();
+    await counts(1);
+    await ada.page.getByRole("link", { name: /^Elsewhere/ }).click();
+  });
 });
 
 // Playwright sets permissions only in Chromium.

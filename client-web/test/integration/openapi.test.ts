@@ -25,6 +25,8 @@ const INTENDED = [
   // The document allows more values than the server sends.
   /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
   /\/me\/scheduled\S* response\S*\.state: string is not/,
+  // The document has one schema for the inbox and its states. Only states have the kind `message`, and they always have `unread`.
+  /^GET \/v1\/inbox response\.items\[\]\.kind: .*"message"/, /\/inbox(\/states)? response\.items\[\]\.unread may be missing/,
   // The document has one schema for the response that creates a secret and for those without it.
   /^POST .*\/(tokens|hooks|renew|outgoing-hooks|commands) response\.(token|url|secret) may be missing/,
   // The SDK accepts the browser's `PushSubscriptionJSON`, whose fields are all optional.

@@ -17,7 +17,7 @@
         [words.markAllRead, shift, "Esc"], [does.keys, control, "/"], [does.close, "Esc"],
       ]],
       [keyGroups.inbox, [
-        [does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"],
+        [does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"], [does.renew, "U"],
         [does.openItem, alt, "↑ ↓"], [does.openNew, alt, shift, "↑ ↓"], [does.toList, "Esc"],
       ]],
       [keyGroups.list, [[does.step, "↑ ↓"], [does.menu, "Tab", "Enter"], [does.favourite, alt, shift, "↑ ↓"]]],

@@ -1,8 +1,9 @@
 <script lang="ts">
   import { isOnlyInThread, threadOf } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
-  import { SvelteSet } from "svelte/reactivity";
+  import { later } from "../later/later.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { inboxStates } from "../lib/inbox/states.svelte.js";
   import { loadForUser, needRooms } from "../lib/rooms/older.svelte.js";
   import { shortcutKey } from "../lib/input/keys.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -13,12 +14,15 @@
   import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
+  import { words as laterTexts } from "../texts/later.js";
   import ListView from "../views/ListView.svelte";
   import { views } from "../views/views.svelte.js";
   import { InboxFeed } from "./feed.svelte.js";
   import InboxRow from "./InboxRow.svelte";
-  import { FILTERS, itemsOf, type Filter, type Item } from "./items.js";
+  import { FILTERS, itemsOf, type Filter, type Item, type Sources } from "./items.js";
+  import { canFinish, Marking } from "./marking.svelte.js";
   import { InboxOrder } from "./order.js";
+  import { remindersOf } from "./reminders.js";
 
   /** `only`: the view has just this filter, which must not change. */
   let { title, only }: { title: string; only?: "thread" | "saved" } = $props();
@@ -27,7 +31,7 @@
   const REACTIONS_SEEN = "inbox.reactions-seen";
   const feed = new InboxFeed(chat.rookery);
   const order = new InboxOrder();
-  const opened = new SvelteSet<string>();
+  const marking = new Marking();
   let list: ListView<Item>;
   let filters = $state<HTMLElement>();
   let filter = $state<Filter>(untrack(() => only) ?? "all");
@@ -35,18 +39,30 @@
   let isLoaded = $state(false);
   let threadsFailure = $state.raw<unknown>(null);
   /** The reactions that were new stay marked until the inbox closes. */
-  let reactionsSeen = $state(Number(preferences.values[REACTIONS_SEEN]) || 0);
-  const isWaiting = $derived(!isLoaded && filter !== "saved");
+  const reactionsSeen = Number(preferences.values[REACTIONS_SEEN]) || 0;
+  const lacksReminders = $derived(!only && chat.link.state === "ready" && !later.items && !later.failure);
+  const isWaiting = $derived((!isLoaded || lacksReminders) && filter !== "saved");
   const showsFeed = $derived(["all", "mention", "reply", "reaction"].includes(filter));
   const showsThreads = $derived(filter === "all" || filter === "thread");
   const showsMentions = $derived(filter === "all" || filter === "mention");
   const failure = $derived((showsFeed && feed.failure) || (showsThreads && threadsFailure));
-  const items = $derived(isWaiting ? [] : order.of(itemsOf(filter, {
+  const reminders = $derived(remindersOf(later.items ?? [], inboxStates.items, marking.finishedReminders));
+  const sources: Sources = $derived({
     me: chat.me?.id ?? "", listed: feed.items, rooms: chat.rooms, threads: chat.threads.followed ?? [], drafts: threadDrafts.all, saved: settings.saved,
-    reactionsSeen, opened, countFor: (room) => chat.highlightsOf(room),
-  }), views.opened?.key));
+    overrides: inboxStates.overrides, reminders, reactionsSeen, opened: marking.opened, countFor: (room) => chat.highlightsOf(room),
+  });
+  const items = $derived(isWaiting ? [] : order.of(itemsOf(filter, sources), views.opened?.key));
 
-  needRooms(() => [...feed.items, ...settings.saved, ...threadDrafts.all].map(({ room }) => room));
+  needRooms(() => [...feed.items, ...settings.saved, ...threadDrafts.all, ...reminders.flatMap((one) => [one, one.notice])].map(({ room }) => room));
+  $effect(() => {
+    const states = inboxStates.items;
+    if (!only) untrack(() => feed.include(states));
+  });
+  // A thread may be on a later page, though one of its items is new.
+  $effect(() => {
+    const kept = isLoaded && showsThreads ? inboxStates.overrides.keptInThreads : [];
+    untrack(() => new Map(kept.map((one) => [`${one.room} ${one.root}`, one])).forEach(({ room, root }) => chat.threads.need(room, root)));
+  });
   const hasMoreItems = $derived(showsFeed && feed.hasMore);
   const hasMoreThreads = $derived(showsThreads && !!chat.threads.next);
   const hasMoreRooms = $derived(showsMentions && chat.isBadgePartial);
@@ -93,7 +109,8 @@
     if (chosen === "reaction") void feed.load();
   }
 
-  function hrefOf({ kind, room, seq, entry, target }: Item): string {
+  function hrefOf({ kind, room, seq, entry, target, reminder }: Item): string {
+    if (reminder) return roomHref(reminder.room, reminder.target);
     const message = kind === "reaction" ? target : entry;
     const root = message && threadOf(message);
     if (kind === "thread" || kind === "draft") return threadHref(room.id, seq!);
@@ -101,28 +118,23 @@
     return root && isOnlyInThread(message) ? threadHref(room.id, root, seq) : roomHref(room.id, seq);
   }
 
-  function onopen({ key, kind, entry }: Item) {
-    opened.add(key);
-    if (kind === "reaction") reactionsSeen = Math.max(reactionsSeen, entry!.at);
+  function finish(item: Item) {
+    list.focusAfter(item);
+    if (item.kind === "saved") settings.toggleSaved(item.room.id, item.seq!);
+    // Other filters hide items that a room's row does not stand for.
+    else if (canFinish(item)) marking.finish(item, item.kind === "room" ? itemsOf("all", sources) : items);
   }
 
-  /** A read mark covers the earlier messages of its room or thread, too. */
-  function finish(item: Item) {
-    const { kind, room, seq, entry } = item;
-    list.focusAfter(item);
-    if (kind === "saved") settings.toggleSaved(room.id, seq!);
-    else if (kind === "reaction") onopen(item);
-    else if (kind === "thread") chat.threads.markRead(room.id, seq!, entry!.seq).catch(chat.tellError);
-    else if (entry && isOnlyInThread(entry)) chat.threads.markRead(room.id, threadOf(entry)!, entry.seq).catch(chat.tellError);
-    else if (kind !== "invitation" && kind !== "draft") {
-      settings.mark(room.id, undefined);
-      chat.rookery.markRead(room.id, seq ?? room.head);
-    }
+  function renew(item: Item) {
+    if (!marking.canRenew(item)) return;
+    order.hold(item.key);
+    marking.renew(item);
   }
 
   function onkey(event: KeyboardEvent, item: Item | undefined): boolean {
     const sideways = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (item && shortcutKey(event) === "e") finish(item);
+    else if (item && shortcutKey(event) === "u") renew(item);
     else if (sideways && filters) {
       choose(FILTERS.at((FILTERS.indexOf(filter) + sideways) % FILTERS.length)!);
       // Screen readers name the filter that has the focus.
@@ -132,7 +144,7 @@
   }
 </script>
 
-<ListView bind:this={list} {title} {items} {hrefOf} {onopen} {onkey}>
+<ListView bind:this={list} {title} {items} {hrefOf} onopen={(item) => marking.open(item)} {onkey}>
   {#snippet tools()}
     {#if !only}
       <div class="filters" role="group" aria-label={words.filtersLabel} bind:this={filters}>
@@ -142,9 +154,11 @@
   {/snippet}
   {#snippet row(item)}<InboxRow {item} />{/snippet}
   {#snippet actions(item)}
-    {@const label = item.kind === "saved" ? t.removeSaved : words.markRead}
-    {#if item.kind === "saved" || (item.isNew && item.kind !== "invitation")}
+    {@const label = item.kind === "saved" ? t.removeSaved : item.reminder ? laterTexts.done : words.markRead}
+    {#if item.kind === "saved" || canFinish(item)}
       <button class="icon-button" type="button" aria-label={label} title="{label} (E)" onclick={() => finish(item)}><Icon name={item.kind === "saved" ? "close" : "check"} size={16} /></button>
+    {:else if marking.canRenew(item)}
+      <button class="icon-button" type="button" aria-label={words.markNew} title="{words.markNew} (U)" onclick={() => renew(item)}><Icon name="unread" size={16} /></button>
     {/if}
   {/snippet}
   {#snippet status()}

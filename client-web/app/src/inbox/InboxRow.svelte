@@ -1,5 +1,6 @@
 <script lang="ts">
   import { bodyOf, mentionsOf, threadOf, type Entry } from "@rookery/sdk";
+  import Quoted from "../later/Quoted.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { gist, gistOf } from "../lib/messages/gist.js";
@@ -8,16 +9,18 @@
   import Count from "../list/Count.svelte";
   import Avatar from "../parts/Avatar.svelte";
   import DraftMark from "../parts/DraftMark.svelte";
+  import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/attention.js";
   import type { Item } from "./items.js";
 
   /** The content of an item's button. */
   let { item }: { item: Item } = $props();
-  const { kind, room, entry, target, count = 0, isNew } = $derived(item);
+  const { kind, room, entry, target, count = 0, isNew, reminder } = $derived(item);
   const saved = $derived(kind === "saved" || kind === "draft" ? chat.log(room.id).quotation(item.seq!) : undefined);
   const from = $derived(kind === "invitation" ? room.invited_by?.id : (entry ?? saved)?.from);
   const profile = $derived(kind === "invitation" ? room.invited_by : from ? chat.profile(from) : undefined);
+  const remindsIn = $derived(reminder && chat.room(reminder.room));
   const textOf = (message: Entry): string => (message.masked ? t.messageDeleted : gistOf(message));
 
   const [did, text] = $derived.by((): [string, string] => {
@@ -28,24 +31,27 @@
       case "thread": return [words.repliedInThread(where), textOf(entry!)];
       case "reaction": return [words.reacted(bodyOf(entry!, "reaction")?.emoji ?? "…", where), ""];
       case "invitation": return [from ? words.invites : "", words.invitationTo(isolated(chat.title(room)))];
-      case "room": return [where, (!count || count === room.unread) && room.last && !room.last.sealed ? textOf(room.last) : count ? words.newMessages(count) : ""];
+      case "reminder": return [remindsIn ? words.inRoom(isolated(chat.title(remindsIn))) : "", reminder!.note ?? ""];
+      case "room": return [where, (!count || (count === room.unread && room.last?.from !== chat.me?.id)) && room.last && !room.last.sealed ? textOf(room.last) : count ? words.newMessages(count) : ""];
       case "draft":
       case "saved": return [where, saved === undefined ? t.moment : !saved ? t.messageGone : saved.masked ? t.messageDeleted : gist(saved.text, saved.files)];
     }
   });
-  const at = $derived(kind === "room" ? room.last?.at : entry?.at);
+  const at = $derived(kind === "room" ? room.last?.at : (reminder ?? entry)?.at);
   const root = $derived(kind === "thread" ? item.seq : entry && threadOf(entry));
 </script>
 
 {#if isNew}<span class="unseen">{words.isNew}</span>{/if}
 <span class="face">
-  {#if from}<Avatar name={profile?.display_name ?? ""} colour={profile?.colour ?? chat.colour(from)} avatar={profile?.avatar} />{:else}<RoomSign {room} size={room.peer || room.people ? "normal" : "small"} />{/if}
+  {#if reminder}<Icon name="bell" />
+  {:else if from}<Avatar name={profile?.display_name ?? ""} colour={profile?.colour ?? chat.colour(from)} avatar={profile?.avatar} />{:else}<RoomSign {room} size={room.peer || room.people ? "normal" : "small"} />{/if}
 </span>
 <span class="grow body">
-  <span class="who cut" dir="auto">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</span>
+  <span class="who cut" dir="auto">{reminder ? words.reminder : kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</span>
   <span class="soft about">{did}</span>
   {#if target}<span class="target soft cut" dir="auto">{textOf(target)}</span>{/if}
   {#if text}<span class="text" dir="auto">{kind === "room" && !count && room.last?.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text}</span>{/if}
+  {#if reminder?.target}<span class="about"><Quoted room={reminder.room} seq={reminder.target} /></span>{/if}
   <span class="end soft">
     {#if kind === "draft" || (root && threadDrafts.has(room.id, root))}<DraftMark />{/if}
     {#if at}<span class="tiny">{shortMoment(at)}</span>{/if}

@@ -1,5 +1,5 @@
 /** Loads the mentions, replies and reactions of the inbox page by page, and keeps them current from the connection's events. */
-import { isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type Rookery, type Seq } from "@rookery/sdk";
+import { isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type InboxState, type Rookery, type Seq } from "@rookery/sdk";
 import { isRoomMention, readRoomMentions, searchRoomMentions } from "./roommentions.js";
 
 /** Pages that one call requests while all of them are empty. */
@@ -23,6 +23,8 @@ export class InboxFeed {
   #nextHits = $state<Cursor>();
   /** The server's inbox leaves these users out, but the other sources don't. */
   #blocked = new Set<Id>();
+  /** From the last call of `include`. */
+  #included: InboxItem[] = [];
   /** Loads run one at a time, because they share the cursors. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -41,12 +43,18 @@ export class InboxFeed {
       const page = await this.#nextPage();
       const unread = await this.#unreadRoomMentions(page);
       this.items = this.items.filter((item) => !outdated.has(item));
-      this.#put([...unread, ...page]);
+      this.#put([...this.#included, ...unread, ...page]);
     });
   }
 
   loadMore(): Promise<void> {
     return this.#next === undefined ? this.load() : this.#run(async () => this.#put(await this.#nextPage()));
+  }
+
+  /** Adds the items that have a state, which the pages may lack. They stay listed when they lose it. */
+  include(states: readonly InboxState[]): void {
+    this.#included = states.flatMap(({ kind, ...item }) => (kind === "message" ? [] : { ...item, kind }));
+    if (this.#included.length) this.#put(this.#included);
   }
 
   /** Adds new mentions, and follows edits and deletions, until the returned function is called. */

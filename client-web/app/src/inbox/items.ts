@@ -1,5 +1,7 @@
-/** Merges the server's inbox with the user's threads, invitations and unread rooms. Functions without side effects. */
+/** Merges the server's inbox with the user's threads, reminders, invitations and unread rooms. Functions without side effects. */
 import { isOnlyInThread, threadOf, type Entry, type FollowedThread, type Id, type InboxItem, type ListedRoom, type Millis, type Seq } from "@rookery/sdk";
+import type { Overrides } from "../lib/inbox/overrides.js";
+import type { Reminder } from "./reminders.js";
 
 export const FILTERS = ["all", "mention", "reply", "thread", "reaction", "invitation", "saved"] as const;
 export type Filter = (typeof FILTERS)[number];
@@ -7,7 +9,7 @@ export type Filter = (typeof FILTERS)[number];
 export interface Item {
   key: string;
   /** `room`: messages for the user that the server's inbox does not list, such as direct messages. `draft`: an unlisted thread with a draft. */
-  kind: Exclude<Filter, "all"> | "room" | "draft";
+  kind: Exclude<Filter, "all"> | "room" | "draft" | "reminder";
   room: ListedRoom;
   isNew: boolean;
   /** The message that the item opens. */
@@ -18,15 +20,19 @@ export interface Item {
   target?: Entry | undefined;
   /** Unread messages of a room, or unread replies of a thread. */
   count?: number;
+  /** With the kind `reminder`. Then `room` is that of its notice. */
+  reminder?: Reminder;
 }
 
 export interface Sources {
   me: Id;
   listed: readonly InboxItem[];
+  overrides: Overrides;
+  reminders: readonly Reminder[];
   rooms: readonly ListedRoom[];
   threads: readonly FollowedThread[];
   drafts: readonly { room: Id; root: Seq }[];
-  /** The keys of the items that the user has opened. They stay listed when they are read or answered. */
+  /** The keys of the items that the user has opened or ticked off. They stay listed when they are read or answered. */
   opened: ReadonlySet<string>;
   saved: readonly { room: Id; seq: Seq }[];
   /** Reactions up to this time were seen. */
@@ -43,35 +49,53 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
   if (filter === "saved") return inRooms(sources.saved, ({ seq }, room) => ({ key: `saved ${room.id} ${seq}`, kind: "saved", room, seq, isNew: false }));
 
   const listed = inRooms(sources.listed, (item, room) => ofListed(item, room, sources));
-  const threads = inRooms(sources.threads, ofThread);
-  const isListed = ({ room, entry }: Item) => listed.some((one) => one.room === room && one.entry?.seq === entry?.seq);
+  const reminders = inRooms(sources.reminders.map((reminder) => ({ room: reminder.notice.room, reminder })), ({ reminder }, room) => ofReminder(reminder, room, sources));
+  // Where a thread's mentions have no rows, the thread's row is new for them.
+  const kept = filter === "thread" ? sources.overrides.keptInThreads : [];
+  const threads = inRooms(sources.threads, (thread, room) => {
+    const { read_seq, root } = thread;
+    const { unread } = sources.overrides.withoutDone(thread);
+    return ofThread({ ...thread, unread: unread + kept.filter((one) => one.room === room.id && one.root === root.seq && one.seq <= read_seq).length }, room);
+  });
   const drafts = inRooms(sources.drafts, ({ root }, room) => ({ key: `thread ${room.id} ${root}`, kind: "draft", room, seq: root, isNew: false }));
   const items = [
     ...listed,
-    ...threads.filter((thread) => filter === "thread" || sources.opened.has(thread.key) || ((thread.isNew || thread.entry?.from !== sources.me) && !isListed(thread))),
-    ...sources.rooms.flatMap((room) => ofRoom(room, listed, sources)),
+    ...threads.filter((thread) => filter === "thread" || sources.opened.has(thread.key) || ((thread.isNew || thread.entry?.from !== sources.me) && !isListed(thread, listed))),
+    ...reminders,
+    ...sources.rooms.flatMap((room) => ofRoom(room, [...listed, ...reminders], sources)),
   ];
-  // Reading a message marks the earlier ones of its room or thread as read, so these come before it.
-  const newest = new Map(listed.filter(isUnreadMessage).reverse().map((item) => [placeOf(item), item.entry!.at]));
-  const time = (item: Item): Millis => (isUnreadMessage(item) ? newest.get(placeOf(item)) : item.entry?.at) ?? item.room.last?.at ?? Number.MAX_SAFE_INTEGER;
+  const time = (item: Item): Millis => (item.reminder ?? item.entry ?? item.room.last)?.at ?? Number.MAX_SAFE_INTEGER;
   // Where only mentions count, the messages of a `room` item are mentions of everybody.
-  const fits = ({ kind, room }: Item) => filter === "all" || kind === filter || (filter === "mention" && kind === "room" && room.mentions > 0 && sources.countFor(room) === room.mentions);
-  const sorted = items.filter(fits).sort((a, b) => Number(b.isNew) - Number(a.isNew) || time(b) - time(a) || (a.seq ?? 0) - (b.seq ?? 0));
+  const fits = ({ kind, room }: Item) => filter === "all" || kind === filter || (filter === "mention" && kind === "room" && countsOnlyMentions(room, sources));
+  const sorted = items.filter(fits).sort((a, b) => Number(b.isNew) - Number(a.isNew) || time(b) - time(a) || (b.seq ?? 0) - (a.seq ?? 0));
   return filter === "thread" ? [...drafts.filter(({ key }) => !threads.some((thread) => thread.key === key)), ...sorted] : sorted;
 }
 
-const isUnreadMessage = ({ kind, isNew }: Item): boolean => isNew && (kind === "mention" || kind === "reply");
+function countsOnlyMentions(room: ListedRoom, { overrides, countFor }: Sources): boolean {
+  const mentions = overrides.mentions(room, room.mentions);
+  return mentions > 0 && countFor(room) === mentions;
+}
 
-const placeOf = ({ room, entry }: Item): string => `${room.id} ${isOnlyInThread(entry!) ? threadOf(entry!) : ""}`;
+/** Whether the row of a thread's last reply stands for the thread. Once that is done, unread replies without a row need the thread's own. */
+function isListed({ room, seq, entry, count = 0 }: Item, listed: readonly Item[]): boolean {
+  const replies = listed.filter((one) => one.room === room && threadOf(one.entry!) === seq);
+  const last = replies.find((one) => one.seq === entry!.seq);
+  return !!last && (last.isNew || count <= replies.filter(({ isNew }) => isNew).length);
+}
 
-function ofListed({ kind, entry, target }: InboxItem, room: ListedRoom, { threads, reactionsSeen }: Sources): Item {
+function ofListed({ kind, entry, target }: InboxItem, room: ListedRoom, { threads, reactionsSeen, opened, overrides }: Sources): Item {
   // A new mention turns out to be a reply when its target is loaded.
   const item = { key: `${kind === "reply" ? "mention" : kind} ${room.id} ${entry.seq}`, kind, room, entry, target };
-  if (kind === "reaction") return { ...item, seq: entry.target, isNew: entry.at > reactionsSeen };
+  if (kind === "reaction") return { ...item, seq: entry.target, isNew: entry.at > reactionsSeen && !opened.has(item.key) };
   // A thread that the user has stopped following has nothing new.
   const thread = threads.find((one) => one.room === room.id && one.root.seq === threadOf(entry));
   const read = isOnlyInThread(entry) ? (thread?.read_seq ?? Infinity) : room.read_seq;
-  return { ...item, seq: entry.seq, isNew: entry.seq > read };
+  return { ...item, seq: entry.seq, isNew: overrides.isNew(room.id, entry) ?? entry.seq > read };
+}
+
+function ofReminder(reminder: Reminder, room: ListedRoom, { overrides }: Sources): Item {
+  const { seq } = reminder.notice;
+  return { key: `reminder ${room.id} ${seq}`, kind: "reminder", room, reminder, isNew: overrides.get(room.id, seq)?.unread ?? seq > room.read_seq };
 }
 
 function ofThread({ root, last, unread }: FollowedThread, room: ListedRoom): Item {
@@ -80,7 +104,7 @@ function ofThread({ root, last, unread }: FollowedThread, room: ListedRoom): Ite
 
 function ofRoom(room: ListedRoom, listed: readonly Item[], { countFor, opened }: Sources): Item[] {
   if (!room.role) return [{ key: `invitation ${room.id}`, kind: "invitation", room, isNew: true }];
-  const shown = listed.filter((item) => item.room === room && item.isNew && item.kind !== "reaction" && !isOnlyInThread(item.entry!));
+  const shown = listed.filter((item) => item.room === room && item.isNew && item.kind !== "reaction" && !(item.entry && isOnlyInThread(item.entry)));
   const [key, count] = [`room ${room.id}`, Math.max(0, countFor(room) - shown.length)];
   return count > 0 || opened.has(key) ? [{ key, kind: "room", room, count, isNew: count > 0 }] : [];
 }

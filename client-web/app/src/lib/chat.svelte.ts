@@ -8,6 +8,7 @@ import { receiptsOf } from "@rookery/sdk/receipts";
 import { streamsOf, type Unfinished } from "@rookery/sdk/streamed";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
+import type { Overrides } from "./inbox/overrides.js";
 import { account, DRAFTS, INTERRUPTED_AT } from "./storage/account.js";
 import { countWanted, isThreadWanted } from "./notifications/attention.js";
 import { authorName } from "./messages/author.js";
@@ -110,11 +111,16 @@ class Chat {
   readonly typing = new SvelteMap<Id, Id[]>();
   readonly pins = new Pins(this.rookery.rest);
   readonly threads = new Threads(this.rookery);
-  /** The followed threads with unread replies, except those in muted rooms. */
-  readonly unreadThreads = $derived(this.threads.followed?.filter((thread) => {
-    const room = this.room(thread.room);
-    return room && !notifications.isMuted(room.id) && isThreadWanted(thread, room, this.me?.id ?? "");
-  }) ?? []);
+  /** The inbox items that are new or done regardless of read marks. Set by `inbox/states.svelte.ts`, which the element lacks. */
+  overrides = $state.raw<Overrides>();
+  /** The threads with unread replies or new inbox items, except those in muted rooms. */
+  readonly unreadThreads: readonly { room: Id }[] = $derived.by(() => {
+    const wanted = this.threads.followed?.filter((thread) => {
+      const room = this.room(thread.room);
+      return room && isThreadWanted(this.overrides?.withoutDone(thread) ?? thread, room, this.me?.id ?? "");
+    }) ?? [];
+    return (this.overrides?.withKeptThreads(wanted) ?? wanted).filter(({ room }) => this.room(room) && !notifications.isMuted(room));
+  });
   /** All that concerns the user, with each thread once: the number of the inbox, in the title and on the application's icon. */
   readonly badge = $derived(this.rooms.reduce((sum, room) => sum + this.highlightsOf(room), this.unreadThreads.length));
   readonly #byId = $derived(new Map(this.rooms.map((room) => [room.id, room])));
@@ -381,13 +387,15 @@ class Chat {
   unreadOf(room: ListedRoom): number {
     const mark = settings.marks.get(room.id);
     const unread = room.id === this.reading ? 0 : room.unread;
-    return mark === undefined ? unread : Math.max(unread, this.#marked.of(room, mark));
+    const counted = mark === undefined ? unread : Math.max(unread, this.#marked.of(room, mark));
+    return this.overrides?.unread(room, counted, mark) ?? counted;
   }
 
   /** How many of a room's unread messages concern the user. */
   highlightsOf(room: ListedRoom): number {
     // Copies of earlier versions have no such count.
-    const mentions = room.id === this.reading ? 0 : (room.mentions ?? 0);
+    const counted = room.id === this.reading ? 0 : (room.mentions ?? 0);
+    const mentions = this.overrides?.mentions(room, counted) ?? counted;
     return countWanted({ ...room, unread: this.unreadOf(room), mentions }, notifications.of(room.id), clock.now);
   }
 

@@ -3,6 +3,7 @@
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { drawnByPage } from "../embed/rendering.svelte.js";
+  import { InboxReader } from "../lib/inbox/reader.js";
   import { followReaders } from "../lib/messages/receipts.svelte.js";
   import { mayEdit } from "../lib/messages/editing.js";
   import { unfurlerOf } from "../lib/messages/unfurlers.js";
@@ -68,6 +69,8 @@
   /** Replies are in their thread. The room has those that have failed, too: the thread may be closed. */
   const pending = $derived(unsent.filter((item) => (thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown")));
   const log = untrack(() => chat.log(room.id));
+  const inbox = isEmbedded ? undefined : untrack(() => new InboxReader(room.id, source, thread));
+  onMount(() => inbox?.open());
   const unfinished = $derived(chat.unfinished.get(log.room));
   const unfurler = unfurlerOf(log.room);
   const me = $derived(chat.me?.id ?? "");
@@ -279,9 +282,12 @@
 
   // What was written while the room was not open is unread. The list of rooms may hear of it later than the room itself.
   const live = $derived(source.live);
+  let wasLive = false;
   $effect(() => {
     if (live) untrack(() => {
-      const isElsewhere = placed ? scroller.place !== "end" : isChosen;
+      // An unread message that the user has asked for may be at the end.
+      const isElsewhere = placed ? scroller.place !== "end" || (!wasLive && (target ?? 0) > source.readSeq) : isChosen;
+      wasLive = true;
       if (!miss(thread ? source.head : timeline.head) || isElsewhere) return;
       // Nothing is drawn before, and so nothing is marked as read that passes by.
       placed = false;
@@ -298,6 +304,8 @@
     if (turn !== turns) return;
     if (root !== null) router.replace(threadHref(room.id, root, seq));
     await goTo(root ?? seq, { key: `e${root ?? seq}`, offset: box.clientHeight * ABOVE });
+    inbox?.reset();
+    if (!gone) scroller.look();
     found = seq;
     setTimeout(() => (found = found === seq ? null : found), FOUND_MS);
   }
@@ -353,11 +361,14 @@
   /** The last mark from this list. `source.readSeq` follows a moment later. */
   let marked: Seq = 0;
 
-  /** `first`: the line at the upper edge. */
-  function markSeen(first: number) {
+  /** `first`, `last`: the lines at the upper and the lower edge. */
+  function markSeen(first: number, last: number) {
+    if (focused && !lines.awaitsKey) inbox?.show(lines.list.slice(first, last + 1));
     const moves = focused && source.live && !lines.awaitsKey && seen > source.readSeq;
     const read = skipped ?? (moves ? Math.max(marked, source.readSeq) : null);
     skipped = read !== null && lines.hasUnreadAbove(first, read) ? read : null;
+    const from = Math.max(marked, source.readSeq);
+    if (moves && lines.hasUnreadAbove(first, from)) inbox?.skip(from, seen);
     if (moves) source.markRead((marked = seen));
     if (focused && source.live) onseen?.(shown.entries, seen);
   }
@@ -401,7 +412,7 @@
     seen = seenUpto(last);
     day = lines.dayOf(first);
     source.lookAt(seenUpto((first + last) >> 1));
-    markSeen(first);
+    markSeen(first, last);
     remember(scroller.place);
     keepFocus();
   }
@@ -465,6 +476,7 @@
   function markUnread(line: MessageLine) {
     opened = null;
     source.markUnread(line.seq - 1);
+    inbox?.renew(line.seq - 1);
     unread = { after: line.seq - 1, upto: Infinity };
   }
 

@@ -27,6 +27,8 @@ const en = {
     encrypted: "In encrypted rooms, mentions of everybody are listed only until you have read them.",
   },
   markRead: "Mark as read",
+  markNew: "Make new again",
+  reminder: "Reminder",
   invitationTo: (room: string) => `Invitation to ${room}`,
   newReplyIn: (room: string) => `New reply in a thread in ${room}`,
 
@@ -81,6 +83,8 @@ const de: typeof en = {
     encrypted: "In verschlüsselten Räumen stehen Nachrichten an alle nur hier, bis du sie gelesen hast.",
   },
   markRead: "Als gelesen markieren",
+  markNew: "Wieder als neu markieren",
+  reminder: "Erinnerung",
   invitationTo: (room) => `Einladung zu ${room}`,
   newReplyIn: (room) => `Neue Antwort in einem Thread in ${room}`,
 

@@ -48,7 +48,7 @@ export const isImported = ({ body }: Pick<Entry, "body">): boolean => typeof ori
 /** The time to show. For an imported entry, that may be before its `at`, which never decreases in a room. */
 export const writtenAt = (entry: Pick<Entry, "at" | "body">): number => (isImported(entry) ? (originalTime(entry.body) as number) : entry.at);
 
-/** Whether a message leaves its author's read mark in place, as an automatic reply does. It is then unread for its author, too. */
+/** Whether a message leaves its author's read mark in place, as an automatic reply or a scheduled message does. */
 export const keepsReadMark = ({ body }: Pick<Entry, "body">): boolean => body?.["mark_read"] === false;
 
 /** The text of a body; other bodies have none. */

@@ -241,6 +241,28 @@ export interface InboxItem {
   entry: Entry;
   /** The user's message that a `reply` or `reaction` is about. */
   target?: Entry;
+  /** Whether it is new: by its own state, or else by the read mark of its room or thread. Older servers leave it out. */
+  unread?: boolean;
+}
+/** An inbox item with a state of its own, which counts instead of the read mark. It expires after 30 days. */
+export interface InboxState {
+  /** `mention` includes mentions of everybody. `message`: any other message that was named in `done` or `unread`. */
+  kind: InboxItem["kind"] | "message";
+  room: Id;
+  entry: Entry;
+  target?: Entry;
+  unread: boolean;
+}
+/** Changes the states of a room's inbox items. The fields apply in this order, and none moves a read mark. */
+export interface InboxChange {
+  /** The items of the room and its threads that were kept new are done, up to this position. */
+  done_upto?: Seq;
+  /** The mentions and replies with `after < seq <= upto` in the room, or in `thread`, stay new wherever the read mark moves, unless they are done. */
+  keep?: { after: Seq; upto: Seq; thread?: Seq };
+  /** At most 100. */
+  done?: Seq[];
+  /** At most 100. */
+  unread?: Seq[];
 }
 /** Hours without notifications, every day. */
 export interface QuietHours {

@@ -6,9 +6,9 @@ import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, o
 import type { TimelinePage, TimelineQuery } from "../messages/pages.js";
 import type { DataOf } from "../protocol/owndata.js";
 import type {
-  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
-  ThreadSummary, RoomFilter, RoomPage,
+  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxChange, InboxItem, InboxState, Invite, InvitePreview, List, Member, MessageReport,
+  MyRoom, NewInvite, NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications,
+  StatusText, ThreadPage, ThreadSummary, RoomFilter, RoomPage,
 } from "./resources.js";
 import { scheduledRequests } from "./scheduled.js";
 import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, RoomPermissions, Seq } from "../protocol/wire.js";
@@ -206,6 +206,13 @@ export class Rest {
    * still have a `next`. Older servers respond with 404.
    */
   inbox = (cursor?: string | null, limit?: number) => this.ask<List<InboxItem>>("GET", `/v1/inbox${query({ cursor, limit })}`);
+  /**
+   * The items that are new or done regardless of their read marks. Each change causes the event `preferences`. A page may be empty, and
+   * still have a `next`. Older servers respond with 404.
+   */
+  inboxStates = (cursor?: string | null) => this.ask<List<InboxState>>("GET", `/v1/inbox/states${query({ cursor })}`);
+  /** Returns the room's states afterwards. Only for durable rooms. Refused with `conflict` until the update of a cluster is finalised. */
+  changeInbox = (room: Id, change: InboxChange) => this.ask<{ items: InboxState[] }>("PATCH", `/v1/rooms/${room}/inbox`, change);
 
   /**
    * Finds messages by words, `"phrases"`, and filters such as `from:ada`, `in:general`, `after:2026-12-01`, `has:file` and

@@ -20,6 +20,8 @@ export interface ScheduledItem extends NewScheduledItem {
   /** A sent message leaves the list. A `failed` message and a `due` reminder stay until they are deleted or get a new time. */
   state: "waiting" | "sending" | "failed" | "due";
   error?: { code: ErrorCode; message: string };
+  /** The message with which the server has announced a `due` reminder. Older reminders lack it. */
+  notice?: { room: Id; seq: Seq };
 }
 
 export type ScheduledChange = Partial<Pick<NewScheduledItem, "at" | "body" | "note">>;

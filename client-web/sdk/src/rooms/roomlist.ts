@@ -1,5 +1,5 @@
 /** The user's rooms with their heads, unread counts and last messages. Functions without side effects. */
-import { bodyOf, isImported, isMessage, keepsReadMark } from "../protocol/bodies.js";
+import { bodyOf, isImported, isMessage } from "../protocol/bodies.js";
 import { defined } from "../runtime/defined.js";
 import { applyChange } from "../messages/fold.js";
 import { isMentioned } from "../protocol/mentions.js";
@@ -110,7 +110,7 @@ export function unreadIn({ live, base, hole, entries }: Timeline, read: Seq, me:
 
 /** Counts the unread messages after `read`. */
 function countUnread(entries: readonly Entry[], read: Seq, me: Id): Required<Unread> {
-  const unread = entries.filter((entry) => entry.seq > read && (entry.from !== me || keepsReadMark(entry)) && !entry.masked && isSaid(entry) && !isImported(entry));
+  const unread = entries.filter((entry) => entry.seq > read && entry.from !== me && !entry.masked && isSaid(entry) && !isImported(entry));
   return { unread: unread.length, mentions: unread.filter((entry) => isMentioned(me, entry)).length };
 }
 

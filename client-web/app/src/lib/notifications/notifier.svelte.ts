@@ -3,6 +3,7 @@
  * receives every message. Each tab has its own announcements for screen readers.
  */
 import { isMentioned, isOnlyInThread, threadOf, type Entry, type Id, type Millis, type MyRoom, type Seq } from "@rookery/sdk";
+import { untrack } from "svelte";
 import { words } from "../../texts/attention.js";
 import { announcements } from "./announcements.svelte.js";
 import { isQuiet, isWanted } from "./attention.js";
@@ -76,6 +77,10 @@ class Notifier {
         if (read !== undefined) this.#closeRead();
       }
     });
+    $effect(() => {
+      void chat.overrides;
+      untrack(() => this.#closeRead());
+    });
     notifications.begin(chat.rookery);
     serviceWorker()?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
       if (data.open) router.go(data.open);
@@ -118,6 +123,9 @@ class Notifier {
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await grace();
     if ((this.#reported.get(`${id} ${root}`) ?? 0) >= seq || !isUnread(id, seq, root)) return;
+    // The user's own scheduled reply is after their read mark, but is not unread.
+    const thread = chat.threads.find(id, root);
+    if (thread?.last.seq === seq && thread.last.from === chat.rookery.me) return;
     if (!isAnnouncing(id, root)) announcements.add({ room: id });
     if (!this.#alert()) return;
     const page = await chat.rookery.rest.entries(id, { after: seq - 1 }, 1).catch(() => null);
@@ -193,6 +201,7 @@ const isSilent = (now: Millis): boolean => chat.status === "dnd" || isQuiet(noti
 function isUnread(id: Id, seq: Seq, thread?: Seq): boolean {
   const room = chat.rookery.room(id);
   if (!room?.role) return !!room;
+  if (chat.overrides?.get(id, seq)?.unread === false) return false;
   return (thread === undefined ? room.read_seq ?? Infinity : (chat.threads.find(id, thread)?.read_seq ?? 0)) < seq;
 }
 

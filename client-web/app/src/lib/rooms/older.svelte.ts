@@ -72,7 +72,7 @@ export function needRooms(rooms: () => readonly Id[]): void {
 export function needImportantRooms(): void {
   needRooms(() => [
     ...settings.favourites, ...layout.sectionOf.keys(), ...settings.marks.keys(), ...notifications.roomsWithAll,
-    ...(chat.threads.followed ?? []).map(({ room }) => room),
+    ...[...(chat.threads.followed ?? []), ...(chat.overrides?.all.filter(({ unread }) => unread) ?? [])].map(({ room }) => room),
   ]);
   $effect(() => {
     if (!lacksUnread()) chat.isBadgePartial = false;

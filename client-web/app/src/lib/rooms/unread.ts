@@ -2,6 +2,7 @@
 import type { ListedRoom } from "@rookery/sdk";
 import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
+import { inboxStates } from "../inbox/states.svelte.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { settings } from "../settings/settings.svelte.js";
 import { loadUnread } from "./older.svelte.js";
@@ -14,10 +15,13 @@ export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (c
 
 export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) > 0;
 
-/** Marks rooms and their threads as read. Messages that arrive meanwhile stay unread. */
+/** Marks rooms, their threads and their inbox items as read. Messages that arrive meanwhile stay unread. */
 export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
   const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
-  for (const { id } of rooms) settings.mark(id, undefined);
+  for (const { id, head } of rooms) {
+    settings.mark(id, undefined);
+    inboxStates.finishRoom(id, head);
+  }
   for (const [at, { id, head }] of rooms.filter(({ role, unread }) => role && unread > 0).entries()) {
     if (at > 0 && at % MARKS_PER_SECOND === 0) await new Promise((resolve) => setTimeout(resolve, 1_000));
     chat.rookery.markRead(id, head);

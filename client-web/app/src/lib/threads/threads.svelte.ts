@@ -1,5 +1,5 @@
 /** The threads that the user follows: always those with unread replies, and the others when the user looks at them. */
-import { threadOf, type Entry, type FollowedThread, type Id, type Rookery, type Seq } from "@rookery/sdk";
+import { keepsReadMark, threadOf, type Entry, type FollowedThread, type Id, type Rookery, type Seq } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { isEmbedded } from "../page/host.js";
 import { preferences } from "../settings/preferences.svelte.js";
@@ -44,6 +44,9 @@ export class Threads {
     });
     rookery.on("news", ({ room, entries }) => this.#heard(room, entries));
     rookery.timelines.on("entries", ({ room, entries }) => this.#heard(room, entries.filter(({ from }) => from === rookery.me)));
+    rookery.connection.on("frame", (frame) => {
+      if (frame.type === "latest") this.#heard(frame.room, frame.entries.filter((entry) => this.#isScheduled(entry)));
+    });
     rookery.on("threads", (heads) => {
       for (const { room, root, head, read } of heads) {
         if (read !== undefined) this.#readUpto(room, root, read);
@@ -124,15 +127,22 @@ export class Threads {
     return this.#followed?.find((thread) => thread.room === room && thread.root.seq === root);
   }
 
-  /** The event `threads` has only the position of a reply. As on the server, whoever replies has read the thread. */
+  /** The event `threads` has only the position of a reply. As on the server, whoever replies has read the thread, unless the reply was scheduled. */
   #heard(room: Id, entries: readonly Entry[]): void {
     for (const last of entries) {
       const known = this.find(room, threadOf(last) ?? 0);
       if (!known) continue;
       // A reply that was loaded with the list may have been edited since.
       if (last.seq >= known.last.seq && last.at > known.last.at) this.#replace(known, { last });
-      if (last.from === this.rookery.me) this.#readUpto(room, known.root.seq, last.seq);
+      // `#replied` can't tell who has written a reply, and may count this one.
+      if (this.#isScheduled(last)) this.#loadSoon(room, known.root.seq);
+      else if (last.from === this.rookery.me) this.#readUpto(room, known.root.seq, last.seq);
     }
+  }
+
+  /** Whether the user's own reply was sent in their absence. It reads nothing, and is not unread. */
+  #isScheduled(entry: Entry): boolean {
+    return entry.from === this.rookery.me && keepsReadMark(entry);
   }
 
   #replied(room: Id, root: Seq, head: Seq): void {
@@ -150,6 +160,8 @@ export class Threads {
     const known = this.find(room, root);
     if (!known || seq <= known.read_seq) return;
     this.#replace(known, { read_seq: seq, unread: seq >= known.last.seq ? 0 : known.unread });
+    // Perhaps only the user's own replies are left.
+    if (known.unread && seq < known.last.seq && this.#isScheduled(known.last)) this.#loadSoon(room, root);
   }
 
   #loadUnread(): Promise<void> {

@@ -116,13 +116,13 @@ export class ThreadSource implements Source {
     const { base, end, hasOlder, hasNewer } = this.shown;
     const loaded = this.#countAfter(seq);
     if (seq >= this.head || (!hasNewer && seq >= base)) return loaded;
-    if (!hasOlder && seq <= end) return loaded + this.size - this.#countAfter(0);
+    if (!hasOlder && seq <= end) return loaded + this.size - this.#replies.filter(({ masked }) => !masked).length;
     const listed = chat.threads.find(this.room, this.root)?.unread ?? 0;
     return Math.max(1, loaded, listed - (this.#countAfter(this.readSeq) - loaded));
   }
 
   #countAfter(seq: Seq): number {
-    return this.#replies.filter((reply) => reply.seq > seq && !reply.masked).length;
+    return this.#replies.filter((reply) => reply.seq > seq && !reply.masked && reply.from !== chat.me?.id).length;
   }
 
   async #sendMark(): Promise<void> {

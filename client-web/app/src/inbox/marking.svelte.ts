@@ -1,0 +1,84 @@
+/** Ticks the items of an open inbox off, and makes them new again. Neither changes another item of the list. */
+import type { Seq } from "@rookery/sdk";
+import { SvelteSet } from "svelte/reactivity";
+import { later } from "../later/later.svelte.js";
+import { whyNotChanged } from "../later/wording.js";
+import { chat } from "../lib/chat.svelte.js";
+import { keyOf, stateOf, type ItemState } from "../lib/inbox/overrides.js";
+import { inboxStates } from "../lib/inbox/states.svelte.js";
+import { settings } from "../lib/settings/settings.svelte.js";
+import { NOTHING_SHOWN } from "../lib/timeline/past.js";
+import type { Item } from "./items.js";
+import type { Reminder } from "./reminders.js";
+
+/** The state that a row with a single message would have. */
+function stateFor({ kind, room, entry, reminder }: Item, unread: boolean): ItemState[] {
+  if (reminder) return [{ ...reminder.notice, unread, root: null, isInRoom: true, isMention: false }];
+  return kind === "mention" || kind === "reply" ? [stateOf(room.id, entry!, chat.me?.id ?? "", unread)] : [];
+}
+
+/** A due reminder can be finished also after it was opened. */
+export const canFinish = ({ kind, isNew, reminder }: Item): boolean => !!reminder?.id || (isNew && kind !== "invitation");
+
+/** See the top of this file. */
+export class Marking {
+  /** The keys of the items that the user has opened or ticked off. */
+  readonly opened = new SvelteSet<string>();
+  finishedReminders = $state.raw<readonly Reminder[]>([]);
+  /** The read marks that the rows of rooms and threads had while they were new. */
+  readonly #marks = new Map<string, Seq>();
+
+  /** Any other message is done when it comes on the screen, but a reminder opens another message than its notice. */
+  open(item: Item): void {
+    this.#remember(item);
+    if (item.reminder && item.isNew && inboxStates.isSupported) inboxStates.set(item.room.id, stateFor(item, false));
+  }
+
+  /** `rows`: the list that contains the item. */
+  finish(item: Item, rows: readonly Item[]): void {
+    const { kind, room, isNew, reminder } = item;
+    this.#remember(item);
+    if (kind === "room" || kind === "thread") this.#readAll(item, rows);
+    else if (isNew) inboxStates.set(room.id, stateFor(item, false), true);
+    if (!reminder) return;
+    this.finishedReminders = [...this.finishedReminders, reminder];
+    if (reminder.id) later.delete(reminder.id).catch((error: unknown) => chat.tell(whyNotChanged(error)));
+  }
+
+  canRenew({ key, kind, isNew, entry }: Item): boolean {
+    if (isNew) return false;
+    if (kind === "thread") return this.#marks.has(key) || entry!.from !== chat.me?.id;
+    if (kind === "room" || kind === "reaction") return this.opened.has(key) && this.#marks.has(key);
+    return inboxStates.isSupported && (kind === "mention" || kind === "reply" || kind === "reminder");
+  }
+
+  renew(item: Item): void {
+    const { key, kind, room, seq, entry } = item;
+    const mark = this.#marks.get(key);
+    if (kind === "reaction") this.opened.delete(key);
+    else if (kind === "thread") chat.threads.markUnread(room.id, seq!, mark ?? entry!.seq - 1);
+    else if (kind === "room") {
+      chat.markUnread(room.id, mark!);
+      inboxStates.keep(room.id, { after: mark!, upto: room.head }, NOTHING_SHOWN);
+    } else inboxStates.set(room.id, stateFor(item, true), true);
+  }
+
+  #remember({ key, kind, room, seq, isNew }: Item): void {
+    this.opened.add(key);
+    if (!isNew) return;
+    const thread = kind === "thread" ? chat.threads.find(room.id, seq!) : undefined;
+    this.#marks.set(key, thread ? Math.min(thread.read_seq, thread.last.seq - 1) : Math.min(room.read_seq, settings.marks.get(room.id) ?? Infinity));
+  }
+
+  /** The row of a room or thread stands for all its messages that have no row of their own, so it moves the read mark. */
+  #readAll({ kind, room, seq, entry }: Item, rows: readonly Item[]): void {
+    const isHere = (state: ItemState): boolean => state.room === room.id && (kind === "room" ? state.isInRoom : !state.isInRoom && state.root === seq);
+    const staying = rows.flatMap((row) => (row.isNew ? stateFor(row, true) : [])).filter(isHere);
+    const keys = new Set(staying.map(keyOf));
+    const done = inboxStates.overrides.in(room.id).filter((state) => state.unread && isHere(state) && !keys.has(keyOf(state)));
+    inboxStates.set(room.id, [...staying, ...done.map((state) => ({ ...state, unread: false }))]);
+    if (kind === "thread") return void chat.threads.markRead(room.id, seq!, entry!.seq).catch(chat.tellError);
+    settings.mark(room.id, undefined);
+    chat.rookery.markRead(room.id, room.head);
+  }
+}

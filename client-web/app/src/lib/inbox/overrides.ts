@@ -1,0 +1,147 @@
+/**
+ * An inbox item is new if it is after the read mark of its room or thread, unless it has a state of its own. The server's counts follow only
+ * the read marks, so the badges are corrected with these states. Functions without side effects.
+ */
+import {
+  isImported, isMentioned, isMessage, isOnlyInThread, mentionsOf, threadOf, type Entry, type FollowedThread, type Id, type InboxChange, type ListedRoom, type Seq,
+} from "@rookery/sdk";
+import type { Shown } from "../timeline/past.js";
+
+/** The state of an item, with what the badges need to know of its message. It has no text, because it is kept in the browser's storage. */
+export interface ItemState {
+  room: Id;
+  seq: Seq;
+  unread: boolean;
+  /** The first message of its thread. */
+  root: Seq | null;
+  /** The room shows it, so it is compared with the room's read mark. */
+  isInRoom: boolean;
+  isMention: boolean;
+}
+
+export type Range = NonNullable<InboxChange["keep"]>;
+
+/** A change that the server has not confirmed. Its parts apply in this order. */
+export interface Change {
+  room: Id;
+  doneUpto?: Seq;
+  keep?: Range;
+  /** The mentions in `keep` that were loaded. They count before the server has responded. */
+  kept?: ItemState[];
+  states?: ItemState[];
+}
+
+type Place = Pick<ItemState, "root" | "isInRoom">;
+
+export const keyOf = ({ room, seq }: { room: Id; seq: Seq }): string => `${room} ${seq}`;
+
+export const placeOf = (entry: Pick<Entry, "kind" | "target" | "body">): Place => ({ root: threadOf(entry), isInRoom: !isOnlyInThread(entry) });
+
+export const stateOf = (room: Id, entry: Entry, me: Id, unread: boolean): ItemState =>
+  ({ room, seq: entry.seq, unread, ...placeOf(entry), isMention: isMentioned(me, entry) });
+
+/** A reply that the room shows, too, belongs to the room's ranges, and not to those of its thread. */
+export const covers = ({ after, upto, thread }: Range, { seq, root, isInRoom }: Place & { seq: Seq }): boolean =>
+  seq > after && seq <= upto && (thread === undefined ? isInRoom : !isInRoom && root === thread);
+
+/** Whether a message is an inbox item of the user. Undefined for a reply whose target is not among `loaded`. */
+export function isItem(entry: Entry, me: Id, loaded: readonly Entry[] = []): boolean | undefined {
+  if (!isMessage(entry) || entry.from === me || entry.masked || isImported(entry)) return false;
+  if (isOnlyInThread(entry) ? mentionsOf(entry).users.includes(me) : isMentioned(me, entry)) return true;
+  if (entry.kind !== "reply" || threadOf(entry) !== null) return false;
+  const target = loaded.find(({ seq }) => seq === entry.target);
+  return target && target.from === me;
+}
+
+/** The loaded messages of a range that are items or may be. `isComplete`: all messages of the range are loaded. */
+export function itemsIn(range: Range, shown: Pick<Shown, "base" | "end" | "entries" | "hasOlder" | "blank">, me: Id): { entries: Entry[]; isComplete: boolean } {
+  const entries = shown.entries.filter((entry) => entry.seq > range.after && covers(range, { ...placeOf(entry), seq: entry.seq }) && isItem(entry, me, shown.entries) !== false);
+  return { entries, isComplete: !shown.blank && (shown.base <= range.after || !shown.hasOlder) && shown.end >= range.upto };
+}
+
+export function requestOf({ doneUpto, keep, states = [] }: Change): InboxChange {
+  const [done, unread] = [false, true].map((wanted) => states.filter((state) => state.unread === wanted).map(({ seq }) => seq)) as [Seq[], Seq[]];
+  return { ...(doneUpto !== undefined && { done_upto: doneUpto }), ...(keep && { keep }), ...(done.length && { done }), ...(unread.length && { unread }) };
+}
+
+/** The states that the server has reported, with the changes that it has not confirmed. */
+export class Overrides {
+  readonly #rooms = new Map<Id, Map<Seq, ItemState>>();
+  /** Only the server knows all items in these ranges. */
+  #ranges: (Range & { room: Id })[] = [];
+
+  constructor(confirmed: readonly ItemState[] = [], changes: readonly Change[] = []) {
+    for (const state of confirmed) this.#set(state);
+    for (const change of changes) this.#apply(change);
+  }
+
+  get all(): ItemState[] {
+    return [...this.#rooms.keys()].flatMap((room) => this.in(room));
+  }
+
+  in(room: Id): ItemState[] {
+    return [...(this.#rooms.get(room)?.values() ?? [])];
+  }
+
+  get(room: Id, seq: Seq): ItemState | undefined {
+    return this.#rooms.get(room)?.get(seq);
+  }
+
+  /** Whether an item is new. Undefined if its read mark decides. */
+  isNew(room: Id, entry: Entry): boolean | undefined {
+    const item = { ...placeOf(entry), seq: entry.seq };
+    return this.get(room, entry.seq)?.unread ?? (this.#ranges.some((range) => range.room === room && covers(range, item)) || undefined);
+  }
+
+  /** The position up to which a room or its threads may have items that stay new when they are read; 0 without any. */
+  lastKept(room: Id): Seq {
+    return Math.max(0, ...this.in(room).map(({ unread, seq }) => (unread ? seq : 0)), ...this.#ranges.map((range) => (range.room === room ? range.upto : 0)));
+  }
+
+  /** Corrects `counted`, the number of a room's messages after its read mark, or after the earlier `mark` of "Mark unread". */
+  unread({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number, mark = read_seq): number {
+    return corrected(counted, this.in(id), read_seq, Math.min(mark, read_seq));
+  }
+
+  /** Corrects `counted`, the number of mentions after a room's read mark. */
+  mentions({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number): number {
+    return corrected(counted, this.in(id).filter(({ isMention }) => isMention), read_seq, read_seq);
+  }
+
+  /** A thread whose `unread` leaves out the replies that are done. */
+  withoutDone(thread: FollowedThread): FollowedThread {
+    const done = this.in(thread.room).filter(({ unread, root, seq }) => !unread && root === thread.root.seq && seq > thread.read_seq).length;
+    return done ? { ...thread, unread: Math.max(0, thread.unread - done) } : thread;
+  }
+
+  /** The new items that only their thread shows. */
+  get keptInThreads(): (ItemState & { root: Seq })[] {
+    return this.all.filter((state): state is ItemState & { root: Seq } => state.unread && !state.isInRoom);
+  }
+
+  /** Adds the threads with new items to those with unread replies, each thread once. */
+  withKeptThreads(unread: readonly FollowedThread[]): { room: Id }[] {
+    const all = [...unread.map(({ room, root }) => ({ room, seq: root.seq })), ...this.keptInThreads.map(({ room, root }) => ({ room, seq: root }))];
+    return [...new Map(all.map((thread) => [keyOf(thread), thread])).values()];
+  }
+
+  #apply({ room, doneUpto, keep, kept = [], states = [] }: Change): void {
+    if (doneUpto !== undefined) {
+      for (const { unread, seq } of this.in(room)) if (unread && seq <= doneUpto) this.#rooms.get(room)!.delete(seq);
+      this.#ranges = this.#ranges.map((range) => (range.room === room ? { ...range, after: Math.max(range.after, doneUpto) } : range)).filter(({ after, upto }) => after < upto);
+    }
+    if (keep) this.#ranges.push({ ...keep, room });
+    for (const state of kept) if (!this.get(room, state.seq)) this.#set(state);
+    for (const state of states) this.#set(state);
+  }
+
+  #set(state: ItemState): void {
+    this.#rooms.set(state.room, (this.#rooms.get(state.room) ?? new Map<Seq, ItemState>()).set(state.seq, state));
+  }
+}
+
+/** `counted` includes the messages after `from`, so new items among them are not added again. */
+function corrected(counted: number, states: readonly ItemState[], read: Seq, from: Seq): number {
+  const count = (fits: (state: ItemState) => boolean): number => states.filter((state) => state.isInRoom && fits(state)).length;
+  return Math.max(0, counted - count(({ unread, seq }) => !unread && seq > read)) + count(({ unread, seq }) => unread && seq <= from);
+}

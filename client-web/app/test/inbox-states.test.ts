@@ -1,0 +1,129 @@
+/** The states of inbox items on their way to the server. The application's state is real, and the test takes the server's part. */
+import { Refusal, withMentions, type Entry, type InboxChange, type InboxState, type ListedRoom, type OwnProfile } from "@rookery/sdk";
+import { beforeEach, expect, test, vi } from "vitest";
+import { chat } from "../src/lib/chat.svelte.js";
+import { stateOf } from "../src/lib/inbox/overrides.js";
+import { inboxStates } from "../src/lib/inbox/states.svelte.js";
+import { account } from "../src/lib/storage/account.js";
+import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
+
+vi.hoisted(() => {
+  vi.useFakeTimers();
+  const addEventListener = () => {};
+  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
+});
+
+const { rookery } = chat;
+const plain = (seq: number): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text: "x" } });
+const mention = (seq: number): Entry => ({ ...plain(seq), body: withMentions("x", { users: ["ada"] }) });
+const listed = (seq: number, unread: boolean): InboxState => ({ kind: "mention", room: "yard", entry: mention(seq), unread });
+const loaded = (...entries: Entry[]) => ({ ...NOTHING_SHOWN, blank: false, end: 1_000, entries });
+const settle = () => vi.advanceTimersByTimeAsync(0);
+const tick = (seq: number) => inboxStates.set("yard", [stateOf("yard", mention(seq), "ada", false)], true);
+
+const list = vi.fn<(cursor?: string) => Promise<{ items: InboxState[]; next?: string }>>();
+const change = vi.fn<(room: string, change: InboxChange) => Promise<{ items: InboxState[] }>>();
+const markRead = vi.fn();
+const requests = () => change.mock.calls.map(([, request]) => request);
+
+Object.defineProperty(rookery.connection, "state", { value: "ready" });
+Object.assign(rookery, { markRead });
+Object.assign(rookery.rest, { inboxStates: list, changeInbox: change });
+Object.assign(chat, { me: { id: "ada" } as OwnProfile, rooms: [{ id: "yard", role: "member", durability: "durable", head: 20, read_seq: 10, unread: 2, mentions: 2 } as ListedRoom] });
+account.enter("ada", false);
+list.mockResolvedValue({ items: [] });
+inboxStates.begin();
+
+/** Another device has changed the states. */
+async function announce(...items: InboxState[]): Promise<void> {
+  list.mockResolvedValue({ items });
+  rookery["emit"]("preferences", undefined);
+  await settle();
+}
+
+beforeEach(async () => {
+  vi.resetAllMocks();
+  vi.spyOn(rookery.rest, "preferences").mockResolvedValue({ values: {} } as never);
+  change.mockResolvedValue({ items: [] });
+  await announce();
+});
+
+test("a tick counts at once, and is sent again after a lost response", async () => {
+  change.mockRejectedValueOnce(new Refusal("unreachable", "", 0)).mockResolvedValue({ items: [listed(12, false)] });
+  list.mockResolvedValue({ items: [listed(12, false)] });
+  tick(12);
+  await settle();
+  expect([chat.badge, account.names("unsent.").length]).toEqual([1, 1]);
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(requests()).toEqual([{ done: [12] }, { done: [12] }]);
+  expect([chat.badge, account.names("unsent.").length]).toEqual([1, 0]);
+  expect(markRead).not.toHaveBeenCalled();
+});
+
+test("all pages are loaded, also after an empty one", async () => {
+  list.mockResolvedValueOnce({ items: [], next: "more" });
+  await announce(listed(3, true));
+  expect(chat.badge).toBe(3);
+});
+
+test("a kept item stops counting when it is deleted", async () => {
+  await announce(listed(3, true));
+  list.mockResolvedValue({ items: [] });
+  rookery.connection["emit"]("frame", { type: "latest", room: "yard", entries: [{ ...plain(21), kind: "deletion", target: 3 }] });
+  await settle();
+  expect(chat.badge).toBe(2);
+});
+
+test.each([404, 409])("a tick that the server refuses with %i moves the read mark, and nothing else does", async (status) => {
+  change.mockRejectedValue(new Refusal("other", "", status));
+  inboxStates.see("yard", [mention(19)], () => true);
+  tick(12);
+  await settle();
+  expect(markRead.mock.calls).toEqual([["yard", 12]]);
+  expect(account.names("unsent.")).toEqual([]);
+});
+
+test("a server without states gets no changes", async () => {
+  list.mockRejectedValueOnce(new Refusal("not_found", "", 404));
+  await announce();
+  inboxStates.keep("yard", { after: 10, upto: 20 }, NOTHING_SHOWN);
+  tick(12);
+  await settle();
+  expect([requests(), markRead.mock.calls]).toEqual([[], [["yard", 12]]]);
+});
+
+test("a range costs a request only if it may have an item that was not on the screen", async () => {
+  inboxStates.see("yard", [mention(102), plain(103)], () => false);
+  inboxStates.keep("yard", { after: 100, upto: 110 }, loaded(plain(101), mention(102), mention(111)));
+  await settle();
+  expect(requests()).toEqual([]);
+  inboxStates.keep("yard", { after: 100, upto: 111 }, loaded(plain(101), mention(102), mention(111)));
+  await settle();
+  expect(requests()).toEqual([{ keep: { after: 100, upto: 111 }, done: [102] }]);
+});
+
+test("a second `keep` does not bring back an item whose tick the server has forgotten", async () => {
+  await announce(listed(305, false));
+  for (let times = 0; times < 2; times++) {
+    inboxStates.keep("yard", { after: 300, upto: 310 }, NOTHING_SHOWN);
+    await settle();
+  }
+  expect(requests().map(({ done }) => done)).toEqual([[305], [305]]);
+});
+
+test("an item that comes on the screen before its `keep` is confirmed is done", async () => {
+  inboxStates.keep("yard", { after: 200, upto: 210 }, NOTHING_SHOWN);
+  inboxStates.see("yard", [plain(204), mention(205)], () => false);
+  await settle();
+  expect(requests()).toEqual([{ keep: { after: 200, upto: 210 } }, { done: [205] }]);
+});
+
+test("marking a room as read costs a request only if it has kept items", async () => {
+  inboxStates.finishRoom("yard", 20);
+  await announce(listed(3, true));
+  inboxStates.finishRoom("yard", 20);
+  expect(chat.badge).toBe(2);
+  await settle();
+  expect(requests()).toEqual([{ done_upto: 20 }]);
+});
