@@ -37,6 +37,7 @@
   let filter = $state<Filter>(untrack(() => only) ?? "all");
   /** Nothing is shown before all parts are loaded, which changes the order. */
   let isLoaded = $state(false);
+  let visibility = $state<DocumentVisibilityState>();
   let threadsFailure = $state.raw<unknown>(null);
   /** The reactions that were new stay marked until the inbox closes. */
   const reactionsSeen = Number(preferences.values[REACTIONS_SEEN]) || 0;
@@ -63,6 +64,8 @@
     const kept = isLoaded && showsThreads ? inboxStates.overrides.keptInThreads : [];
     untrack(() => new Map(kept.map((one) => [`${one.room} ${one.root}`, one])).forEach(({ room, root }) => chat.threads.need(room, root)));
   });
+  const showsCounts = $derived(visibility === "visible" && showsThreads && items.some(({ kind, isNew, entry }) => isNew && (kind === "thread" || (!!entry && threadOf(entry) !== null))));
+  $effect(() => (showsCounts ? chat.threads.showCounts() : undefined));
   const hasMoreItems = $derived(showsFeed && feed.hasMore);
   const hasMoreThreads = $derived(showsThreads && !!chat.threads.next);
   const hasMoreRooms = $derived(showsMentions && chat.isBadgePartial);
@@ -143,6 +146,8 @@
     return true;
   }
 </script>
+
+<svelte:document bind:visibilityState={visibility} />
 
 <ListView bind:this={list} {title} {items} {hrefOf} onopen={(item) => marking.open(item)} {onkey}>
   {#snippet tools()}

@@ -45,6 +45,10 @@
     if (chat.threads.find(room.id, root)) thread.following = true;
   });
 
+  // In the middle of a long thread, the number of new replies is that of the list of followed threads.
+  const needsCount = $derived(thread.continues && !!thread.following);
+  $effect(() => (needsCount ? chat.threads.showCounts() : undefined));
+
   function follow() {
     const wanted = !thread.following;
     chat.threads.follow(room.id, root, wanted).then(() => (thread.following = wanted), chat.tellError);

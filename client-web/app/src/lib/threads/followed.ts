@@ -3,7 +3,7 @@ import type { FollowedThread, Id, Rest, Seq } from "@rookery/sdk";
 
 type Source = Pick<Rest, "findFollowedThreads">;
 
-const keyOf = ({ room, root }: FollowedThread): string => `${room} ${root.seq}`;
+export const keyOf = ({ room, root }: FollowedThread): string => `${room} ${root.seq}`;
 
 /** Adds or replaces threads. The latest reply first. */
 export const merged = (known: readonly FollowedThread[], told: readonly FollowedThread[]): FollowedThread[] =>

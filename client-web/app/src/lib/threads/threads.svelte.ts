@@ -4,10 +4,12 @@ import { untrack } from "svelte";
 import { isEmbedded } from "../page/host.js";
 import { preferences } from "../settings/preferences.svelte.js";
 import { account } from "../storage/account.js";
-import { merged, requestOne, requestUnread } from "./followed.js";
+import { keyOf, merged, requestOne, requestUnread } from "./followed.js";
 
 /** Replies in short succession load their thread once. */
 const LOAD_AFTER_MS = 500;
+/** While numbers of unread replies are on the screen, busy threads are counted at most this often, all with one request. */
+const RECOUNT_MS = 2_000;
 /** Set if the user followed any thread when this browser last knew that. */
 const HAS_ANY = "has-threads";
 
@@ -33,6 +35,10 @@ export class Threads {
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
   /** Requests run one at a time, so that an older response never replaces a newer one. */
   #queue: Promise<unknown> = Promise.resolve();
+  /** Some `unread` is an estimate: a frame does not say how many replies it stands for. */
+  #isEstimated = false;
+  /** The running calls of `showCounts`. */
+  #viewers = 0;
 
   constructor(private readonly rookery: Rookery) {
     if (isEmbedded) return;
@@ -86,6 +92,13 @@ export class Threads {
     $effect(() => {
       for (const [, room, root] of names.matchAll(/\.(\w+)\.(\d+)/g)) untrack(() => this.need(room!, Number(root)));
     });
+  }
+
+  /** Keeps the numbers of unread replies exact until the returned function is called. Otherwise they say only which threads have any. */
+  showCounts(): () => void {
+    this.#viewers++;
+    if (this.#isEstimated) this.#recountSoon();
+    return () => void this.#viewers--;
   }
 
   /** Marks a thread as read up to a reply. */
@@ -147,9 +160,29 @@ export class Threads {
 
   #replied(room: Id, root: Seq, head: Seq): void {
     const known = this.find(room, root);
-    // One that has unread replies stays in the list as it is, so that a busy thread costs no requests.
-    if (known?.unread) this.#replace(known, { unread: known.unread + 1, last: { ...known.last, seq: Math.max(head, known.last.seq) } });
-    else if (head > (known?.read_seq ?? 0)) this.#loadSoon(room, root);
+    if (known?.unread) {
+      // It stays in the list with an estimate, so that a busy thread costs no requests while its number is not shown.
+      this.#replace(known, { unread: known.unread + 1, last: { ...known.last, seq: Math.max(head, known.last.seq) } });
+      this.#recountSoon();
+    } else if (head > (known?.read_seq ?? 0)) this.#loadSoon(room, root);
+  }
+
+  #recountSoon(): void {
+    this.#isEstimated = true;
+    if (this.#viewers) this.#soon("counts", () => this.#recount(), RECOUNT_MS);
+  }
+
+  async #recount(): Promise<void> {
+    if (!this.#viewers || !this.#isEstimated) return;
+    this.#isEstimated = false;
+    await this.#update(async () => {
+      const told = new Map((await requestUnread(this.rookery.rest)).map((thread) => [keyOf(thread), thread]));
+      return (known) => merged(known, known.flatMap((thread) => {
+        const counted = told.get(keyOf(thread));
+        // The read mark of an open thread reaches the server up to a second late.
+        return counted && counted.read_seq >= thread.read_seq ? counted : [];
+      }));
+    }).catch(() => (this.#isEstimated = true));
   }
 
   #replace(known: FollowedThread, change: Partial<FollowedThread>): void {
@@ -160,8 +193,10 @@ export class Threads {
     const known = this.find(room, root);
     if (!known || seq <= known.read_seq) return;
     this.#replace(known, { read_seq: seq, unread: seq >= known.last.seq ? 0 : known.unread });
+    if (!known.unread || seq >= known.last.seq) return;
     // Perhaps only the user's own replies are left.
-    if (known.unread && seq < known.last.seq && this.#isScheduled(known.last)) this.#loadSoon(room, root);
+    if (this.#isScheduled(known.last)) this.#loadSoon(room, root);
+    else this.#recountSoon();
   }
 
   #loadUnread(): Promise<void> {
@@ -194,11 +229,11 @@ export class Threads {
     else this.#soon("unread", () => this.#loadUnread());
   }
 
-  #soon(what: string, load: () => Promise<void>): void {
+  #soon(what: string, load: () => Promise<void>, delayMs = LOAD_AFTER_MS): void {
     if (this.#timers.has(what)) return;
     this.#timers.set(what, setTimeout(() => void this.#queue.then(() => {
       // Without threads on the server, the list stays away.
       if (this.#timers.delete(what)) load().catch(() => {});
-    }), LOAD_AFTER_MS));
+    }), delayMs));
   }
 }
