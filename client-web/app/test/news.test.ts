@@ -85,7 +85,7 @@ beforeEach(async () => {
   chat.status = "online";
   chat.overrides = undefined;
   vi.clearAllMocks();
-  feed = new InboxFeed(rookery);
+  feed = new InboxFeed(rookery, () => {});
   return feed.follow();
 });
 
@@ -239,7 +239,7 @@ test("without a search, the inbox has the unread mentions of everybody, and know
     searchMessages: () => Promise.reject(new Error("unsupported")),
     timeline: async (_: string, { after }: { after: number }) => ({ items: log.slice(after), newer: null }),
   });
-  const opened = new InboxFeed(rookery);
+  const opened = new InboxFeed(rookery, () => {});
   await opened.load();
   expect([opened.items.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([["Closed on Friday"], true, null]);
 });

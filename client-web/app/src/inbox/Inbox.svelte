@@ -29,7 +29,7 @@
 
   /** The preference with the time of the newest reaction that the user has seen. */
   const REACTIONS_SEEN = "inbox.reactions-seen";
-  const feed = new InboxFeed(chat.rookery);
+  const feed = new InboxFeed(chat.rookery, (room, root) => chat.threads.need(room, root));
   const order = new InboxOrder();
   const marking = new Marking();
   let list: ListView<Item>;

@@ -1,11 +1,16 @@
 /** Loads the mentions, replies and reactions of the inbox page by page, and keeps them current from the connection's events. */
-import { isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type InboxState, type Rookery, type Seq } from "@rookery/sdk";
+import {
+  isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type InboxState, type ListedRoom, type Rookery, type Seq,
+} from "@rookery/sdk";
+import { isItem } from "../lib/inbox/overrides.js";
 import { isRoomMention, readRoomMentions, searchRoomMentions } from "./roommentions.js";
 
 /** Pages that one call requests while all of them are empty. */
 const MOST_EMPTY_PAGES = 5;
 /** Rooms whose unread messages are read for mentions of everybody. The inbox shows each further room with its count. */
 const MOST_READ_ROOMS = 10;
+/** Entries that are read in a room that has just joined the list. The inbox shows earlier mentions as a count until the next `load`. */
+const NEWEST_ENTRIES = 100;
 
 /** Undefined before the first page, and null after the last. */
 type Cursor = string | null | undefined;
@@ -28,7 +33,8 @@ export class InboxFeed {
   /** Loads run one at a time, because they share the cursors. */
   #queue: Promise<void> = Promise.resolve();
 
-  constructor(private readonly rookery: Rookery) {}
+  /** `needThread`: loads a followed thread whose replies no frame may have announced. */
+  constructor(private readonly rookery: Rookery, private readonly needThread: (room: Id, root: Seq) => void) {}
 
   get hasMore(): boolean {
     return !!(this.#next || this.#nextHits || this.failure);
@@ -60,7 +66,15 @@ export class InboxFeed {
   /** Adds new mentions, and follows edits and deletions, until the returned function is called. */
   follow(): () => void {
     const { rookery } = this;
+    /** The rooms that a frame has named before the list had them as joined. Their entries so far cause no `news`. */
+    const joining = new Set<Id>();
     const stops = [
+      rookery.connection.on("frame", (frame) => {
+        if (frame.type === "heads") for (const { room } of frame.rooms) if (!rookery.room(room)?.role) joining.add(room);
+      }),
+      rookery.on("rooms", (rooms) => {
+        for (const room of rooms) if (room.role && joining.delete(room.id)) void this.#catchUp(room);
+      }),
       rookery.on("news", ({ room, entries }) => void this.#add(room, entries)),
       rookery.timelines.on("entries", ({ room, entries }) => void this.#change(room, entries)),
       rookery.connection.on("frame", (frame) => void (frame.type === "latest" && this.#change(frame.room, frame.entries))),
@@ -91,6 +105,17 @@ export class InboxFeed {
     const lacking = rooms.filter(({ id, durability, mentions, read_seq }) => durability === "durable"
       && mentions > known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length);
     return (await Promise.all(lacking.slice(0, MOST_READ_ROOMS).map((room) => readRoomMentions(this.rookery, room).catch(() => [])))).flat();
+  }
+
+  /** Reads the log, because the server's inbox lacks mentions of everybody. After a failure, the next `load` has the items. */
+  async #catchUp({ id, durability, read_seq }: ListedRoom): Promise<void> {
+    if (durability !== "durable") return;
+    const { entries } = await this.rookery.rest.entries(id, undefined, NEWEST_ENTRIES).catch(() => ({ entries: [] }));
+    const seqs = entries.filter((entry) => entry.seq > read_seq && isItem(entry, this.rookery.me)).map(({ seq }) => seq);
+    // The log has them without their edits.
+    const mentions = (await this.#messages(id, seqs)).filter(({ masked }) => !masked);
+    for (const root of new Set(mentions.map(threadOf))) if (root !== null) this.needThread(id, root);
+    await this.#add(id, mentions);
   }
 
   async #add(room: Id, entries: readonly Entry[]): Promise<void> {
