@@ -4,6 +4,7 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { chat } from "../src/lib/chat.svelte.js";
 import { stateOf } from "../src/lib/inbox/overrides.js";
 import { inboxStates } from "../src/lib/inbox/states.svelte.js";
+import { markRoomRead, markSectionRead } from "../src/lib/rooms/unread.js";
 import { account } from "../src/lib/storage/account.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 
@@ -19,6 +20,7 @@ const plain = (seq: number): Entry => ({ seq, at: seq, from: "bob", kind: "messa
 const mention = (seq: number): Entry => ({ ...plain(seq), body: withMentions("x", { users: ["ada"] }) });
 const listed = (seq: number, unread: boolean): InboxState => ({ kind: "mention", room: "yard", entry: mention(seq), unread });
 const loaded = (...entries: Entry[]) => ({ ...NOTHING_SHOWN, blank: false, end: 1_000, entries });
+const yard = { id: "yard", role: "member", durability: "durable", head: 20, read_seq: 10, unread: 2, mentions: 2 } as ListedRoom;
 const settle = () => vi.advanceTimersByTimeAsync(0);
 const tick = (seq: number) => inboxStates.set("yard", [stateOf("yard", mention(seq), "ada", false)], true);
 
@@ -30,7 +32,7 @@ const requests = () => change.mock.calls.map(([, request]) => request);
 Object.defineProperty(rookery.connection, "state", { value: "ready" });
 Object.assign(rookery, { markRead });
 Object.assign(rookery.rest, { inboxStates: list, changeInbox: change });
-Object.assign(chat, { me: { id: "ada" } as OwnProfile, rooms: [{ id: "yard", role: "member", durability: "durable", head: 20, read_seq: 10, unread: 2, mentions: 2 } as ListedRoom] });
+Object.assign(chat, { me: { id: "ada" } as OwnProfile, rooms: [yard] });
 account.enter("ada", false);
 list.mockResolvedValue({ items: [] });
 inboxStates.begin();
@@ -119,11 +121,23 @@ test("an item that comes on the screen before its `keep` is confirmed is done", 
   expect(requests()).toEqual([{ keep: { after: 200, upto: 210 } }, { done: [205] }]);
 });
 
-test("marking a room as read costs a request only if it has kept items", async () => {
-  inboxStates.finishRoom("yard", 20);
-  await announce(listed(3, true));
-  inboxStates.finishRoom("yard", 20);
-  expect(chat.badge).toBe(2);
+test("marking a room as read ends its kept items, also those that the page has not heard of", async () => {
+  await markRoomRead(yard);
   await settle();
   expect(requests()).toEqual([{ done_upto: 20 }]);
+});
+
+test.each([404, 409])("marking a room as read works on a server that refuses states with %i", async (status) => {
+  const tellError = vi.spyOn(chat, "tellError");
+  change.mockRejectedValue(new Refusal("other", "", status));
+  await markRoomRead(yard);
+  await settle();
+  expect([markRead.mock.calls, tellError.mock.calls, account.names("unsent.")]).toEqual([[["yard", 20]], [], []]);
+});
+
+test("marking many rooms as read costs a request only for those in which the server keeps items", async () => {
+  list.mockResolvedValue({ items: [listed(3, true)] });
+  await markSectionRead(() => [yard, { ...yard, id: "shed" }]);
+  await settle();
+  expect(change.mock.calls).toEqual([["yard", { done_upto: 20 }]]);
 });

@@ -7,7 +7,7 @@
   import { layout } from "../lib/rooms/layout.svelte.js";
   import { notifications } from "../lib/notifications/notifications.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
-  import { markRead } from "../lib/rooms/unread.js";
+  import { markRoomRead } from "../lib/rooms/unread.js";
   import Popover from "../parts/Popover.svelte";
   import { words } from "../texts/list.js";
   import MenuItem from "./MenuItem.svelte";
@@ -26,7 +26,7 @@
 
 <Popover {anchor} label={words.optionsFor(chat.title(room))} {onclose}>
   {#if room.role}
-    <MenuItem icon="check" text={words.markRead} {onclose} run={() => markRead([room]).catch(chat.tellError)} />
+    <MenuItem icon="check" text={words.markRead} {onclose} run={() => markRoomRead(room)} />
     <MenuItem icon={isMuted ? "bell" : "muted"} text={isMuted ? t.unmute : words.mute} {onclose} run={toggleMuted} />
     <MenuItem icon="star" text={isFavourite ? t.removeFavourite : t.addFavourite} {onclose} run={() => settings.toggleFavourite(room.id)} />
     {#each layout.sections as { id, name } (id)}

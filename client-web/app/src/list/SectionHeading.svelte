@@ -1,11 +1,10 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { loadUnread } from "../lib/rooms/older.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { layout } from "../lib/rooms/layout.svelte.js";
   import type { Section } from "../lib/rooms/sections.js";
-  import { isUnread, markRead } from "../lib/rooms/unread.js";
+  import { isUnread, markSectionRead } from "../lib/rooms/unread.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words } from "../texts/list.js";
@@ -44,7 +43,7 @@
 
 {#if anchor}
   <Popover {anchor} label={words.optionsFor(name)} {onclose}>
-    <MenuItem icon="check" text={words.markRead} {onclose} run={() => loadUnread().then(() => markRead(section.rooms)).catch(chat.tellError)} />
+    <MenuItem icon="check" text={words.markRead} {onclose} run={() => markSectionRead(() => section.rooms)} />
     <MenuItem icon="edit" text={words.rename} {onclose} run={() => (isRenaming = true)} />
     {#if place > 0}<MenuItem icon="up" text={words.moveUp} {onclose} run={() => layout.move(section.id, -1)} />{/if}
     {#if place < layout.sections.length - 1}<MenuItem icon="down" text={words.moveDown} {onclose} run={() => layout.move(section.id, 1)} />{/if}

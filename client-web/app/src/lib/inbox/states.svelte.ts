@@ -44,6 +44,7 @@ class InboxStates {
   readonly #done = new Map<string, ItemState>();
   #isLoaded = false;
   #isRunning = false;
+  #running: Promise<void> = Promise.resolve();
   /** The server's list may have changed since it was last requested. */
   #isOutdated = true;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -108,10 +109,15 @@ class InboxStates {
     this.set(room, entries.filter((entry) => isItem(entry, me(), shown.entries)).map((entry) => stateOf(room, entry, me(), true)));
   }
 
-  /** The user marks a room and its threads as read. */
+  /** The user marks a room and its threads as read. The server may keep items that this page has not heard of, so this always costs a request. */
   finishRoom(room: Id, head: Seq): void {
-    const last = this.overrides.lastKept(room);
-    if (last) this.#change({ room, doneUpto: Math.max(head, last) });
+    this.#change({ room, doneUpto: Math.max(head, this.overrides.lastKept(room)) });
+  }
+
+  /** Requests the states again. Settles when they have arrived, or can't be loaded now. */
+  refresh(): Promise<void> {
+    this.#reload();
+    return this.#running;
   }
 
   #change(change: Omit<Queued, "id">): void {
@@ -119,7 +125,7 @@ class InboxStates {
     if (!this.isSupported) return useReadMarks(change);
     account.set(CHANGES, [...read(CHANGES), { ...change, id: crypto.getRandomValues(new Uint32Array(2)).join() }]);
     this.#show();
-    void this.#sync();
+    this.#sync();
   }
 
   #show(): void {
@@ -133,12 +139,15 @@ class InboxStates {
 
   #reload(): void {
     this.#isOutdated = true;
-    void this.#sync();
+    this.#sync();
   }
 
   /** Requests run one at a time, so that an older response never replaces a newer one. */
-  async #sync(): Promise<void> {
-    if (this.#isRunning) return;
+  #sync(): void {
+    if (!this.#isRunning) this.#running = this.#exchange();
+  }
+
+  async #exchange(): Promise<void> {
     this.#isRunning = true;
     clearTimeout(this.#timer);
     try {

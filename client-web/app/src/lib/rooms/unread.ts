@@ -16,11 +16,11 @@ export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (c
 export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) > 0;
 
 /** Marks rooms, their threads and their inbox items as read. Messages that arrive meanwhile stay unread. */
-export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
+async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
   const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
   for (const { id, head } of rooms) {
     settings.mark(id, undefined);
-    inboxStates.finishRoom(id, head);
+    if (rooms.length === 1 || inboxStates.overrides.lastKept(id)) inboxStates.finishRoom(id, head);
   }
   for (const [at, { id, head }] of rooms.filter(({ role, unread }) => role && unread > 0).entries()) {
     if (at > 0 && at % MARKS_PER_SECOND === 0) await new Promise((resolve) => setTimeout(resolve, 1_000));
@@ -29,7 +29,18 @@ export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
   for (const { room, root, last } of threads) await chat.threads.markRead(room, root.seq, last.seq);
 }
 
+export const markRoomRead = (room: ListedRoom): Promise<void> => markRead([room]).catch(chat.tellError);
+
+/** One request finds the rooms with kept items, so that the others need none. */
+async function markManyRead(rooms: () => readonly ListedRoom[]): Promise<void> {
+  await Promise.all([loadUnread(), inboxStates.refresh()]);
+  await markRead(rooms());
+}
+
+/** `rooms` is called when all unread rooms are loaded. */
+export const markSectionRead = (rooms: () => readonly ListedRoom[]): Promise<void> => markManyRead(rooms).catch(chat.tellError);
+
 export function markAllRead(): void {
   // Before the start, the list is a copy of the last visit, and the SDK has no rooms to mark.
-  if (chat.started) loadUnread().then(() => markRead(chat.rooms)).then(() => chat.tell(words.markedAllRead), chat.tellError);
+  if (chat.started) markManyRead(() => chat.rooms).then(() => chat.tell(words.markedAllRead), chat.tellError);
 }
