@@ -36,3 +36,19 @@ test("the mentions in a room that was joined on another device are items, also t
   expect(needThread.mock.calls).toEqual([["new", 2]]);
   expect(entries).toHaveBeenCalledOnce();
 });
+
+test("a quotation follows an edit in a room that is not open, and other entries cost no request", async () => {
+  const shown = async () => {
+    chat.log("yard").quotation(7);
+    await vi.advanceTimersByTimeAsync(1_000);
+    return [chat.log("yard").quotation(7)?.text, messages.mock.calls.length];
+  };
+  const announce = (entry: Entry) => rookery.connection["emit"]("frame", { type: "latest", room: "yard", entries: [entry] });
+  serverHas(plain(7, "at noon")).mockClear();
+  expect(await shown()).toEqual(["at noon", 1]);
+  announce({ ...plain(8), kind: "reaction", target: 7 });
+  expect(await shown()).toEqual(["at noon", 1]);
+  serverHas(plain(7, "at one"));
+  announce({ ...plain(9, "at…"), kind: "edit", target: 7 });
+  expect(await shown()).toEqual(["at one", 2]);
+});

@@ -180,6 +180,9 @@ class Chat {
         if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !isImported(entry) && !entry.masked && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
+    rookery.connection.on("frame", (frame) => {
+      if (frame.type === "latest") this.#logs.get(frame.room)?.present.heardPreviews(frame.entries);
+    });
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, translated(profile))));
     new Handover(rookery, { presence: this.presence, typing: this.typing, hold: (isHeld) => this.#batch.hold((this.#isHandedOver = isHeld)) });
   }

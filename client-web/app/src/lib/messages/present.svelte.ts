@@ -47,6 +47,11 @@ export class PresentMessages {
     }
   }
 
+  /** As `heard`, for a room that is not open. Its entries may be cut or encrypted, so the messages are requested again when they are shown. */
+  heardPreviews(entries: readonly Entry[]): void {
+    for (const { kind, target = 0 } of entries) if ((kind === "edit" || kind === "deletion") && this.#asked.delete(target)) this.#round++;
+  }
+
   /** Entries may have been missed. What is known is shown until it is loaded again. */
   refresh(): void {
     this.#asked = new Set(this.#wanted);
