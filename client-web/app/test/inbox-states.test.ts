@@ -1,6 +1,8 @@
 /** The states of inbox items on their way to the server. The application's state is real, and the test takes the server's part. */
 import { Refusal, withMentions, type Entry, type InboxChange, type InboxState, type ListedRoom, type OwnProfile } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
+import type { Item } from "../src/inbox/items.js";
+import { Marking } from "../src/inbox/marking.svelte.js";
 import { chat } from "../src/lib/chat.svelte.js";
 import { stateOf } from "../src/lib/inbox/overrides.js";
 import { inboxStates } from "../src/lib/inbox/states.svelte.js";
@@ -47,6 +49,7 @@ async function announce(...items: InboxState[]): Promise<void> {
 beforeEach(async () => {
   vi.resetAllMocks();
   vi.spyOn(rookery.rest, "preferences").mockResolvedValue({ values: {} } as never);
+  vi.spyOn(rookery.rest, "changePreferences").mockImplementation(async (values) => ({ values }) as never);
   change.mockResolvedValue({ items: [] });
   await announce();
 });
@@ -119,6 +122,21 @@ test("an item that comes on the screen before its `keep` is confirmed is done", 
   inboxStates.see("yard", [plain(204), mention(205)], () => false);
   await settle();
   expect(requests()).toEqual([{ keep: { after: 200, upto: 210 } }, { done: [205] }]);
+});
+
+test.each([true, false])("a reminder that is made new after its tick is due again, or else its row is new (accepted: %s)", async (isAccepted) => {
+  const scheduled = { list: async () => ({ items: [] }), delete: vi.fn(async () => {}), change: vi.fn(async () => {}), create: vi.fn(async () => {}) };
+  if (!isAccepted) scheduled.create.mockRejectedValue(new Refusal("forbidden", "", 403));
+  Object.assign(rookery.rest.scheduled, scheduled);
+  const reminder = { id: "old", notice: { room: "yard", seq: 15 }, room: "shed", target: 4, note: "Call", at: 1 };
+  const item: Item = { key: "reminder", kind: "reminder", room: yard, isNew: true, reminder };
+  const marking = new Marking();
+  marking.finish(item, [item]);
+  marking.renew({ ...item, isNew: false, reminder: { ...reminder, id: undefined } });
+  await settle();
+  expect(scheduled.create.mock.calls).toEqual([[expect.any(String), expect.objectContaining({ type: "reminder", room: "shed", target: 4, note: "Call" })]]);
+  expect(scheduled.change.mock.calls).toEqual(isAccepted ? [[expect.any(String), { at: 0 }]] : []);
+  expect(requests()).toEqual([{ done: [15] }, ...(isAccepted ? [] : [{ unread: [15] }])]);
 });
 
 test("marking a room as read ends its kept items, also those that the page has not heard of", async () => {

@@ -2,7 +2,7 @@
 import type { Seq } from "@rookery/sdk";
 import { SvelteSet } from "svelte/reactivity";
 import { later } from "../later/later.svelte.js";
-import { whyNotChanged } from "../later/wording.js";
+import { whyNotChanged, whyNotCreated } from "../later/wording.js";
 import { chat } from "../lib/chat.svelte.js";
 import { keyOf, stateOf, type ItemState } from "../lib/inbox/overrides.js";
 import { inboxStates } from "../lib/inbox/states.svelte.js";
@@ -55,12 +55,27 @@ export class Marking {
   renew(item: Item): void {
     const { key, kind, room, seq, entry } = item;
     const mark = this.#marks.get(key);
-    if (kind === "reaction") this.opened.delete(key);
+    const deleted = this.finishedReminders.find(({ id, notice }) => id && item.reminder && keyOf(notice) === keyOf(item.reminder.notice));
+    if (deleted) void this.#remindAgain(item, deleted);
+    else if (kind === "reaction") this.opened.delete(key);
     else if (kind === "thread") chat.threads.markUnread(room.id, seq!, mark ?? entry!.seq - 1);
     else if (kind === "room") {
       chat.markUnread(room.id, mark!);
       inboxStates.keep(room.id, { after: mark!, upto: room.head }, NOTHING_SHOWN);
     } else inboxStates.set(room.id, stateFor(item, true), true);
+  }
+
+  /** The tick has deleted the reminder from "Later", so a new reminder replaces its row. If that fails, the row itself becomes new. */
+  async #remindAgain(item: Item, deleted: Reminder): Promise<void> {
+    const { room, target, note } = deleted;
+    this.finishedReminders = this.finishedReminders.filter(({ id }) => id !== deleted.id);
+    try {
+      await later.remindNow({ room, ...(target && { target }), ...(note && { note }) });
+    } catch (error) {
+      this.finishedReminders = [...this.finishedReminders, { ...deleted, id: undefined }];
+      inboxStates.set(item.room.id, stateFor(item, true), true);
+      chat.tell(whyNotCreated(error));
+    }
   }
 
   #remember({ key, kind, room, seq, isNew }: Item): void {

@@ -10,7 +10,7 @@ export class Creator {
 
   constructor(private readonly requests: Pick<Rest["scheduled"], "create" | "change">) {}
 
-  async create(wanted: NewScheduledItem): Promise<void> {
+  async create(wanted: NewScheduledItem): Promise<Id> {
     const content = JSON.stringify({ ...wanted, at: 0 });
     const earlier = this.#unconfirmed.get(content);
     const id = earlier ?? randomId();
@@ -23,5 +23,6 @@ export class Creator {
       await this.requests.change(id, { at: wanted.at });
     }
     this.#unconfirmed.delete(content);
+    return id;
   }
 }

@@ -7,6 +7,8 @@ import { Creator } from "./creator.js";
 
 /** A preference that is set while the user has items. Without it, a page does not ask for the list until the user opens it. */
 const HAS_ITEMS = "later.has-items";
+/** A time this far ahead is in the server's future, also if the device's clock is slow. */
+const SURELY_FUTURE_MS = 86_400_000;
 
 export const needsAttention = ({ state }: ScheduledItem): boolean => state === "due" || state === "failed";
 
@@ -57,15 +59,22 @@ class Later {
     this.#isLoading = false;
   }
 
-  async create(wanted: NewScheduledItem): Promise<void> {
+  async create(wanted: NewScheduledItem): Promise<Id> {
     try {
-      await this.#creator.create(wanted);
+      const id = await this.#creator.create(wanted);
       this.#mark(true);
+      return id;
     } catch (error) {
       // The server may have stored it, so the next connection has to look.
       if (!isRefused(error)) this.#mark(true);
       throw error;
     }
+  }
+
+  /** Creates a reminder that is due at once, with a new notice. */
+  async remindNow(about: Pick<NewScheduledItem, "room" | "target" | "note">): Promise<void> {
+    // Only a change accepts a time that is not in the future.
+    await this.change(await this.create({ ...about, type: "reminder", at: Date.now() + SURELY_FUTURE_MS }), { at: 0 });
   }
 
   async change(id: Id, change: ScheduledChange): Promise<void> {
