@@ -17,7 +17,7 @@
 </script>
 
 <script lang="ts">
-  import { onMount } from "svelte";
+  import { onMount, tick } from "svelte";
   import { on } from "svelte/events";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
   import DirectoryDialog from "./dialogs/DirectoryDialog.svelte";
@@ -32,6 +32,7 @@
   import { attachments } from "./lib/files/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { needImportantRooms } from "./lib/rooms/older.svelte.js";
+  import { recoverFocus } from "./lib/composer/fields.js";
   import { isShortcut } from "./lib/input/keys.js";
   import { t } from "./lib/settings/language.svelte.js";
   import { resumeLastRoom } from "./lib/navigation/lastroom.svelte.js";
@@ -161,6 +162,12 @@
     // For Chromium before version 119.
     event.returnValue = true;
   }
+
+  function undo() {
+    chat.undo?.();
+    chat.tell("");
+    void tick().then(() => recoverFocus());
+  }
 </script>
 
 <svelte:window {onkeydown} />
@@ -213,7 +220,7 @@
 
 <Announcer />
 <div class="notice" role="status" aria-live="polite">
-  {#if chat.notice}<p>{chat.notice}</p>{/if}
+  {#if chat.notice}<p>{chat.notice}{#if chat.undo}{" "}<button class="link" type="button" onclick={undo}>{words.undo}</button>{/if}</p>{/if}
   {#if update.ready}<p class="offer">{t.newVersion} <button class="link" type="button" onclick={() => location.reload()}>{t.reload}</button> <button class="link" type="button" onclick={() => (update.ready = false)}>{t.notNow}</button></p>{/if}
 </div>
 
@@ -238,8 +245,8 @@
   .keys { margin-top: var(--s5); }
   .notice { position: fixed; inset: calc(var(--head) + var(--s2)) 0 auto; display: grid; gap: var(--s2); justify-items: center; pointer-events: none; z-index: 10; }
   .notice p { max-width: min(480px, calc(100vw - 32px)); padding: var(--s2) var(--s4); border: 1px solid transparent; border-radius: var(--radius-l); background: var(--ink); color: var(--page); box-shadow: var(--shadow); font-size: var(--text-m); overflow-wrap: anywhere; animation: appear 160ms ease-out; }
-  .offer { pointer-events: auto; }
-  .offer .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
+  .offer, .notice .link { pointer-events: auto; }
+  .notice .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
   @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
   /* Where the conversation would become too narrow, a view takes the place of the sidebar. */
   @media (max-width: 100em) {

@@ -7,6 +7,7 @@ import { chat } from "../src/lib/chat.svelte.js";
 import { stateOf } from "../src/lib/inbox/overrides.js";
 import { inboxStates } from "../src/lib/inbox/states.svelte.js";
 import { markRoomRead, markSectionRead } from "../src/lib/rooms/unread.js";
+import { settings } from "../src/lib/settings/settings.svelte.js";
 import { account } from "../src/lib/storage/account.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 
@@ -158,4 +159,15 @@ test("marking many rooms as read costs a request only for those in which the ser
   await markSectionRead(() => [yard, { ...yard, id: "shed" }]);
   await settle();
   expect(change.mock.calls).toEqual([["yard", { done_upto: 20 }]]);
+});
+
+test("undoing that restores the unread position and the new items, but not an item that was ticked off", async () => {
+  const mark = vi.spyOn(settings, "mark").mockImplementation(() => {});
+  await announce(listed(403, true), listed(412, false));
+  await markRoomRead({ ...yard, read_seq: 410, head: 420 });
+  await announce();
+  chat.undo!();
+  await settle();
+  expect(mark).toHaveBeenLastCalledWith("yard", 410);
+  expect(requests()).toEqual([{ done_upto: 420 }, { keep: { after: 410, upto: 420 }, done: [412] }, { unread: [403] }]);
 });

@@ -220,6 +220,18 @@ describe("an item has a state of its own", () => {
     await counts(1);
   });
 
+  test("marking everything as read can be undone", async () => {
+    const gutter = await post("the gutter, too", [adaId]);
+    await counts(2);
+    await ada.page.keyboard.press("Shift+Escape");
+    await counts(0);
+    await ada.page.getByRole("button", { name: "Undo" }).click();
+    await stored(["the gutter, too", true], ["the roof leaks", true]);
+    await counts(2);
+    await otherDevice.rest.changeInbox(shed, { done: [gutter] });
+    await counts(1);
+  });
+
   test("a due reminder is one item, which shows its message", async () => {
     const { scheduled } = otherDevice.rest;
     const id = "a1".repeat(16);

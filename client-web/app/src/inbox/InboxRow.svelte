@@ -39,6 +39,8 @@
   });
   const at = $derived(kind === "room" ? room.last?.at : (reminder ?? entry)?.at);
   const root = $derived(kind === "thread" ? item.seq : entry && threadOf(entry));
+  /** The server does not count the replies that the user has marked as unread. */
+  const isUncounted = $derived(kind === "thread" && chat.threads.markOf(room.id, item.seq!) !== undefined);
 </script>
 
 {#if isNew}<span class="unseen">{words.isNew}</span>{/if}
@@ -55,7 +57,7 @@
   <span class="end soft">
     {#if kind === "draft" || (root && threadDrafts.has(room.id, root))}<DraftMark />{/if}
     {#if at}<span class="tiny">{shortMoment(at)}</span>{/if}
-    {#if count}<Count {count} label={t.unread} isForMe />{:else if isNew}<span class="dot"></span>{/if}
+    {#if count && !isUncounted}<Count {count} label={t.unread} isForMe />{:else if isNew}<span class="dot"></span>{/if}
   </span>
 </span>
 

@@ -6,8 +6,10 @@ import { whyNotChanged, whyNotCreated } from "../later/wording.js";
 import { chat } from "../lib/chat.svelte.js";
 import { keyOf, stateOf, type ItemState } from "../lib/inbox/overrides.js";
 import { inboxStates } from "../lib/inbox/states.svelte.js";
+import { undoOfReading } from "../lib/rooms/unread.js";
 import { settings } from "../lib/settings/settings.svelte.js";
 import { NOTHING_SHOWN } from "../lib/timeline/past.js";
+import { words } from "../texts/list.js";
 import type { Item } from "./items.js";
 import type { Reminder } from "./reminders.js";
 
@@ -38,6 +40,7 @@ export class Marking {
   finish(item: Item, rows: readonly Item[]): void {
     const { kind, room, isNew, reminder } = item;
     this.#remember(item);
+    if (kind === "room") chat.tell(words.markedRead, undoOfReading(room));
     if (kind === "room" || kind === "thread") this.#readAll(item, rows);
     else if (isNew) inboxStates.set(room.id, stateFor(item, false), true);
     if (!reminder) return;

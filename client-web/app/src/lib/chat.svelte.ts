@@ -58,6 +58,8 @@ const COPY_EVERY_MS = 3_000;
 const COPIED = { rooms: 200, logs: 12, entries: 60 };
 /** A notice is shown this long. */
 const NOTICE_MS = 6_000;
+/** A notice with "Undo" is shown longer, so that the user can reach the button. */
+const UNDO_MS = 15_000;
 
 interface Link {
   state: ConnectionState;
@@ -99,6 +101,8 @@ class Chat {
   /** Also while the connection moves to another server. */
   readonly looksConnected: boolean = $derived(this.link.state === "ready" || this.#isHandedOver);
   notice = $state("");
+  /** Reverts the action that `notice` reports. */
+  undo = $state.raw<() => void>();
   /** The room whose end the user sees. */
   reading = $state<Id | null>(null);
   readonly timelines = new SvelteMap<Id, Timeline>();
@@ -430,10 +434,10 @@ class Chat {
   }
 
   /** Shows a notice for a few seconds. */
-  tell(notice: string): void {
+  tell(notice: string, undo?: () => void): void {
     clearTimeout(this.#noticeTimer);
-    this.notice = notice;
-    this.#noticeTimer = setTimeout(() => (this.notice = ""), NOTICE_MS);
+    [this.notice, this.undo] = [notice, undo];
+    if (notice) this.#noticeTimer = setTimeout(() => this.tell(""), undo ? UNDO_MS : NOTICE_MS);
   }
 
   /** Shows a notice of an error. */

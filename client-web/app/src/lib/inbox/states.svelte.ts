@@ -7,7 +7,7 @@ import { chat } from "../chat.svelte.js";
 import { ownName } from "../page/place.js";
 import { account, UNSENT } from "../storage/account.js";
 import { browser } from "../storage/storage.js";
-import type { Shown } from "../timeline/past.js";
+import { NOTHING_SHOWN, type Shown } from "../timeline/past.js";
 import { covers, isItem, itemsIn, keyOf, Overrides, requestOf, stateOf, type Change, type ItemState, type Range } from "./overrides.js";
 
 const COPY = "inbox-states";
@@ -69,7 +69,10 @@ class InboxStates {
 
   /** Makes items done or new. `isExplicit`: the user has ticked them off, or undone that. */
   set(room: Id, states: readonly ItemState[], isExplicit = false): void {
-    for (const state of states) if (state.unread) this.#done.delete(keyOf(state));
+    for (const state of states) {
+      if (state.unread) this.#done.delete(keyOf(state));
+      else if (isExplicit) this.#done.set(keyOf(state), state);
+    }
     for (let at = 0; at < states.length; at += AT_ONCE) this.#change({ room, states: states.slice(at, at + AT_ONCE), ...(isExplicit && { isExplicit }) });
   }
 
@@ -112,6 +115,22 @@ class InboxStates {
   /** The user marks a room and its threads as read. The server may keep items that this page has not heard of, so this always costs a request. */
   finishRoom(room: Id, head: Seq): void {
     this.#change({ room, doneUpto: Math.max(head, this.overrides.lastKept(room)) });
+  }
+
+  /**
+   * Call it before a room is marked as read. The returned function makes the items new again that are new now, unless the user has seen them
+   * or ticked them off in between. `unread`: the ranges that read marks are about to pass.
+   */
+  snapshot(room: Id, unread: readonly Range[]): () => void {
+    const states = this.overrides.in(room);
+    for (const state of states) {
+      if (state.unread) this.#done.delete(keyOf(state));
+      else this.#done.set(keyOf(state), state);
+    }
+    return () => {
+      for (const range of unread) this.keep(room, range, NOTHING_SHOWN);
+      this.set(room, states.filter((state) => state.unread && !this.#done.has(keyOf(state))));
+    };
   }
 
   /** Requests the states again. Settles when they have arrived, or can't be loaded now. */

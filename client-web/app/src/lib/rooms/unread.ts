@@ -1,5 +1,5 @@
 /** Whether a room is shown as unread, and marking rooms as read without opening them. */
-import type { ListedRoom } from "@rookery/sdk";
+import type { FollowedThread, ListedRoom } from "@rookery/sdk";
 import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
 import { inboxStates } from "../inbox/states.svelte.js";
@@ -15,9 +15,28 @@ export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (c
 
 export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) > 0;
 
-/** Marks rooms, their threads and their inbox items as read. Messages that arrive meanwhile stay unread. */
-async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
+/**
+ * Call it before a room and `threads` in it are marked as read. Returns the function that undoes this. The server's read marks never go back,
+ * so it uses the marks of "Mark unread". `mayHaveItems`: whether the room's unread messages are worth a request to keep their inbox items.
+ */
+export function undoOfReading(room: ListedRoom, threads: readonly FollowedThread[] = [], mayHaveItems = true): () => void {
+  const { id, head, read_seq } = room;
+  const hasUnread = room.unread > 0 && chat.unreadOf(room) > 0;
+  const mark = Math.min(hasUnread ? read_seq : Infinity, settings.marks.get(id) ?? Infinity);
+  const ranges = threads.map(({ root, last, read_seq }) => ({ thread: root.seq, after: Math.max(root.seq, read_seq), upto: last.seq }));
+  const threadMarks = ranges.map(({ thread, after }) => [thread, Math.min(after, chat.threads.markOf(id, thread) ?? after)] as const);
+  const restoreItems = inboxStates.snapshot(id, [...(hasUnread && mayHaveItems ? [{ after: read_seq, upto: head }] : []), ...ranges]);
+  return () => {
+    if (mark < Infinity) chat.markUnread(id, mark);
+    for (const [root, after] of threadMarks) chat.threads.markUnread(id, root, after);
+    restoreItems();
+  };
+}
+
+/** Marks rooms, their threads and their inbox items as read, and then offers to undo that. Messages that arrive meanwhile stay unread. */
+async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead): Promise<void> {
   const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
+  const undos = rooms.map((room) => undoOfReading(room, threads.filter((thread) => thread.room === room.id), rooms.length === 1 || room.mentions > 0));
   for (const { id, head } of rooms) {
     settings.mark(id, undefined);
     if (rooms.length === 1 || inboxStates.overrides.lastKept(id)) inboxStates.finishRoom(id, head);
@@ -27,14 +46,15 @@ async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
     chat.rookery.markRead(id, head);
   }
   for (const { room, root, last } of threads) await chat.threads.markRead(room, root.seq, last.seq);
+  chat.tell(notice, () => undos.forEach((undo) => undo()));
 }
 
 export const markRoomRead = (room: ListedRoom): Promise<void> => markRead([room]).catch(chat.tellError);
 
 /** One request finds the rooms with kept items, so that the others need none. */
-async function markManyRead(rooms: () => readonly ListedRoom[]): Promise<void> {
+async function markManyRead(rooms: () => readonly ListedRoom[], notice?: string): Promise<void> {
   await Promise.all([loadUnread(), inboxStates.refresh()]);
-  await markRead(rooms());
+  await markRead(rooms(), notice);
 }
 
 /** `rooms` is called when all unread rooms are loaded. */
@@ -42,5 +62,5 @@ export const markSectionRead = (rooms: () => readonly ListedRoom[]): Promise<voi
 
 export function markAllRead(): void {
   // Before the start, the list is a copy of the last visit, and the SDK has no rooms to mark.
-  if (chat.started) markManyRead(() => chat.rooms).then(() => chat.tell(words.markedAllRead), chat.tellError);
+  if (chat.started) markManyRead(() => chat.rooms, words.markedAllRead).catch(chat.tellError);
 }

@@ -120,11 +120,16 @@ export class Threads {
     if (!this.find(room, root)) this.follow(room, root, true).catch(() => {});
   }
 
+  /** The mark of `markUnread`. */
+  markOf(room: Id, root: Seq): Seq | undefined {
+    const after = preferences.values[markName(room, root)];
+    return typeof after === "number" ? after : undefined;
+  }
+
   /** Removes the mark of `markUnread`, and returns it. */
   takeMark(room: Id, root: Seq): Seq | undefined {
-    const after = preferences.values[markName(room, root)];
-    if (typeof after !== "number") return undefined;
-    preferences.change({ [markName(room, root)]: null });
+    const after = this.markOf(room, root);
+    if (after !== undefined) preferences.change({ [markName(room, root)]: null });
     return after;
   }
 
