@@ -7,7 +7,10 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use store::{
     StoreError,
-    drivers::scylla::{self, MigrationOptions, MigrationReport, ScyllaOptions, ScyllaStore},
+    drivers::{
+        folder::FolderLock,
+        scylla::{self, MigrationOptions, MigrationReport, ScyllaOptions, ScyllaStore},
+    },
     rules::recovery::restores,
 };
 
@@ -58,7 +61,9 @@ async fn migrate_keyspace(config: &Config, choices: MigrationChoices) -> Result<
                 bail!("servers use {}, and {error}", stores::describe(config));
             }
             ensure!(
-                config.cluster.enabled || server_stopped || has_served_here(config),
+                config.cluster.enabled
+                    || server_stopped
+                    || FolderLock::was_ever_acquired(&config.store.folder),
                 "{error}. Nothing was changed: a server without a cluster can be found only through its data folder, and none has \
                  used {}. Run this command with that server's folder, or make sure that it has stopped and add --server-stopped",
                 config.store.folder.display()
@@ -104,11 +109,6 @@ async fn has_server_without_lease(config: &Config) -> bool {
         warn(&format!("can't ask cluster.seeds whether servers run, so only their lease counts: {error:#}"));
         false
     })
-}
-
-/// Whether a server has ever locked the data folder.
-fn has_served_here(config: &Config) -> bool {
-    config.store.folder.join("rookery.lock").exists()
 }
 
 /// A new home data centre may lack the last messages. This also runs when the command is repeated, which may follow an interruption.

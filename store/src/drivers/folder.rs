@@ -42,6 +42,11 @@ impl FolderLock {
             Err(TryLockError::Error(error)) => Err(failed("lock the data folder", folder, &error)),
         }
     }
+
+    /// Whether any process has ever locked the folder.
+    pub fn was_ever_acquired(folder: &Path) -> bool {
+        folder.join(LOCK).exists()
+    }
 }
 
 /// Creates an empty file for the database, or restricts the permissions of an existing one. SQLite copies them to its
