@@ -57,6 +57,8 @@ impl ClusterHandler for Inbound {
     }
 
     fn link_up(&self, peer: PeerId) {
+        self.remote().losses.link_up(peer, self.remote().is_previous_release(peer));
+        self.remote().send_progress();
         self.renew_subscriptions(|owner| owner == peer);
         // The peer may have subscribed before this end could answer, or may not have noticed the interruption.
         self.remote()
@@ -84,10 +86,14 @@ impl ClusterHandler for Inbound {
         }
     }
 
+    fn peer_refused(&self, peer: PeerId) {
+        self.remote().losses.refused(peer);
+    }
+
     fn peer_gone(&self, peer: PeerId) {
         self.link_lost(peer);
         self.remote().subscriptions.remove(peer);
-        self.users.peer_gone(peer, self.users.unread.peer_gone(peer));
+        self.users.peer_gone(peer, self.remote().losses.gone(peer));
         self.users.map.forget_peer(peer);
         self.remote().feeds.cluster_changed(false);
     }

@@ -53,6 +53,7 @@ mod recent;
 mod remote;
 mod room;
 mod room_counts;
+mod room_summary;
 pub mod rooms;
 pub mod session;
 mod start;

@@ -13,15 +13,15 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::traits::{
-    log::{LogCounts, MessageCounts},
-    members::{InviteRecord, RoomRecord},
+    log::LogCounts,
+    members::{InviteRecord, Mention, RoomRecord},
 };
 use telemetry::{Span, TraceContext};
 use tokio::sync::oneshot;
 
 use crate::{
     admission::AdmissionPermit,
-    room_counts::Deletions,
+    room_counts::{Deletions, unread_for},
     session::{Notice, Refusal, Session},
 };
 
@@ -290,11 +290,11 @@ pub struct ReadPosition {
 }
 
 impl ReadPosition {
-    /// In a durable room, whose log was counted from the mark `read` on. `by_name` are the messages that mention the member.
-    pub(crate) fn counted(read: Seq, log: &LogCounts, by_name: impl Iterator<Item = Seq>) -> Self {
-        let MessageCounts { messages: unread, room_mentions } = log.unread();
-        let by_name = by_name.filter(|seq| *seq > read && !log.deleted.contains(*seq)).count() as u64;
-        Self { head: log.head, read, unread, mentions: (room_mentions + by_name).min(unread) }
+    /// In a durable room, whose log was counted from the mark `read` on.
+    pub(crate) fn counted(read: Seq, log: &LogCounts, mentions: impl Iterator<Item = Mention>) -> Self {
+        let (unread, mentions) =
+            unread_for(read, log.head, log.total.since(log.read), &log.deleted, mentions);
+        Self { head: log.head, read, unread, mentions }
     }
 }
 
@@ -427,8 +427,8 @@ pub(crate) struct Delivery {
     pub(crate) entries: Vec<Entry>,
     /// The answers to the sends in the group.
     pub(crate) acks: Vec<(ReplyTo, Ack)>,
-    /// Users whom these entries mention, with the numbers of the entries.
-    pub(crate) mentioned: Vec<(UserId, Seq)>,
+    /// How these entries count for single users.
+    pub(crate) mentioned: Vec<Mention>,
     /// The messages that these entries delete.
     pub(crate) deletions: Deletions,
     /// The user whose membership ends with this group, and why: they get nothing after it.

@@ -53,7 +53,7 @@ pub struct LinkUnavailable;
 /// Stands for the messages between nodes that this program knows, and is announced to the other nodes. Raise it after each release, and
 /// with each group of new messages. Send those only to nodes whose [`Peers::known_messages`] is at least that number, which the
 /// sender names in a constant of its own: a comparison with this constant would stop the messages again during the next update.
-pub const KNOWN_MESSAGES: u32 = 17;
+pub const KNOWN_MESSAGES: u32 = 18;
 /// The [`KNOWN_MESSAGES`] of the previous release, 0.3.0. Nodes that announce less don't become members of the cluster.
 pub const MIN_KNOWN_MESSAGES: u32 = 16;
 
@@ -98,6 +98,8 @@ pub trait ClusterHandler: Send + Sync + 'static {
     fn link_up(&self, peer: PeerId);
     /// The link to a peer is lost, with all messages on it. The peer keeps its leases.
     fn link_lost(&self, peer: PeerId);
+    /// The machine of a peer refuses connections, so its process has probably ended.
+    fn peer_refused(&self, _peer: PeerId) {}
     /// A peer has left, is dead, or was restarted: its sessions are gone.
     fn peer_gone(&self, peer: PeerId);
     /// A peer sent a message that is not about presence. Messages of one peer arrive one at a time, in the order in which it sent

@@ -3,6 +3,7 @@
 //! In reading order:
 //!
 //! * [`wire`]: the messages between nodes;
+//! * [`announcements`]: what a node tells others once, and [`losses`]: whether some of that is missing;
 //! * [`forwarder`]: sends and open requests of local sessions to rooms on other nodes, until they are answered;
 //! * [`rpc`]: requests to other nodes that a caller waits for;
 //! * [`subscriptions`]: which nodes receive which rooms of this node; [`retries`]: those that are to be repaired;
@@ -18,10 +19,12 @@
 //!
 //! The link delivers a message at most once, and loses what is on it when it breaks. So everything is repeated: sends
 //! by the session that waits for an answer, open requests by the forwarder, subscriptions and registrations as
-//! leases. Sequence numbers reveal a gap in a room's stream.
+//! leases, announcements on request. Sequence numbers reveal a gap in a room's stream.
 
+mod announcements;
 pub(crate) mod feeds;
 pub(crate) mod forwarder;
+pub(crate) mod losses;
 pub(crate) mod proxy;
 pub(crate) mod receipts;
 mod retries;
@@ -30,10 +33,7 @@ pub(crate) mod servers;
 pub(crate) mod subscriptions;
 pub(crate) mod wire;
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
-};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use dashmap::DashSet;
@@ -41,8 +41,10 @@ use protocol::{RoomId, UserId};
 use telemetry::TraceContext;
 
 use self::{
+    announcements::Outgoing,
     feeds::FeedExchange,
     forwarder::Forwarder,
+    losses::Losses,
     receipts::ReceiptSampler,
     retries::Retries,
     rpc::PendingCalls,
@@ -82,7 +84,8 @@ pub(crate) struct RemoteNodes {
     pub(crate) receipt_sampler: ReceiptSampler,
     pub(crate) servers: ServerExchange,
     pub(crate) feeds: FeedExchange,
-    has_announced: AtomicBool,
+    pub(crate) losses: Losses,
+    outgoing: Mutex<Outgoing>,
 }
 
 impl RemoteNodes {
@@ -99,7 +102,8 @@ impl RemoteNodes {
             receipt_sampler: ReceiptSampler::default(),
             servers: ServerExchange::default(),
             feeds: FeedExchange::default(),
-            has_announced: AtomicBool::new(false),
+            losses: Losses::default(),
+            outgoing: Mutex::default(),
         })
     }
 
@@ -160,20 +164,9 @@ impl RemoteNodes {
         let _ = self.send_bytes(peer, Priority::BestEffort, message.encode().into(), TraceContext::NONE);
     }
 
-    /// To be called before something is sent that nothing repeats, as all broadcasts do.
-    pub(crate) fn note_announcement(&self) {
-        self.has_announced.store(true, Ordering::SeqCst);
-    }
-
-    /// Whether a node that was not reached until now may have missed something.
-    pub(crate) fn has_announced(&self) -> bool {
-        self.has_announced.load(Ordering::SeqCst)
-    }
-
-    /// Sends a message to all other nodes.
+    /// Sends a message to all other nodes that is not repeated if a link loses it.
     pub(crate) fn broadcast(&self, worth: Priority, message: &PeerMessage<'_>) {
         let Some(peers) = &self.peers else { return };
-        self.note_announcement();
         let others = peers.others();
         if others.is_empty() {
             return;

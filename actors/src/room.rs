@@ -356,7 +356,7 @@ impl Actor for RoomActor {
             RoomMessage::Erase { user, reply } => self.take(&myself, actor, RoomInput::Erase { user, reply }),
             RoomMessage::ErasurePartDone(part) => {
                 // It may have been read from the store before the content was erased there.
-                self.overviews().forget([self.id]);
+                self.summaries().set_overview(self.id, None);
                 self.take(&myself, actor, RoomInput::ErasurePartDone(part));
             }
             RoomMessage::DeletedErased { left } => {

@@ -1,7 +1,13 @@
 //! The counts of a room, from which the unread counts of all its members follow, and how its owner reports them.
 
-use protocol::{Entry, Seq, UserId};
-use store::traits::log::MessageCounts;
+use protocol::{Entry, Seq};
+use store::{
+    rules::read_marks::unread::DeletedMessages,
+    traits::{
+        log::MessageCounts,
+        members::{Concern, Mention},
+    },
+};
 
 /// Most mentions of one room in a second that are passed on.
 pub(crate) const MAX_MENTIONED: usize = 1_000;
@@ -47,28 +53,60 @@ impl RoomCounts {
     }
 }
 
+/// The unread messages of a member, and how many of them mention the member or everybody. `messages` are all between the member's
+/// mark and the head, deleted ones included.
+pub(crate) fn unread_for(
+    mark: Seq,
+    head: Seq,
+    messages: MessageCounts,
+    deleted: &DeletedMessages,
+    mentions: impl Iterator<Item = Mention>,
+) -> (u64, u64) {
+    let (mut left, mut by_name) = (messages.since(deleted.between(mark, head)), 0);
+    for mention in mentions.filter(|it| it.seq > mark && it.seq <= head && !deleted.contains(it.seq)) {
+        match mention.concern {
+            Concern::Mentioned => by_name += 1,
+            Concern::Author { mentions_room } => {
+                left = left.since(MessageCounts { messages: 1, room_mentions: mentions_room.into() });
+            }
+        }
+    }
+    (left.messages, (left.room_mentions + by_name).min(left.messages))
+}
+
 /// A room's new head, and what the entries since the last update mean for single members.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct HeadUpdate {
+    /// The head before it: the update has the mentions and deletions of all later entries. Release 0.3.0 does not say.
+    pub(crate) after: Option<Seq>,
     pub(crate) head: RoomCounts,
-    /// Users whom new messages mention by name, with the messages.
-    pub(crate) mentioned: Vec<(UserId, Seq)>,
+    pub(crate) mentioned: Vec<Mention>,
     pub(crate) deletions: Deletions,
     /// The new entries, if the room is on another node and this one follows it. A merge drops them.
     pub(crate) entries: Vec<Entry>,
 }
 
 impl HeadUpdate {
-    /// An update without mentions and deletions.
+    /// An update that names the head, but none of the entries before it.
     pub(crate) fn new(head: RoomCounts) -> Self {
-        Self { head, ..Self::default() }
+        Self { after: Some(head.seq), head, ..Self::default() }
     }
 
-    /// Adds a later update.
+    /// An empty update into which this one merges.
+    pub(crate) fn predecessor(&self) -> Self {
+        Self::new(RoomCounts::without_totals(self.after.unwrap_or(0)))
+    }
+
+    /// Adds a later update. If entries lie between the two, or the mentions are too many, receivers see a gap and look the room up.
     pub(crate) fn merge(&mut self, later: Self) {
-        self.head = later.head;
         self.mentioned.extend(later.mentioned);
-        self.mentioned.truncate(MAX_MENTIONED); // the store has the others
+        if self.mentioned.len() > MAX_MENTIONED {
+            self.mentioned.truncate(MAX_MENTIONED);
+            self.after = Some(later.head.seq);
+        } else if later.after > Some(self.head.seq) {
+            self.after = later.after;
+        }
+        self.head = later.head;
         self.deletions.merge(later.deletions);
     }
 }

@@ -176,8 +176,7 @@ impl Users {
         self.presence.cast(PresenceMessage::Left(user));
         // Every node looks whom a user may still watch when they leave a room. No room has this id.
         let (room, state) = (RawId(RoomId::from_u128(0)), MemberState::Left.into());
-        self.remote
-            .broadcast(Priority::Required, &PeerMessage::Member { room, user: RawId(user), state, head: 0 });
+        self.remote.announce(&PeerMessage::Member { room, user: RawId(user), state, head: 0 });
     }
 
     /// Whether the user is connected and not away, so that they see new messages themselves. A user who is invisible counts only

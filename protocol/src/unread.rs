@@ -13,8 +13,13 @@ pub const UNREAD: &str = "unread";
 /// Whether an entry moves the read mark of its author. An imported one does not.
 pub fn marks_read(kind: &Kind, target: Option<Seq>, body: Option<&Body>) -> bool {
     ThreadReply::is_room_message(kind, target, body)
-        && body.and_then(|body| flag(body, MARK_READ)) != Some(false)
+        && !body.is_some_and(keeps_read_mark)
         && body.and_then(original_time).is_none()
+}
+
+/// Whether the body of a message says that its author has read nothing by writing it, in its room or its thread.
+pub fn keeps_read_mark(body: &Body) -> bool {
+    flag(body, MARK_READ) == Some(false)
 }
 
 /// Whether the body of a `membership` entry has [`UNREAD`].

@@ -9,7 +9,12 @@ use telemetry::TraceContext;
 
 use super::Inbound;
 use crate::{
-    messages::LatestRequest, peers::PeerId, remote::wire::PeerMessage, room::RoomMessage, session::Refusal,
+    messages::LatestRequest,
+    peers::PeerId,
+    remote::wire::{PeerMessage, summaries::WireUpdate},
+    room::RoomMessage,
+    room_counts::Deletions,
+    session::Refusal,
     users::SignOutScope,
 };
 
@@ -17,6 +22,7 @@ impl Inbound {
     #[deny(clippy::wildcard_enum_match_arm)]
     pub(super) fn dispatch(&self, peer: PeerId, message: PeerMessage<'_>, trace: TraceContext) {
         let (remote, audiences, users) = (self.remote(), &self.rooms.context.audiences, &self.users);
+        let previous = users.unread.previous_release();
         match message {
             // To the owner of a room.
             PeerMessage::Open(asked) => self.open(peer, asked, trace),
@@ -116,7 +122,7 @@ impl Inbound {
                 users.read_elsewhere(peer, marks.collect(), false);
             }
             PeerMessage::ForUser { user, message } => match PeerMessage::decode(message) {
-                Ok(PeerMessage::ForUser { .. }) | Err(_) => {
+                Ok(PeerMessage::ForUser { .. } | PeerMessage::Announcement { .. }) | Err(_) => {
                     tracing::error!(%peer, "a peer's message for a user is invalid")
                 }
                 Ok(inner) => {
@@ -129,20 +135,26 @@ impl Inbound {
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
             PeerMessage::Heads { .. } | PeerMessage::Latest { .. } => {}
-            PeerMessage::CountedHeads { heads } => users.unread.heads_received(heads, &[]),
-            PeerMessage::HeadsWithEntries { heads, entries } => users.unread.heads_received(heads, &entries),
-            PeerMessage::Deletions { head, messages, is_incomplete } => {
-                users.unread.deletions_received(head, messages, is_incomplete);
+            PeerMessage::Announcement { number, message } => match PeerMessage::decode(message) {
+                _ if !remote.losses.accept(peer, number) => {}
+                Ok(PeerMessage::Announcement { .. }) | Err(_) => {
+                    tracing::error!(%peer, "a peer's announcement is invalid")
+                }
+                Ok(inner) => self.dispatch(peer, inner, trace),
+            },
+            PeerMessage::Progress(progress) => remote.progress_received(peer, progress),
+            PeerMessage::RequestAnnouncements { from } => remote.repeat_announcements(peer, from),
+            PeerMessage::Updates { updates, entries } => {
+                users.unread.updates_received(
+                    peer,
+                    updates.into_iter().map(WireUpdate::into_update),
+                    &entries,
+                );
             }
-            PeerMessage::RequestCounts { call, user, marks } => {
-                users.unread.counts_requested(peer, call, user.0, marks);
+            PeerMessage::RequestSummaries { call, rooms } => {
+                users.unread.summaries_requested(peer, call, rooms)
             }
-            PeerMessage::Counts { call, rooms } => users.unread.counts_received(peer, call, rooms),
-            PeerMessage::RequestOverviews { call, rooms } => {
-                users.unread.overviews_requested(peer, call, rooms)
-            }
-            PeerMessage::Overviews { call, answer } => users.unread.overviews_received(peer, call, answer),
-            PeerMessage::Announcements(told) => users.unread.announcements_received(peer, told),
+            PeerMessage::Summaries { call, rooms } => users.unread.summaries_received(peer, call, rooms),
             PeerMessage::ReceiptConsent { user } => users.receipts.note_consent(user.0),
             PeerMessage::ReadReceipt { to, room, user, seq } => {
                 users.show_receipt(to.0, ReadReceipt { room: room.0, user: user.0, seq });
@@ -169,6 +181,23 @@ impl Inbound {
                 let code = CloseCode::from_code(code).unwrap_or(CloseCode::SignedOut);
                 remote.sessions.sign_out(user.0, which, code);
             }
+
+            // From nodes of release 0.3.0.
+            PeerMessage::CountedHeads { heads } => users.unread.heads_received(peer, heads, &[]),
+            PeerMessage::HeadsWithEntries { heads, entries } => {
+                users.unread.heads_received(peer, heads, &entries)
+            }
+            PeerMessage::Deletions { head, messages, is_incomplete } => {
+                let update = head.into_update(Deletions { messages, is_incomplete });
+                users.unread.updates_received(peer, std::iter::once(update), &[]);
+            }
+            PeerMessage::RequestCounts { call, user, marks } => {
+                previous.counts_requested(peer, call, user.0, &marks)
+            }
+            PeerMessage::Counts { call, rooms } => previous.counts_received(peer, call, rooms),
+            PeerMessage::RequestOverviews { call, rooms } => previous.overviews_requested(peer, call, &rooms),
+            PeerMessage::Overviews { call, answer } => previous.overviews_received(peer, call, answer),
+            PeerMessage::Announcements(told) => previous.announcements_received(peer, told),
         }
     }
 }

@@ -49,12 +49,11 @@ impl RemoteNodes {
     /// `false` unless another server writes this backend's journal, and its link has taken the message.
     fn send_to_journal(&self, backend: BackendId, message: &PeerMessage<'_>) -> bool {
         let Location::Remote(home) = self.home_location(backend.system_user()) else { return false };
-        self.send(home, message).is_ok()
+        self.announce_to(home, &message.encode().into())
     }
 
     /// See [`Servers::report_to_journal`].
     pub(crate) fn report_to_journal(&self, room: RoomId) -> bool {
-        self.note_announcement();
         let report = PeerMessage::FeedRoomChanged { room: RawId(room) };
         BackendId::of_room(room).is_some_and(|backend| self.send_to_journal(backend, &report))
     }

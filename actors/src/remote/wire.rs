@@ -7,6 +7,8 @@
 //! Bodies and texts are borrowed from the received bytes. Rare requests are JSON inside their message, see
 //! [`super::rpc`].
 
+pub(crate) mod summaries;
+
 use protocol::{
     Body, DeviceId, Entry, ErrorCode, Incarnation, Kind, Millis, RoomId, Seq, SessionId, UserId, WriterId,
     client::PresenceStatus,
@@ -16,6 +18,7 @@ use protocol::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use store::traits::members::MemberState;
 
+use self::summaries::{WireReply, WireRequest, WireUpdate};
 use crate::{peers::PeerId, session::Refusal};
 
 /// An id as its 16 bytes. (Its own serialised form is text, for clients.)
@@ -177,9 +180,35 @@ pub(crate) enum PeerMessage<'a> {
     ReceiptConsent { user: User },
     /// To the nodes of the user `to`: `user` has read everything up to `seq`.
     ReadReceipt { to: User, room: Room, user: User, seq: Seq },
+
+    /// An encoded message that is repeated on request: see [`super::announcements`].
+    Announcement { number: u64, message: &'a [u8] },
+    /// How far the announcements between the two nodes are.
+    Progress(WireProgress),
+    /// Repeat the announcements from this number on.
+    RequestAnnouncements { from: u64 },
+    /// To all nodes: the updates of rooms, with the new entries of those that the receiver follows.
+    Updates { updates: Vec<WireUpdate>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
+    /// To the node on which these rooms are placed: answer with `Summaries`.
+    RequestSummaries { call: u64, rooms: Vec<WireRequest> },
+    /// The answer to `RequestSummaries`, in its order.
+    Summaries { call: u64, rooms: Vec<WireReply> },
 }
 
-/// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.
+/// How far the announcements between two nodes are, by their numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) struct WireProgress {
+    /// The oldest one that the sender can still repeat.
+    pub(crate) oldest: u64,
+    /// The sender's next one.
+    pub(crate) next: u64,
+    /// The one that the sender expects next from the receiver.
+    pub(crate) expected: u64,
+    /// Whether the sender stops, and has no more.
+    pub(crate) has_ended: bool,
+}
+
+/// What a node of release 0.3.0 says of a room that is placed on it. `users/unread/previous_release.rs` converts it.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum WireCounts {
     /// Read the store.
@@ -209,7 +238,7 @@ pub(crate) enum Announcements {
     Ended,
 }
 
-/// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/exchange.rs` converts it.
+/// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/previous_release.rs` converts it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct WireHead {
     pub(crate) room: Room,

@@ -32,7 +32,7 @@ use crate::{
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
     session::Refusal,
     streamed::StreamedUpdate,
-    users::unread::Overviews,
+    users::unread::Summaries,
 };
 
 /// Longest time from the last entry of an owner to the next owner, in milliseconds. Sessions have read older entries from the
@@ -85,10 +85,14 @@ impl RoomActor {
             self.context.author_marks.sent(mark.user, self.id, mark.seq, 0);
         }
         for reply in &derived.participants {
-            self.context.threads.replied(self.id, reply.root, reply.seq, reply.author);
+            self.context.threads.replied(
+                self.id,
+                reply.root,
+                reply.seq,
+                reply.marks_read.then_some(reply.author),
+            );
         }
-        let mentioned = derived.mentions.iter().map(|mention| (mention.user, mention.seq));
-        let mentioned = mentioned.take(MAX_MENTIONED).collect();
+        let mentioned = derived.mentions.iter().copied().take(MAX_MENTIONED).collect();
         let deletions = Deletions { messages: Vec::new(), is_incomplete: !derived.deletions.is_empty() };
         let head = RoomCounts::new(state.head(), state.counts());
         self.context
@@ -226,8 +230,9 @@ impl RoomActor {
             self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
             self.note_change();
         }
-        let update = HeadUpdate { mentioned, deletions, ..HeadUpdate::new(head) };
-        self.context.unread.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
+        let after = Some(head.seq.saturating_sub(delivery.entries.len() as Seq));
+        let update = HeadUpdate { after, head, mentioned, deletions, entries: Vec::new() };
+        self.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
         self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
@@ -251,19 +256,19 @@ impl RoomActor {
         }
     }
 
-    pub(super) fn overviews(&self) -> &Overviews {
-        &self.context.unread.summaries().overviews
+    pub(super) fn summaries(&self) -> &Summaries {
+        self.context.unread.summaries()
     }
 
     /// To be called after a commit, before anybody is told of it.
     fn update_overview(&self, state: &RoomState, ownership: Option<&Ownership>) {
-        let Some(ownership) = ownership else { return self.overviews().forget([self.id]) };
+        let Some(ownership) = ownership else { return self.summaries().set_overview(self.id, None) };
         let member_seq = ownership.member_seq();
-        if !state.last_message().is_ok_and(|last| self.overviews().set_last(self.id, member_seq, last)) {
+        if !state.last_message().is_ok_and(|last| self.summaries().set_last(self.id, member_seq, last)) {
             // Readers take their memberships from the tables, which must not lack a removal.
             let are_tables_complete = ownership.marks_upto() >= member_seq;
-            self.overviews()
-                .replace(self.id, are_tables_complete.then(|| state.overview(member_seq)).flatten());
+            self.summaries()
+                .set_overview(self.id, are_tables_complete.then(|| state.overview(member_seq)).flatten());
         }
     }
 
@@ -401,7 +406,7 @@ impl RoomActor {
 
     /// Removes what this user has written from the memory of everybody who receives the room.
     pub(super) fn erase_from_memory(&self, actor: &mut RoomActorState, user: UserId) {
-        self.overviews().forget([self.id]);
+        self.summaries().set_overview(self.id, None);
         self.context.unread.followers.take(self.id);
         if let Some(link) = self.context.audiences.existing(self.id) {
             link.erase_user(user);
@@ -419,7 +424,7 @@ impl RoomActor {
         if let Phase::Serving { state, .. } = &actor.phase
             && result.as_ref().is_ok_and(|rows| rows.erased + rows.already > 0)
         {
-            self.context.unread.summaries().forget(self.id);
+            self.summaries().forget(self.id);
             let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
             let head = RoomCounts::new(state.head(), state.counts());
             self.context.unread.head_changed(self.id, HeadUpdate { deletions, ..HeadUpdate::new(head) });
@@ -430,7 +435,7 @@ impl RoomActor {
     /// Tells everybody who receives the room that older entries are gone.
     pub(super) fn drop_below(&self, actor: &mut RoomActorState, below: Seq) {
         self.note_change();
-        self.context.unread.summaries().forget(self.id);
+        self.summaries().forget(self.id);
         if let Some(link) = &actor.audience {
             link.drop_below(below);
         }
@@ -450,7 +455,7 @@ impl RoomActor {
         let context = &self.context;
         context.membership_changed(self.id, user, state, head);
         let (room, user, state) = (RawId(self.id), RawId(user), state.into());
-        context.remote.broadcast(Priority::Required, &PeerMessage::Member { room, user, state, head });
+        context.remote.announce(&PeerMessage::Member { room, user, state, head });
     }
 }
 

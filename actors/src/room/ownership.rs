@@ -120,10 +120,10 @@ impl RoomActor {
         match result {
             Ok(ClaimedRoom { ownership, recovery, derived }) => {
                 let record = recovery.roster.as_ref().map(|roster| &roster.room);
-                self.context.unread.summaries().claimed(self.id, record, &recovery.rows, recovery.log_head);
+                self.summaries().claimed(self.id, record, &recovery.rows, recovery.log_head);
                 let state = Box::new(RoomState::new(self.id, recovery));
                 // The claim has completed the derived tables.
-                self.overviews().replace(self.id, state.overview(ownership.member_seq()));
+                self.summaries().set_overview(self.id, state.overview(ownership.member_seq()));
                 tracing::debug!(room.id = %self.id, epoch = state.epoch(), head = state.head(), "room claimed");
                 self.announce_owner(actor, &state, &derived);
                 let looks_back = state::retention::may_have_old_buckets(ownership.head());

@@ -20,14 +20,13 @@ use super::Rooms;
 use crate::{
     messages::ReadPosition,
     session::{Refusal, store_is_away},
+    users::unread,
 };
 
 /// Rooms without an overview that are read from the store at the same time.
 const CONCURRENT: usize = 8;
 /// Rooms in a page of [`Rooms::survey`].
 const SURVEYED: usize = 500;
-/// Rooms whose overviews are requested together, so that they usually fit into the answer of one node.
-const OVERVIEWS_AT_ONCE: usize = 250;
 
 type Memberships = Listing<(RoomId, MemberRecord)>;
 
@@ -130,13 +129,8 @@ impl Rooms {
         read: impl Fn() -> F,
         uses_overviews: bool,
     ) -> Result<Listing<ListedRoom>, ListError> {
-        let (before, unread) = (read().await?.items, &self.context.unread);
-        // In this order, so that a room's settings and last message are not older than its head.
-        let (mut positions, mut overviews) = (unread.positions(user, &before).await?, HashMap::new());
-        for part in before.chunks(OVERVIEWS_AT_ONCE) {
-            let found = unread.overviews(&Vec::from_iter(part.iter().map(|(room, _)| *room))).await?;
-            overviews.extend(found.into_iter().map(|overview| (overview.rules.record.room, overview)));
-        }
+        let before = read().await?.items;
+        let unread::Listed { mut positions, overviews } = self.context.unread.list(user, &before).await?;
         // Again, so that nobody gets a message that followed their removal.
         let Listing { items: memberships, next } = read().await?;
         let before: HashMap<RoomId, MemberRecord> = before.into_iter().collect();

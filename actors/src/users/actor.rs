@@ -10,14 +10,13 @@ use bytes::Bytes;
 pub(crate) use map::UserMap;
 use protocol::{CloseCode, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use telemetry::TraceContext;
 use tokio::{sync::oneshot, time::Instant};
 
 use self::state::{UserOutput, UserState};
 use super::presence::{PresenceHandle, PresenceMessage};
 use crate::{
     environment::Environment,
-    peers::{PeerId, Priority},
+    peers::PeerId,
     remote::{
         RemoteNodes,
         wire::{PeerMessage, RawId, WireRefusal},
@@ -259,7 +258,7 @@ impl UserActor {
     /// Passes a message on to the user's other nodes.
     pub(crate) fn relay(&self, state: &UserState, message: &Bytes, from: Option<PeerId>) {
         for peer in state.peers().into_iter().filter(|peer| Some(*peer) != from) {
-            let _ = self.remote().send_bytes(peer, Priority::BestEffort, message.clone(), TraceContext::NONE); // best effort
+            self.remote().announce_to(peer, message);
         }
     }
 

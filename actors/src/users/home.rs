@@ -136,7 +136,6 @@ impl Users {
     pub(crate) fn register_at_linked(&self, peer: PeerId) {
         self.register_at(|home| home == peer);
         self.unregister_closed(|home| home == peer, None);
-        self.unread.link_up(peer);
     }
 
     /// Handles news of the home: how many nodes share the rate limit, and the user's own status.

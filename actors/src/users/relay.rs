@@ -7,7 +7,7 @@ use store::traits::marks::ReadMark;
 
 use super::Users;
 use crate::{
-    peers::{PeerId, Priority},
+    peers::PeerId,
     remote::{
         Location,
         wire::{PeerMessage, RawId},
@@ -15,20 +15,29 @@ use crate::{
 };
 
 impl Users {
-    /// Sends a message to the other nodes of a user, with best effort.
+    /// A user's home, if it can be relied on to know all their sessions. A new home may not know them yet, and while nodes disagree
+    /// about the members, sessions may be registered at another one.
+    fn settled_home(&self, user: UserId) -> Location {
+        let Some(peers) = self.remote.peers() else { return Location::Local };
+        let has_moved =
+            peers.last_home(user.as_u128()).is_some_and(|last| Some(last) != peers.home(user.as_u128()));
+        if has_moved || self.remote.losses.is_membership_in_doubt() {
+            Location::Unknown
+        } else {
+            self.remote.home_location(user)
+        }
+    }
+
+    /// Announces a message to the other nodes of a user.
     pub(super) fn send_to_nodes_of(&self, user: UserId, message: &PeerMessage<'_>) {
-        let (Some(peers), key) = (self.remote.peers(), user.as_u128()) else { return };
-        // A new home may not know all sessions yet.
-        let is_settled = |home: &PeerId| peers.last_home(key).is_none_or(|last| last == *home);
-        match peers.home(key).filter(is_settled) {
-            Some(home) if home == peers.me() => self.map.relay(user, message.encode().into(), None),
-            Some(home) => {
-                self.remote.send_best_effort(
-                    home,
-                    &PeerMessage::ForUser { user: RawId(user), message: &message.encode() },
-                );
+        match self.settled_home(user) {
+            _ if self.remote.peers().is_none() => {}
+            Location::Local => self.map.relay(user, message.encode().into(), None),
+            Location::Remote(home) => {
+                let message = PeerMessage::ForUser { user: RawId(user), message: &message.encode() };
+                self.remote.announce_to(home, &message.encode().into());
             }
-            None => self.remote.broadcast(Priority::BestEffort, message),
+            Location::Unknown => self.remote.announce(message),
         }
     }
 
@@ -39,23 +48,26 @@ impl Users {
         if self.remote.peers().is_none() {
             return;
         }
-        self.remote.note_announcement();
-        let mut by_home: BTreeMap<PeerId, Vec<_>> = BTreeMap::new();
+        let mut by_home: BTreeMap<Option<PeerId>, Vec<_>> = BTreeMap::new();
         for mark in marks {
-            match self.remote.home_location(mark.user) {
+            let wire = (RawId(mark.user), RawId(mark.room), mark.seq);
+            match self.settled_home(mark.user) {
                 Location::Local => self.relay_read(mark, None),
-                Location::Remote(home) => {
-                    by_home.entry(home).or_default().push((RawId(mark.user), RawId(mark.room), mark.seq));
-                }
-                Location::Unknown => {}
+                Location::Remote(home) => by_home.entry(Some(home)).or_default().push(wire),
+                Location::Unknown => by_home.entry(None).or_default().push(wire),
             }
         }
         for (home, marks) in by_home {
-            self.remote.send_best_effort(home, &PeerMessage::Reads { marks });
+            match home {
+                Some(home) => {
+                    _ = self.remote.announce_to(home, &PeerMessage::Reads { marks }.encode().into())
+                }
+                None => self.remote.announce(&PeerMessage::Reads { marks }),
+            }
         }
     }
 
-    /// Takes read marks from another node. Unless they come from the users' home, this is the home.
+    /// Takes read marks from another node. Unless they come from the users' home, this node may be the home.
     pub(crate) fn read_elsewhere(&self, peer: PeerId, marks: Vec<ReadMark>, from_home: bool) {
         if !from_home {
             marks.iter().for_each(|mark| self.relay_read(mark, Some(peer)));

@@ -4,15 +4,14 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use dashmap::{DashMap, DashSet};
 use futures_util::{StreamExt, future::join, stream};
-use protocol::{Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
+use protocol::{
+    Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply, unread::keeps_read_mark,
+};
 use store::{StoreError, rules::reading::thread_readers::followers_who_may_read};
 use tokio::time::interval;
 
 use super::Users;
-use crate::{
-    peers::Priority,
-    remote::wire::{PeerMessage, RawId},
-};
+use crate::remote::wire::{PeerMessage, RawId};
 
 /// How often followers are told: once for all replies of this time.
 const TELL_EVERY: Duration = Duration::from_millis(500);
@@ -35,7 +34,8 @@ pub(crate) struct ThreadChanges {
 #[derive(Clone, Copy)]
 struct NewReply {
     seq: Seq,
-    author: UserId,
+    /// Its author, unless the reply leaves their read mark where it is.
+    reader: Option<UserId>,
     attempts: u32,
 }
 
@@ -45,7 +45,7 @@ impl ThreadChanges {
         if let Some(body) = &entry.body
             && let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body)
         {
-            self.replied(room, root, entry.seq, entry.from);
+            self.replied(room, root, entry.seq, (!keeps_read_mark(body)).then_some(entry.from));
         }
         if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
             self.deleted.insert((room, target));
@@ -53,8 +53,8 @@ impl ThreadChanges {
     }
 
     /// Notes a stored reply in the thread of `root`.
-    pub(crate) fn replied(&self, room: RoomId, root: Seq, seq: Seq, author: UserId) {
-        self.replies.insert((room, root), NewReply { seq, author, attempts: 0 });
+    pub(crate) fn replied(&self, room: RoomId, root: Seq, seq: Seq, reader: Option<UserId>) {
+        self.replies.insert((room, root), NewReply { seq, reader, attempts: 0 });
     }
 
     /// Tells followers until the task is aborted.
@@ -104,7 +104,11 @@ impl Users {
     /// Returns `false` if the store has not derived the followers yet. It marks the reply as read by its author last.
     async fn tell_followers(&self, (room, root): (RoomId, Seq), reply: NewReply) -> Result<bool, StoreError> {
         let store = &self.environment.store;
-        if store.thread_of(reply.author, room, root).await?.read < reply.seq {
+        let derived_upto = match reply.reader {
+            Some(author) => store.thread_of(author, room, root).await?.read,
+            None => store.derived_progress(room).unwrap_or(Seq::MAX),
+        };
+        if derived_upto < reply.seq {
             return Ok(false);
         }
         let followers = followers_who_may_read(&**store, room, root).await?;
@@ -146,9 +150,7 @@ impl Users {
         if 2 * users.len() <= self.remote.others().len() {
             users.iter().for_each(|user| self.send_to_nodes_of(*user, &message(&[*user])));
         } else {
-            users
-                .chunks(MAX_NAMED)
-                .for_each(|users| self.remote.broadcast(Priority::BestEffort, &message(users)));
+            users.chunks(MAX_NAMED).for_each(|users| self.remote.announce(&message(users)));
         }
         self.unread.thread(users, thread);
     }

@@ -4,62 +4,51 @@
 //! one update here, not one for each member.
 //!
 //! * [`state`] decides, and this file acts;
-//! * [`query`]: all that the state asks the store and the owners of rooms, and their answers;
-//! * [`in_flight`]: which lookups wait for an earlier one;
-//! * [`owners`]: the request for counts to the nodes on which rooms are placed;
+//! * [`query`]: all that the state asks the store and the owners of rooms; [`lists`]: the same for room lists;
+//! * [`owners`]: the request for [summaries](crate::room_summary) to the nodes on which rooms are placed;
 //! * [`summaries`] and their [`cache`]: what these nodes answer from;
-//! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
-//! * [`exchange`]: heads on their way between nodes, with entries for their [`followers`];
-//! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
+//! * [`exchange`]: updates and summaries on their way between nodes, with entries for their [`followers`];
+//! * [`cluster`]: events of the cluster; [`previous_release`]: its nodes of release 0.3.0;
 //! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`] and [`preview`].
 
 mod cache;
 mod cluster;
 mod exchange;
 mod followers;
-mod in_flight;
 mod latest_frame;
-mod losses;
-mod overview_calls;
-mod overviews;
+mod lists;
 mod owners;
 mod passes;
 mod preview;
+mod previous_release;
 mod query;
 mod state;
 mod summaries;
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
-use dashmap::{DashMap, Entry};
+use dashmap::DashMap;
 use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
-use store::{
-    StoreError,
-    rules::reading::overview::RoomOverview,
-    traits::{
-        marks::ReadMark,
-        members::{MemberRecord, MemberState},
-    },
-};
+use store::traits::{marks::ReadMark, members::MemberState};
 use tokio::{sync::oneshot, time::Instant};
 
 use self::{
     followers::Followers,
-    in_flight::InFlight,
-    losses::Losses,
-    overview_calls::OverviewCalls,
     owners::Owners,
     passes::{Due, Passes, Unsent, Write},
     query::{Answer, Sources},
     state::{Output, UnreadState},
-    summaries::Summaries,
 };
-pub(crate) use self::{overviews::Overviews, query::RoomLookups};
+pub(crate) use self::{lists::Listed, query::RoomLookups, summaries::Summaries};
 use crate::{
     environment::Environment,
-    messages::ReadPosition,
-    remote::RemoteNodes,
+    peers::PeerId,
+    remote::{RemoteNodes, losses::Loss},
     room_counts::HeadUpdate,
     session::{Session, StartGuard},
 };
@@ -81,8 +70,6 @@ pub(crate) struct UnreadHandle {
     actor: ActorRef<UnreadMessage>,
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
-    overview_calls: Arc<OverviewCalls>,
-    losses: Arc<Losses>,
     pub(crate) followers: Arc<Followers>,
 }
 
@@ -97,7 +84,7 @@ enum UnreadMessage {
     /// A session has opened a room, whose stream it gets from now on, or closed it.
     Open { user: UserId, session: SessionId, room: RoomId, open: bool },
     /// Rooms on another node have new entries.
-    RemoteHeads(Vec<(RoomId, HeadUpdate)>),
+    RemoteUpdates(PeerId, Vec<(RoomId, HeadUpdate)>),
     /// Users have read up to these entries.
     ReadMarks(Vec<ReadMark>),
     /// Something is new in a thread, for these users.
@@ -108,12 +95,12 @@ enum UnreadMessage {
     Author { user: UserId, room: RoomId },
     /// This user's profile has changed.
     ProfileChanged(UserId),
-    /// This node may have missed something of any user.
-    Outdated,
+    /// Rooms may be placed on other nodes now.
+    PlacementChanged,
     /// This node may have missed read marks of a user.
     MarksOutdated(UserId),
-    /// The answer to a query of the state.
-    Answer(Answer),
+    /// The answer to a query of the state, with the guard of the session that has caused it.
+    Answer(Answer, StartGuard),
     /// Send the collected heads.
     Notify,
     /// The tasks of a pass have written everything but these heads.
@@ -133,23 +120,18 @@ impl UnreadHandle {
         parent: ActorCell,
     ) -> Result<Self, SpawnErr> {
         let changed_heads = Arc::new(DashMap::with_shard_amount(HEADS_SHARDS));
-        let summaries = Arc::new(Summaries::new(Arc::clone(&environment.store), Arc::clone(&remote)));
-        let overview_calls =
-            Arc::new(OverviewCalls::new(Arc::clone(&remote), Arc::clone(&summaries.overviews)));
-        let owners = Owners::new(Arc::clone(&remote), summaries);
-        let sources = Arc::new(Sources::new(Arc::clone(&environment.store), owners));
-        let losses = Arc::new(Losses::new(Arc::clone(&remote)));
+        let owners = Owners::new(Arc::clone(&environment.store), Arc::clone(&remote));
+        let sources = Arc::new(Sources { owners, rooms: OnceLock::new() });
         let followers = Arc::new(Followers::default());
         let actor = UnreadActor {
             environment,
             remote,
             changed_heads: changed_heads.clone(),
             sources: sources.clone(),
-            losses: losses.clone(),
             followers: followers.clone(),
         };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, changed_heads, sources, overview_calls, losses, followers })
+        Ok(Self { actor, changed_heads, sources, followers })
     }
 
     /// Sets how rooms are asked. They start after this actor, which they tell of new entries.
@@ -160,20 +142,6 @@ impl UnreadHandle {
     /// What this node knows of the rooms that are placed on it.
     pub(crate) fn summaries(&self) -> &Summaries {
         &self.sources.owners.summaries
-    }
-
-    /// The overviews of those of a few hundred rooms whose owners give one.
-    pub(crate) async fn overviews(&self, rooms: &[RoomId]) -> Result<Vec<Arc<RoomOverview>>, StoreError> {
-        self.overview_calls.of(rooms).await
-    }
-
-    /// How far a user has read those of these durable rooms that they have joined.
-    pub(crate) async fn positions(
-        &self,
-        user: UserId,
-        memberships: &[(RoomId, MemberRecord)],
-    ) -> Result<HashMap<RoomId, ReadPosition>, StoreError> {
-        self.sources.positions(user, memberships).await
     }
 
     fn tell(&self, message: UnreadMessage) {
@@ -198,10 +166,7 @@ impl UnreadHandle {
 
     /// A room of this node has new entries.
     pub(crate) fn head_changed(&self, room: RoomId, update: HeadUpdate) {
-        match self.changed_heads.entry(room) {
-            Entry::Occupied(mut earlier) => earlier.get_mut().merge(update),
-            Entry::Vacant(place) => _ = place.insert(update),
-        }
+        self.changed_heads.entry(room).or_insert_with(|| update.predecessor()).merge(update);
     }
 
     pub(crate) fn mark_read(&self, marks: Vec<ReadMark>) {
@@ -227,12 +192,6 @@ impl UnreadHandle {
         self.tell(UnreadMessage::Member { user, room, state, head });
     }
 
-    /// This node may have missed something that happened on others: all users are loaded again.
-    pub(crate) fn outdate(&self) {
-        self.summaries().outdate();
-        self.tell(UnreadMessage::Outdated);
-    }
-
     /// A user's home did not know of this node, and so has passed no read marks on to it.
     pub(crate) fn outdate_marks(&self, user: UserId) {
         self.tell(UnreadMessage::MarksOutdated(user));
@@ -245,13 +204,15 @@ struct UnreadActor {
     remote: Arc<RemoteNodes>,
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
-    losses: Arc<Losses>,
     followers: Arc<Followers>,
 }
 
+/// What has changed in this node's rooms since the other nodes were told.
+type Unannounced = HashMap<RoomId, HeadUpdate>;
+
 impl Actor for UnreadActor {
     type Msg = UnreadMessage;
-    type State = (UnreadState, Passes, InFlight);
+    type State = (UnreadState, Passes, Unannounced);
     type Arguments = ();
 
     async fn pre_start(
@@ -260,95 +221,98 @@ impl Actor for UnreadActor {
         (): (),
     ) -> Result<Self::State, ActorProcessingErr> {
         myself.send_interval(NOTIFY_EVERY, || UnreadMessage::Notify);
-        Ok((UnreadState::new(self.remote.peers().is_none()), Passes::default(), InFlight::default()))
+        Ok((UnreadState::new(Arc::clone(&self.remote)), Passes::default(), Unannounced::new()))
     }
 
     async fn handle(
         &self,
         myself: ActorRef<UnreadMessage>,
         message: UnreadMessage,
-        (state, passes, in_flight): &mut Self::State,
+        (state, passes, unannounced): &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         self.changed_heads.retain(|room, update| {
-            state.local_head_changed(*room, std::mem::take(update));
+            if self.remote.peers().is_some() {
+                unannounced.entry(*room).or_insert_with(|| update.predecessor()).merge(update.clone());
+            }
+            state.update(*room, std::mem::take(update), None);
             false
         });
         let (out, now) = (&mut Vec::new(), Instant::now());
         let mut starting = None;
         match message {
             UnreadMessage::Connect(session, guard) => {
-                let (user, id) = (session.user, session.id);
-                state.connect(session, out);
-                state.keep_until_told(user, id, guard.clone());
+                state.connect(session, guard.clone(), out);
                 starting = guard;
             }
             UnreadMessage::Disconnect { user, session } => state.disconnect(user, session),
             UnreadMessage::Left(user) => state.left(user),
             UnreadMessage::Open { user, session, room, open } => state.open(user, session, room, open),
-            UnreadMessage::RemoteHeads(updates) => {
-                for (room, update) in updates {
-                    state.remote_head_changed(room, update);
-                }
+            UnreadMessage::RemoteUpdates(peer, updates) => {
+                updates.into_iter().for_each(|(room, update)| state.update(room, update, Some(peer)));
             }
             UnreadMessage::ReadMarks(marks) => {
-                marks
-                    .into_iter()
-                    .for_each(|ReadMark { user, room, seq }| state.mark_read(user, room, seq, out));
-                state::merge_mark_lookups(out);
+                marks.into_iter().for_each(|mark| state.mark_read(mark.user, mark.room, mark.seq, out));
             }
             UnreadMessage::Thread { users, thread } => state.thread(&users, thread, out),
             UnreadMessage::Member { user: EVERYBODY, room, .. } => state.room_deleted(room, out),
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
             UnreadMessage::Author { user, room } => state.add_author(user, room),
             UnreadMessage::ProfileChanged(user) => state.profile_changed(user, out),
-            UnreadMessage::Outdated => self.outdate(state, now),
-            UnreadMessage::MarksOutdated(user) => state.outdate_marks(user, now),
-            UnreadMessage::Answer(answer) => {
+            UnreadMessage::PlacementChanged => state.placement_changed(),
+            UnreadMessage::MarksOutdated(user) => state.home_moved(user),
+            UnreadMessage::Answer(answer, guard) => {
                 if matches!(answer, Answer::Latest(_)) {
                     passes.add_late_news();
                 }
-                out.extend(in_flight.ended(&answer).map(Output::Query));
+                // The lookups that follow a load belong to the session's start, too.
+                starting = guard.filter(|_| matches!(answer, Answer::User { .. }));
                 state.answered(answer, out);
             }
-            UnreadMessage::Notify => self.tick(state, passes, now, out),
+            UnreadMessage::Notify => {
+                self.announce(unannounced);
+                self.tick(state, passes, now, out);
+            }
             UnreadMessage::PassEnded(unsent) => {
                 passes.ended(now);
                 state.add_to_backlog(unsent);
             }
             UnreadMessage::Flush(done) => {
-                exchange::broadcast_heads(&self.remote, &self.followers, state.take_for_others());
+                self.announce(unannounced);
                 let _ = done.send(()); // the caller has stopped waiting
             }
         }
-        out.drain(..).for_each(|output| self.act(&myself, passes, in_flight, output, &starting));
+        state.begin_queries(out);
+        out.drain(..).for_each(|output| self.act(&myself, passes, output, &starting));
         self.write(&myself, state, passes.due(now));
         Ok(())
     }
 }
 
 impl UnreadActor {
+    fn announce(&self, unannounced: &mut Unannounced) {
+        let updates = Vec::from_iter(unannounced.drain());
+        exchange::announce_updates(&self.remote, &self.followers, &updates);
+        self.sources.owners.previous_release.announce_updates(&updates);
+        self.remote.send_progress();
+    }
+
     fn tick(&self, state: &mut UnreadState, passes: &mut Passes, now: Instant, out: &mut Vec<Output>) {
-        exchange::broadcast_heads(&self.remote, &self.followers, state.take_for_others());
         self.followers.expire(now);
-        let may_be_lost = self.losses.tick(now);
-        if may_be_lost || self.losses.is_partitioned(now) {
-            self.sources.owners.summaries.outdate();
+        if self.remote.losses.is_partitioned(&self.remote.others(), now) {
+            self.sources.owners.summaries.outdate(Loss::Any);
         }
-        if may_be_lost {
-            self.outdate(state, now);
+        for loss in self.remote.losses.take_due(now) {
+            self.sources.owners.summaries.outdate(loss);
+            self.remote.feeds.cluster_changed(true);
+            state.repair(loss, now);
         }
-        state.look_up_deletions(out);
+        state.plan_repairs(now);
+        state.tidy();
         if passes.take_news(now) {
             state.send_news(out);
             state.send_totals(out);
-            state.send_backlog(out);
+            state.send_all_owed(out);
         }
-        state.reload_outdated(now, out);
-    }
-
-    fn outdate(&self, state: &mut UnreadState, now: Instant) {
-        state.outdate(now);
-        self.remote.feeds.cluster_changed(true);
     }
 
     fn write(&self, myself: &ActorRef<UnreadMessage>, state: &mut UnreadState, due: Due) {
@@ -372,7 +336,6 @@ impl UnreadActor {
         &self,
         myself: &ActorRef<UnreadMessage>,
         passes: &mut Passes,
-        in_flight: &mut InFlight,
         output: Output,
         starting: &StartGuard,
     ) {
@@ -383,14 +346,12 @@ impl UnreadActor {
             Output::PushChanged(session, user) => passes.add(Write::Changed(session, user)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
-                let Some(query) = in_flight.begin(query) else { return };
-                let (sources, myself) = (Arc::clone(&self.sources), myself.clone());
-                let starting = starting.clone();
-                tokio::spawn(async move {
-                    let answer = sources.answer(query).await;
-                    drop(starting); // not earlier: the reads go on if the session ends
-                    let _ = myself.cast(UnreadMessage::Answer(answer)); // fails only while the node stops
-                });
+                // The task keeps the guard, because its reads go on if the session ends.
+                let (sources, myself, starting) =
+                    (Arc::clone(&self.sources), myself.clone(), starting.clone());
+                // A cast fails only while the node stops.
+                let tell = move |answer| _ = myself.cast(UnreadMessage::Answer(answer, starting.clone()));
+                tokio::spawn(async move { sources.answer(query, tell).await });
             }
             Output::DeleteMentions { user, room, upto } => {
                 let store = Arc::clone(&self.environment.store);

@@ -207,6 +207,7 @@ impl EventLoop {
             LinkEvent::ConnectionRefused(peer) => {
                 tracing::warn!(%peer, "the node refuses connections after its link broke: treating it as dead before gossip reports it");
                 self.suspects.add(peer, self.now());
+                self.handler.peer_refused(peer);
                 self.update_placement(&self.gossip.view());
             }
         }

@@ -224,6 +224,7 @@ impl Digests {
         let mut inbox = Records::<InboxRecord>::new(&*self.store).list_all(user.as_u128()).await?;
         let since = self.clock.now().saturating_sub(KEPT_FOR);
         inbox.retain(|record| record.reaction.is_none() && record.at > since);
+        let by_name = by_name.into_iter().map(|(room, mention)| (room, mention.seq));
         let mut addressed: HashMap<RoomId, BTreeSet<Seq>> = HashMap::new();
         for (room, seq) in inbox.iter().map(|record| (record.room, record.seq)).chain(by_name) {
             addressed.entry(room).or_default().insert(seq);

@@ -236,6 +236,16 @@ impl Notice {
 impl Operations {
     /// Sends a notice, once for each `id`.
     pub(crate) async fn send_notice(&self, to: UserId, id: u128, notice: &Notice) -> Result<(), Error> {
+        self.post_notice(to, id, notice).await.map(drop)
+    }
+
+    /// The same. Returns the room and the entry of the notice, if it is stored.
+    pub(crate) async fn post_notice(
+        &self,
+        to: UserId,
+        id: u128,
+        notice: &Notice,
+    ) -> Result<Option<(RoomId, Seq)>, Error> {
         self.create_notices_bot().await?;
         let room = direct_room(NOTICES_BOT, to);
         let new = NewRoom {
@@ -259,7 +269,8 @@ impl Operations {
         match self.rooms.post(room, message).await {
             Err(refusal) if may_succeed_later(&refusal) => Err(refusal.into()),
             // The user has encrypted the room, or this is a repeat.
-            Ok(_) | Err(_) => Ok(()),
+            Err(refusal) => Ok(refusal.seq.map(|seq| (room, seq))),
+            Ok((seq, _)) => Ok(Some((room, seq))),
         }
     }
 

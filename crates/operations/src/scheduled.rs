@@ -16,7 +16,11 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    rules::programs::integrations::RecordId,
+    StoreError,
+    rules::{
+        notifications::inbox::states::{self, Change},
+        programs::integrations::RecordId,
+    },
     traits::{documents::Record, kinds::Kind},
 };
 
@@ -52,6 +56,9 @@ pub struct Scheduled {
     job: JobHandle,
     /// The message's idempotency key. It outlasts changes, because a failure may follow an attempt that has stored the message.
     writer: WriterId,
+    /// The room and the entry of a due reminder's notice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice: Option<(RoomId, Seq)>,
 }
 
 impl Record for Scheduled {
@@ -155,7 +162,9 @@ impl Operations {
         }
         let new = if let Some(at) = at {
             let plan = Plan { at: at.max(self.clock.now()), ..plan };
-            Scheduled { writer: old.writer, ..self.waiting_item(caller.user, id, plan).await? }
+            let new = self.waiting_item(caller.user, id, plan).await?;
+            self.finish_notice(&old).await?;
+            Scheduled { writer: old.writer, ..new }
         } else {
             self.check_plan(caller.user, &plan).await?;
             Scheduled { plan, ..old.clone() }
@@ -176,12 +185,23 @@ impl Operations {
     /// `not_found`, also if the message was sent; `conflict` while it is being sent.
     pub async fn cancel_scheduled(&self, caller: SignedIn, id: RecordId) -> Result<(), Error> {
         let old = self.changeable_item(caller.user, id).await?;
+        self.finish_notice(&old).await?;
         if !self.records().delete_if(old.key(), |stored: Scheduled| stored == old).await? {
             return Err(changed_meanwhile());
         }
         self.jobs.cancel(old.job).await;
         self.users.preferences_changed(caller.user);
         Ok(())
+    }
+
+    /// A due reminder and its notice are one item of the inbox, so the notice is done when the user has dealt with the reminder.
+    async fn finish_notice(&self, item: &Scheduled) -> Result<(), Error> {
+        let Some((room, seq)) = item.notice else { return Ok(()) };
+        let done = Change { done: vec![seq], ..Change::default() };
+        match states::change(&*self.store, item.user, room, &done, self.clock.now()).await {
+            Ok(_) | Err(StoreError::NotFinalised(_)) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// After a restore, an item may have a newer time than its job.
@@ -205,6 +225,7 @@ impl Operations {
             rank,
             job,
             writer: WriterId::from_u128(self.random.bits()),
+            notice: None,
         })
     }
 
@@ -249,6 +270,9 @@ impl Operations {
             // An upload that no message shows is deleted after a day.
             Content::Message(body) if !files_of(&EntryKind::Message, body).is_empty() => {
                 Err(Error::field("body", "can't have files"))
+            }
+            Content::Message(body) if sending::without_marking(body).is_none() => {
+                Err(Error::field("body", "is too large: the server has to add the field `mark_read`"))
             }
             Content::Message(body) => {
                 access.not_encrypted("scheduled messages")?.may_send(plan.at)?;

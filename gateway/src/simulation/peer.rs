@@ -54,6 +54,7 @@ pub(super) enum Stage {
 pub(super) enum LinkEvent {
     Up,
     Lost,
+    Refused,
 }
 
 type Values = BTreeMap<String, String>;
@@ -158,6 +159,7 @@ impl Peer {
                 match event {
                     LinkEvent::Up => inbound.link_up(other),
                     LinkEvent::Lost => inbound.link_lost(other),
+                    LinkEvent::Refused => inbound.peer_refused(other),
                 }
             }
         });
@@ -195,6 +197,7 @@ impl Peer {
     pub(super) fn refused(&self, other: PeerId) {
         self.state().suspects.insert(other, Instant::now() + SUSPICION);
         self.link_event(LinkEvent::Lost, other);
+        self.link_event(LinkEvent::Refused, other);
     }
 
     pub(super) fn link_event(&self, event: LinkEvent, other: PeerId) {

@@ -139,7 +139,7 @@ async fn a_question_stays_unread_for_a_later_agent_and_after_an_automatic_reply(
     }
     assert_eq!(head["unread"], 1);
     assert_eq!(shop.get("users/plain/unread").await["items"], json!([]));
-    for (id, mark_read, unread) in [(2, false, 2), (3, true, 0)] {
+    for (id, mark_read, unread) in [(2, false, 1), (3, true, 0)] {
         shop.done(
             &format!("PUT rooms/ticket/messages/{id}"),
             json!({ "text": "Away", "from": "agent", "mark_read": mark_read }),

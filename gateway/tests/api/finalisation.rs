@@ -37,4 +37,6 @@ async fn the_features_of_0_3_0_work_during_the_next_update() {
             .await;
         assert_eq!(answer.code(), "", "{request}");
     }
+    let states = server.patch(&format!("/v1/rooms/{room}/inbox")).by(&boss).json(json!({ "done": [1] }));
+    assert_eq!(states.send().await.code(), "conflict", "0.4.0 has introduced it");
 }

@@ -349,6 +349,7 @@ impl Scene {
             ("POST", "/v1/rooms/{room}/entries") => json!({ "kind": "message", "body": { "text": "hi" } }),
             ("PUT", "/v1/rooms/{room}/pins/{seq}") => return None,
             ("PUT", "/v1/rooms/{room}/threads/{seq}") => json!({ "following": true }),
+            ("PATCH", "/v1/rooms/{room}/inbox") => json!({ "done": [1] }),
             ("PUT", "/v1/rooms/{room}/read") => json!({ "seq": 1 }),
             ("POST", "/v1/rooms/{room}/invites") => json!({}),
             (_, path) if path.starts_with("/v1/admin/") || path.starts_with("/v1/backend/") => return None,

@@ -206,8 +206,8 @@ async fn strangers_come_last_in_a_mail_and_their_names_are_no_links() {
     send(&server, &bob, room["id"].as_str().unwrap(), message("Thank you")).await;
     server.clock.advance(DAY);
     let text = sent(&server).await.remove(0).text;
-    let titles: Vec<&str> = text.lines().filter(|line| line.starts_with("1 message from")).collect();
-    assert_eq!((titles.len(), titles[0]), (6, "1 message from @bob.smith"), "{text}");
+    let titles: Vec<&str> = text.lines().filter(|line| line.contains(" from @")).collect();
+    assert_eq!((titles.len(), titles[0]), (6, "2 messages from @bob.smith"), "{text}");
     assert!(text.contains("More rooms have unread messages"), "{text}");
     assert!(text.contains("[.]example: Hello") && !text.contains(".example"), "{text}");
 }

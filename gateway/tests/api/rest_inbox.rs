@@ -176,3 +176,83 @@ async fn a_mention_in_a_thread_with_a_hidden_start_is_read_with_the_room() {
     server.store.put_read_mark(late.id, *room, seq).await.unwrap();
     assert_eq!(unread().await, false);
 }
+
+impl Scene {
+    /// Ann changes states. Returns her items with a state as sequence numbers, each with whether it is new.
+    async fn change(&self, change: Value) -> Value {
+        let path = format!("/v1/rooms/{}/inbox", self.room);
+        let changed =
+            states_in(&self.server.patch(&path).by(&self.ann).json(change).send().await.expect(200).json());
+        assert_eq!(changed, self.states().await);
+        changed
+    }
+
+    async fn states(&self) -> Value {
+        states_in(&self.server.get("/v1/inbox/states").by(&self.ann).send().await.expect(200).json())
+    }
+
+    async fn read(&self, seq: Seq) {
+        let path = format!("/v1/rooms/{}/read", self.room);
+        self.server.put(&path).by(&self.ann).json(json!({ "seq": seq })).send().await.expect(204);
+    }
+}
+
+fn states_in(page: &Value) -> Value {
+    page["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|item| json!([item["entry"]["seq"], item["unread"]]))
+        .collect()
+}
+
+#[tokio::test]
+async fn ticking_off_an_item_leaves_the_others_and_the_read_mark_and_can_be_undone() {
+    let scene = Scene::new().await;
+    let (first, second) = (scene.mention(&scene.ann).await, scene.mention(&scene.ann).await);
+    assert_eq!(
+        scene.change(json!({ "done": [second, scene.question, 999] })).await,
+        json!([[second, false]])
+    );
+    assert_eq!(states_in(&scene.page(&scene.ann, "").await), json!([[second, false], [first, true]]));
+    assert_eq!(scene.change(json!({ "unread": [second] })).await, json!([[second, true]]));
+
+    // A client that does not opt in clears what it reads, but not what the user has asked to keep.
+    scene.read(second).await;
+    assert_eq!(states_in(&scene.page(&scene.ann, "").await), json!([[second, true], [first, false]]));
+    assert_eq!(scene.change(json!({ "done": [second] })).await, json!([]));
+    let path = format!("/v1/rooms/{}/inbox", scene.room);
+    for wrong in [json!({ "done": vec![1; 101] }), json!({ "keep": { "after": 2, "upto": 1 } })] {
+        scene.server.patch(&path).by(&scene.ann).json(wrong).send().await.expect(400);
+    }
+}
+
+#[tokio::test]
+async fn skipped_mentions_and_replies_stay_new_until_the_room_is_marked_as_read() {
+    let scene = Scene::new().await;
+    let Scene { server, ann, bob, room, question } = &scene;
+    let everybody =
+        scene.post(bob, "message", None, json!({ "text": "All", "mentions": { "room": true } })).await;
+    let reply = scene.post(bob, "reply", Some(*question), json!({ "text": "I do" })).await;
+    let in_thread = json!({ "text": "a", "thread": true, "mentions": { "users": [ann.id] } });
+    let in_thread = scene.post(bob, "reply", Some(*question), in_thread).await;
+    let [ticked, deleted, skipped] =
+        [scene.mention(ann).await, scene.mention(ann).await, scene.mention(ann).await];
+    for _ in 0..150 {
+        server.send_message(bob, *room, "Talk").await;
+    }
+    let shown = scene.mention(ann).await;
+    scene.change(json!({ "done": [ticked] })).await;
+    scene.change(json!({ "keep": { "after": question, "upto": shown - 1 } })).await;
+    scene.read(shown).await;
+    scene.post(bob, "deletion", Some(deleted), json!({})).await;
+    assert_eq!(scene.states().await, json!([[everybody, true], [reply, true], [skipped, true]]));
+
+    let thread = json!({ "done_upto": reply, "keep": { "after": 0, "upto": shown, "thread": question } });
+    assert_eq!(scene.change(thread).await, json!([[in_thread, true], [skipped, true]]));
+    server.put(&format!("/v1/me/blocks/{}", bob.id)).by(ann).send().await.expect(204);
+    let counted = scene.mention(ann).await;
+    assert_eq!(scene.change(json!({ "done": [counted] })).await, json!([[counted, false]]));
+    server.delete(&format!("/v1/me/blocks/{}", bob.id)).by(ann).send().await.expect(204);
+    assert_eq!(scene.states().await, json!([[in_thread, true], [skipped, true], [counted, false]]));
+}

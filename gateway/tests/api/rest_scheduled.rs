@@ -63,7 +63,11 @@ async fn a_message_is_sent_once_as_it_was_last_changed_and_marks_nothing_as_read
     server.run_jobs();
     await_states(&server, &ann, &["waiting"]).await;
     server.delete(&path(1)).by(&ann).send().await.refused("not_found");
-    assert_eq!(server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json()["unread"], 2);
+    assert_eq!(
+        server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json()["unread"],
+        1,
+        "not her own"
+    );
 
     // As after a crash between the message and the deletion of its item.
     server.store.replace_document(key, None, &document, None).await.unwrap();
@@ -128,6 +132,46 @@ async fn a_reminder_gives_one_notice_for_each_time_and_stays_in_the_list() {
         server.notices(&ann).await,
         vec![json!({ "type": "reminder", "room": room, "seq": 2, "note": "Call" }); 2]
     );
+    let notice = items(&server, &ann).await[0]["notice"].take();
+    server.delete(&path(1)).by(&ann).send().await.expect(204);
+    let states = server.get("/v1/inbox/states").by(&ann).send().await.json()["items"].take();
+    let [first, second] = &states.as_array().unwrap()[..] else { panic!("{states}") };
+    assert_eq!(json!({ "room": second["room"], "seq": second["entry"]["seq"] }), notice);
+    assert_eq!([&first["unread"], &second["unread"]], [false; 2], "both notices are done");
+}
+
+#[tokio::test]
+async fn a_reply_reads_nothing_in_its_thread_and_is_no_news_for_its_author() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bob = server.new_member(&ann, room, "bob").await;
+    let root = server.send_message(&ann, room, "Who takes the van?").await;
+    let reply = json!({ "kind": "reply", "target": root, "body": { "text": "Its brakes are broken", "thread": true } });
+    server.post(&format!("/v1/rooms/{room}/entries")).by(&bob).json(reply).send().await.expect(201);
+    for id in [1, 2] {
+        let body = json!({ "text": "I will", "thread": true, "also_in_room": id == 1 });
+        let reply = json!({ "type": "message", "room": room, "target": root, "at": START + 1, "body": body });
+        schedule(&server, &ann, id, reply).await.expect(200);
+    }
+    server.run_jobs();
+    await_states(&server, &ann, &[]).await;
+    let thread = server.get("/v1/threads").by(&ann).send().await.json()["items"][0].take();
+    assert_eq!([&thread["replies"], &thread["unread"], &thread["read_seq"]], [3, 1, 0]);
+    assert_eq!(server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json()["unread"], 0);
+}
+
+#[tokio::test]
+async fn a_message_that_accepts_a_direct_room_reads_nothing_there() {
+    let server = server().await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    let room = server.put(&format!("/v1/direct/{}", ann.id)).by(&bob).send().await.expect(200).json();
+    let room = serde_json::from_value(room["id"].clone()).unwrap();
+    server.send_message(&bob, room, "Are you there?").await;
+    schedule(&server, &ann, 1, message(room, 1, "Good morning")).await.expect(200);
+    server.run_jobs();
+    await_states(&server, &ann, &[]).await;
+    let room = server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json();
+    assert_eq!((&room["role"], &room["unread"]), (&json!("owner"), &json!(1)));
 }
 
 #[tokio::test]

@@ -172,6 +172,7 @@ async fn messages(site: &mut Installation) {
     site.append("sue", &square, "reply", Some(root), json!({ "text": "Agreed", "thread": true })).await;
     let mention = json!({ "text": "Look", "mentions": { "users": [site.id("ann")] } });
     let mention = site.append("mia", &square, "message", None, mention).await;
+    site.send("ann", &format!("PATCH {room}/inbox"), json!({ "unread": [mention] })).await;
     site.send("gus", &format!("POST {room}/entries/{mention}/report"), json!({ "reason": "Rude" })).await;
     for name in ["gus", "sue", BOT] {
         let (_, download) = site.share_file(name, name, &square, &format!("notes of {name}")).await;
@@ -184,6 +185,7 @@ async fn messages(site: &mut Installation) {
     site.model.invariants.extend([
         Probe::shows("ann", "/v1/inbox", "Look"),
         Probe::shows("ann", "/v1/inbox", "👍"),
+        Probe::shows("ann", "/v1/inbox/states", "Look"),
         Probe::shows("ann", "/v1/threads", "Agreed"),
         Probe::Finds("Agenda".to_owned()),
         Probe::Succeeds(Call::new(ANONYMOUS, &format!("GET /v1/avatars/{avatar}"))),

@@ -79,7 +79,8 @@ async fn erased_user(site: &mut Installation) -> Subject {
     site.send("gus", &format!("POST /v1/rooms/{square}/entries/{seq}/report"), json!({ "reason": reason }))
         .await;
     let reply = json!({ "text": "Noted", "thread": true, "mentions": { "users": [id] } });
-    site.append("sue", &square, "reply", Some(seq), reply).await;
+    let reply = site.append("sue", &square, "reply", Some(seq), reply).await;
+    site.send(&name, &format!("PATCH /v1/rooms/{square}/inbox"), json!({ "done": [reply] })).await;
     let (_, download) = site.share_file(&name, "ann", &square, file).await;
     let direct = text(&site.ask("sue", &format!("PUT /v1/direct/{id}")).await["id"]);
     site.say(&name, &direct, private).await;

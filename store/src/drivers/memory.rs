@@ -36,6 +36,7 @@ use crate::{
         listing,
         log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
         marks::MAX_MENTIONS,
+        members::Mention,
         members::{InviteRecord, MemberRecord, RoomRecord},
         notifications::{PushSubscription, RoomNotifications, UserNotifications},
         people::{Report, StatusText},
@@ -85,7 +86,7 @@ struct State {
     digests: BTreeMap<UserId, Digest>,
     keys: Vec<SigningKey>,
     read: HashMap<(UserId, RoomId), Seq>,
-    mentions: BTreeSet<(UserId, RoomId, Seq)>,
+    mentions: BTreeMap<(UserId, RoomId, Seq), Mention>,
     thread_entries: BTreeSet<(RoomId, ThreadEntry)>,
     threads: BTreeMap<(UserId, RoomId, Seq), threads::ThreadView>,
     files: BTreeMap<FileId, FileRecord>,
@@ -173,22 +174,22 @@ impl Marks for MemoryStore {
         Ok(rooms.iter().map(|room| state.read.get(&(user, *room)).copied().unwrap_or(0)).collect())
     }
 
-    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Mention)>, StoreError> {
         let of_user = (user, RoomId::from_u128(0), 0)..=(user, RoomId::from_u128(u128::MAX), Seq::MAX);
         let state = self.state();
         let mentions = state.mentions.range(of_user).take(MAX_MENTIONS);
-        Ok(mentions.map(|(_, room, seq)| (*room, *seq)).collect())
+        Ok(mentions.map(|((_, room, _), mention)| (*room, *mention)).collect())
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
         let state = self.state();
         let mentions = state.mentions.range((user, room, 0)..=(user, room, Seq::MAX));
         let older = mentions.clone().count().saturating_sub(MAX_MENTIONS);
-        Ok(mentions.skip(older).map(|(.., seq)| *seq).collect())
+        Ok(mentions.skip(older).map(|(_, mention)| *mention).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {
-        self.state().mentions.retain(|(of, place, seq)| (*of, *place) != (user, room) || *seq > upto);
+        self.state().mentions.retain(|(of, place, seq), _| (*of, *place) != (user, room) || *seq > upto);
         Ok(())
     }
 

@@ -1,10 +1,11 @@
 //! The updates of the derived tables that follow from rows of a log.
 
 use protocol::{
-    FileId, InviteId, Millis, Seq, UserId,
+    Body, FileId, InviteId, Kind, Millis, Seq, UserId,
     entry::{HistoryAccess, RoomChange, Visibility},
     files::files_of,
     mentions::Mentions,
+    unread::keeps_read_mark,
 };
 
 use super::{
@@ -122,21 +123,62 @@ fn replace_by_key<T: Clone, K: PartialEq>(kept: &mut Vec<T>, later: &[T], key: f
     kept.extend_from_slice(later);
 }
 
-/// A message that mentions a user.
+/// A message that counts differently for one user than the totals of its room say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mention {
-    /// The mentioned user, who need not be a member.
+    /// The user, who need not be a member.
     pub user: UserId,
     /// The message.
     pub seq: Seq,
+    /// What the message is to the user.
+    pub concern: Concern,
+}
+
+/// What a message is to one user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Concern {
+    /// It mentions the user by name.
+    Mentioned,
+    /// The user has written it without moving their read mark. It is not unread for them.
+    Author {
+        /// Whether it mentions everybody.
+        mentions_room: bool,
+    },
+}
+
+impl Concern {
+    /// The value in the tables: absent for a mention, and otherwise whether the user's own message mentions everybody.
+    pub fn column(self) -> Option<bool> {
+        match self {
+            Self::Mentioned => None,
+            Self::Author { mentions_room } => Some(mentions_room),
+        }
+    }
+
+    /// The concern with this value in the tables.
+    pub fn from_column(column: Option<bool>) -> Self {
+        column.map_or(Self::Mentioned, |mentions_room| Self::Author { mentions_room })
+    }
 }
 
 impl Mention {
-    /// The users whom a row mentions by name.
-    pub fn of(row: &Row) -> impl Iterator<Item = Self> + use<> {
-        let (seq, author) = (row.seq, row.from);
-        let users = row.mentions().into_iter().flat_map(move |mentions| mentions.by_name(author));
-        users.map(move |user| Self { user, seq })
+    /// A message that mentions a user by name.
+    pub const fn by_name(user: UserId, seq: Seq) -> Self {
+        Self { user, seq, concern: Concern::Mentioned }
+    }
+
+    /// Those of a row.
+    pub fn of(row: &Row) -> Vec<Self> {
+        let body = row.body.as_ref().filter(|_| row.is_counted());
+        body.map(|body| Self::in_message(row.seq, row.from, &row.kind, body)).unwrap_or_default()
+    }
+
+    /// Those of a message that its room's totals count.
+    pub fn in_message(seq: Seq, author: UserId, kind: &Kind, body: &Body) -> Vec<Self> {
+        let mentions = Mentions::of(kind, body).unwrap_or_default();
+        let own = Self { user: author, seq, concern: Concern::Author { mentions_room: mentions.room } };
+        let by_name = mentions.by_name(author).map(|user| Self::by_name(user, seq));
+        by_name.chain(keeps_read_mark(body).then_some(own)).collect()
     }
 }
 
@@ -158,7 +200,7 @@ impl ThreadEntry {
 }
 
 /// Who takes part in a thread by one reply. Its author and the author of the first message follow the thread, unless they have
-/// ended that before. Those whom it mentions follow it, unless they end that afterwards. The author of the reply has read it.
+/// ended that before. Those whom it mentions follow it, unless they end that afterwards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Participants {
     /// The message that began the thread.
@@ -171,14 +213,17 @@ pub struct Participants {
     pub author: UserId,
     /// Those whom it mentions by name.
     pub mentioned: Vec<UserId>,
+    /// Whether its author has read the thread up to it.
+    pub marks_read: bool,
 }
 
 impl Participants {
     /// Those of a row, if it is a reply in a thread. An imported reply moves no read mark, and makes nobody follow.
     pub fn of(row: &Row) -> Option<Self> {
         let ThreadEntry { root, seq } = ThreadEntry::of(row).filter(|_| !row.is_imported())?;
-        let mentioned = Mentions::of(&row.kind, row.body.as_ref()?).unwrap_or_default().users;
-        Some(Self { root, seq, at: row.at, author: row.from, mentioned })
+        let body = row.body.as_ref()?;
+        let mentioned = Mentions::of(&row.kind, body).unwrap_or_default().users;
+        Some(Self { root, seq, at: row.at, author: row.from, mentioned, marks_read: !keeps_read_mark(body) })
     }
 }
 

@@ -223,6 +223,8 @@ impl MemberRecord {
     pub fn apply(&mut self, change: &MembershipChange, seq: Seq) {
         self.changed_seq = seq;
         match change.change {
+            // A member accepts a direct room. What they have not read there stays unread.
+            Membership::Joined if self.is_joined() && change.role == Some(Role::Owner) => {}
             Membership::Joined => {
                 self.state = MemberState::Joined;
                 self.joined_seq = seq;

@@ -59,7 +59,7 @@ impl Row {
     }
 
     /// Whether it counts among the room's unread messages.
-    fn is_counted(&self) -> bool {
+    pub(crate) fn is_counted(&self) -> bool {
         !self.is_imported() && ThreadReply::is_room_message(&self.kind, self.target, self.body.as_ref())
     }
 

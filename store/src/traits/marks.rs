@@ -6,7 +6,10 @@ use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
 pub use crate::records::rows::AuthorMark;
-use crate::{Store, StoreError, traits::log::LogCounts};
+use crate::{
+    Store, StoreError,
+    traits::{log::LogCounts, members::Mention},
+};
 
 /// Most mentions that are read of one user.
 pub const MAX_MENTIONS: usize = 1_000;
@@ -42,12 +45,12 @@ pub trait Marks: Send + Sync {
     /// A user's read marks in the order of `rooms`; 0 if there is none. An [`AuthorMark`] is stored soon after its message.
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError>;
 
-    /// The messages that mention a user, at most [`MAX_MENTIONS`], by room and in order. Those that the user has read may be
+    /// The [`Mention`]s of a user, at most [`MAX_MENTIONS`], by room and in order. Those that the user has read may be
     /// missing. A mention is stored soon after its message. Rooms of strangers are among them: see [`mentions_in_rooms`].
-    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError>;
+    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Mention)>, StoreError>;
 
     /// As [`Self::mentions`], for one room. They are the newest, so read mentions never take the place of unread ones.
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError>;
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError>;
 
     /// Removes a user's mentions in a room up to this entry.
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError>;
@@ -74,7 +77,7 @@ pub async fn mentions_in_rooms(
     store: &dyn Store,
     user: UserId,
     rooms: &[RoomId],
-) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+) -> Result<Vec<(RoomId, Mention)>, StoreError> {
     let mut mentions = store.mentions(user).await?;
     // The list may be cut in its last room.
     let cut = mentions.last().map(|(room, _)| *room).filter(|_| mentions.len() >= MAX_MENTIONS);
@@ -83,7 +86,8 @@ pub async fn mentions_in_rooms(
     mentions.retain(|(room, _)| wanted.contains(room) && !is_cut(room));
     for room in rooms {
         if is_cut(room) {
-            mentions.extend(store.mentions_in(user, *room).await?.into_iter().map(|seq| (*room, seq)));
+            mentions
+                .extend(store.mentions_in(user, *room).await?.into_iter().map(|mention| (*room, mention)));
         }
     }
     Ok(mentions)

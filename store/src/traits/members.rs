@@ -11,7 +11,7 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 
 pub use crate::records::{
-    derived::{DerivedUpdates, Mention},
+    derived::{Concern, DerivedUpdates, Mention},
     rooms::{MemberRecord, MemberState, RoomRecord},
     rows::DeletionRecord,
 };

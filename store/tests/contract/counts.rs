@@ -17,7 +17,7 @@ use rookery_store::{
     traits::{
         log::{Append, BUCKET_ROWS, LogCounts, MessageCounts, Row},
         marks::count_unread,
-        members::{DerivedUpdates, Mention},
+        members::{Concern, DerivedUpdates, Mention},
     },
 };
 use rookery_test_support::Random;
@@ -240,15 +240,18 @@ pub(crate) async fn deletions_and_own_messages_count_before_the_tables_have_them
 
 pub(crate) async fn mentions_are_kept_until_they_are_read(store: Arc<dyn Store>) {
     let other = RoomId::from_u128(1);
-    let mention = |user, seq| Mention { user, seq };
-    let mentions = vec![mention(ALICE, 3), mention(BOB, 3), mention(ALICE, 5), mention(ALICE, 5)];
+    let (mention, own) = (
+        Mention::by_name,
+        Mention { user: ALICE, seq: 6, concern: Concern::Author { mentions_room: false } },
+    );
+    let mentions = vec![mention(ALICE, 3), mention(BOB, 3), mention(ALICE, 5), mention(ALICE, 5), own];
     let derived = DerivedUpdates { mentions, ..DerivedUpdates::default() };
     store.put_derived(ROOM, &derived).await.unwrap();
     store.put_derived(other, &derived).await.unwrap();
     store.delete_mentions(ALICE, ROOM, 4).await.unwrap();
     // A late copy of the same update brings nothing back that was read.
-    let mut left = store.mentions(ALICE).await.unwrap();
-    left.sort_unstable();
-    assert_eq!(left, [(other, 3), (other, 5), (ROOM, 5)]);
+    let left = Vec::from_iter(store.mentions(ALICE).await.unwrap().iter().map(|(room, it)| (*room, it.seq)));
+    assert_eq!(left, [(other, 3), (other, 5), (other, 6), (ROOM, 5), (ROOM, 6)]);
+    assert_eq!(store.mentions_in(ALICE, ROOM).await.unwrap(), [mention(ALICE, 5), own]);
     assert_eq!(store.mentions(BOB).await.unwrap().len(), 2);
 }

@@ -21,7 +21,8 @@ use rookery_store::{
         log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
         log_index::{BucketIndex, BucketLayout, ChangeList, EditRecord},
         members::{
-            DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
+            DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, Mention, RoomRecord,
+            UserRoom,
         },
         notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
         people::{Report, StatusText},
@@ -231,8 +232,8 @@ pass_on! { Marks:
     fn delete_last_seen(user: UserId) -> ();
     fn put_read_mark(user: UserId, room: RoomId, seq: Seq) -> Seq;
     fn read_marks(user: UserId, rooms: &[RoomId]) -> Vec<Seq>;
-    fn mentions(user: UserId) -> Vec<(RoomId, Seq)>;
-    fn mentions_in(user: UserId, room: RoomId) -> Vec<Seq>;
+    fn mentions(user: UserId) -> Vec<(RoomId, Mention)>;
+    fn mentions_in(user: UserId, room: RoomId) -> Vec<Mention>;
     fn delete_mentions(user: UserId, room: RoomId, upto: Seq) -> ();
     fn put_last_seen(user: UserId, at: Millis) -> ();
     fn last_seen(users: &[UserId]) -> Vec<Option<Millis>>;

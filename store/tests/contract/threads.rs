@@ -54,7 +54,8 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
 
 pub(crate) async fn only_a_new_mention_makes_somebody_follow_a_thread_again(store: Arc<dyn Store>) {
     let reply = async |seq, at, author, mentioned: &[UserId]| {
-        let participants = vec![Participants { root: 7, seq, at, author, mentioned: mentioned.to_vec() }];
+        let participants =
+            vec![Participants { root: 7, seq, at, author, mentioned: mentioned.to_vec(), marks_read: true }];
         let thread_entries = vec![ThreadEntry { root: 7, seq }];
         let derived = DerivedUpdates { participants, thread_entries, ..DerivedUpdates::default() };
         store.put_derived(ROOM, &derived).await.unwrap();
@@ -83,26 +84,47 @@ pub(crate) async fn only_a_new_mention_makes_somebody_follow_a_thread_again(stor
     assert_eq!(store.rooms_with_threads(UserId::from_u128(999)).await.unwrap(), []);
     assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 9));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
-    let participants = vec![Participants { root: 20, seq: 21, at: 500, author: BOB, mentioned: vec![ALICE] }];
+    let participants = vec![Participants {
+        root: 20,
+        seq: 21,
+        at: 500,
+        author: BOB,
+        mentioned: vec![ALICE],
+        marks_read: true,
+    }];
     store.put_derived(ROOM, &DerivedUpdates { participants, ..DerivedUpdates::default() }).await.unwrap();
+    let participants = vec![Participants {
+        root: 20,
+        seq: 22,
+        at: 501,
+        author: BOB,
+        mentioned: Vec::new(),
+        marks_read: false,
+    }];
+    store.put_derived(ROOM, &DerivedUpdates { participants, ..DerivedUpdates::default() }).await.unwrap();
+    assert_eq!(store.thread_of(BOB, ROOM, 20).await.unwrap().read, 21, "a scheduled reply reads nothing");
     assert_eq!(store.thread_of(ALICE, ROOM, 20).await.unwrap(), thread(20, Some(true), 21));
 }
 
 pub(crate) async fn mentions_in_other_rooms_hide_none(store: Arc<dyn Store>) {
     let (before, strangers) = (RoomId::from_u128(1), RoomId::from_u128(2));
     for (room, count) in [(before, 1), (strangers, MAX_MENTIONS as Seq), (ROOM, 2)] {
-        let mentions = (1..=count).map(|seq| Mention { user: BOB, seq }).collect();
+        let mentions = (1..=count).map(|seq| Mention::by_name(BOB, seq)).collect();
         store.put_derived(room, &DerivedUpdates { mentions, ..DerivedUpdates::default() }).await.unwrap();
     }
     let found = mentions_in_rooms(&*store, BOB, &[before, ROOM]).await.unwrap();
-    assert_eq!(found, [(before, 1), (ROOM, 1), (ROOM, 2)]);
+    assert_eq!(
+        found,
+        [(before, 1), (ROOM, 1), (ROOM, 2)].map(|(room, seq)| (room, Mention::by_name(BOB, seq)))
+    );
 }
 
 pub(crate) async fn all_followers_and_the_newest_mentions_are_read(store: Arc<dyn Store>) {
     let count = MAX_MENTIONS as Seq + 1;
     let mentioned = (1..count).map(|number| UserId::from_u128(u128::from(number) << 64)).collect();
-    let participants = vec![Participants { root: 1, seq: 2, at: 1, author: ALICE, mentioned }];
-    let mentions = (1..=count).map(|seq| Mention { user: BOB, seq }).collect();
+    let participants =
+        vec![Participants { root: 1, seq: 2, at: 1, author: ALICE, mentioned, marks_read: true }];
+    let mentions = (1..=count).map(|seq| Mention::by_name(BOB, seq)).collect();
     store
         .put_derived(ROOM, &DerivedUpdates { participants, mentions, ..DerivedUpdates::default() })
         .await
@@ -110,6 +132,6 @@ pub(crate) async fn all_followers_and_the_newest_mentions_are_read(store: Arc<dy
     assert_eq!(store.thread_followers(ROOM, 1).await.unwrap().len() as Seq, count);
     assert_eq!(
         mentions_in_rooms(&*store, BOB, &[ROOM]).await.unwrap(),
-        Vec::from_iter((2..=count).map(|seq| (ROOM, seq)))
+        Vec::from_iter((2..=count).map(|seq| (ROOM, Mention::by_name(BOB, seq))))
     );
 }

@@ -125,7 +125,14 @@ const OPENINGS: [Opening; 2] =
 const REPLY: ThreadEntry = ThreadEntry { root: ROOT, seq: 3 };
 
 fn participants() -> Vec<Participants> {
-    vec![Participants { root: ROOT, seq: REPLY.seq, at: 1, author: FAY, mentioned: vec![GUS] }]
+    vec![Participants {
+        root: ROOT,
+        seq: REPLY.seq,
+        at: 1,
+        author: FAY,
+        mentioned: vec![GUS],
+        marks_read: true,
+    }]
 }
 
 fn fay() -> UserRecord {
@@ -275,7 +282,7 @@ async fn write_garden(store: &dyn Store) {
     append(store, GARDEN, header(1, 0, 0), 0, &garden()).await;
     let derived = DerivedUpdates {
         room: Some(room()),
-        mentions: vec![Mention { user: GUS, seq: ROOT }],
+        mentions: vec![Mention::by_name(GUS, ROOT)],
         thread_entries: vec![REPLY],
         participants: participants(),
         file_uses: vec![FileUse { file: PHOTO, seq: 4 }],
@@ -328,7 +335,7 @@ async fn assert_garden(store: &dyn Store) {
     assert_eq!(store.search_rooms("GRÖSSERE", None, 10).await.unwrap().items, [room()]);
     assert_eq!(store.openings(GARDEN).await.unwrap(), OPENINGS);
     assert_eq!(pins::read(store, GARDEN).await.unwrap(), [ROOT]);
-    assert_eq!(store.mentions(GUS).await.unwrap(), [(GARDEN, ROOT)]);
+    assert_eq!(store.mentions(GUS).await.unwrap(), [(GARDEN, Mention::by_name(GUS, ROOT))]);
     assert_eq!(store.thread_entries(GARDEN, 1, PINS, 10).await.unwrap(), [REPLY]);
     assert_eq!(store.thread_followers(GARDEN, ROOT).await.unwrap(), [FAY]);
     let thread = |following, read| FollowedThread { room: GARDEN, root: ROOT, following, read };

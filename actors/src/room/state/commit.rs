@@ -11,7 +11,7 @@ use store::{
     rules::notifications::inbox::InboxUpdate,
     traits::{
         log::Row,
-        members::{MemberRecord, MemberState, RoomRecord},
+        members::{MemberRecord, MemberState, Mention, RoomRecord},
     },
 };
 use telemetry::TraceContext;
@@ -161,10 +161,9 @@ impl RoomState {
             return; // imported
         }
         self.counts.messages += 1;
-        if let Some(mentions) = Mentions::of(kind, body) {
-            self.counts.room_mentions += u64::from(mentions.room);
-            delivery.mentioned.extend(mentions.by_name(*user).map(|mentioned| (mentioned, waiting.seq)));
-        }
+        self.counts.room_mentions +=
+            u64::from(Mentions::of(kind, body).is_some_and(|mentions| mentions.room));
+        delivery.mentioned.extend(Mention::in_message(waiting.seq, *user, kind, body));
     }
 
     /// Notes what an entry has counted for, before its body is withheld.

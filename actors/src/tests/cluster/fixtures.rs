@@ -4,6 +4,8 @@
 //! lines are added there and never changed. The values are listed here by field. So fields of the same type that
 //! trade places are found, too.
 
+mod summaries;
+
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use protocol::{
@@ -20,7 +22,7 @@ use store::{
     rules::removal::erasure::Erased,
     traits::{
         log::MessageCounts,
-        members::{InviteRecord, MemberState, RoomRecord},
+        members::{InviteRecord, MemberState, Mention, RoomRecord},
     },
 };
 use telemetry::TraceContext;
@@ -113,7 +115,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     let (room, user, device) = (RawId(ROOM), RawId(ANN), RawId(DEVICE));
     let (session, writer) = (RawId(SESSION), RawId(WRITER));
     let head = RoomCounts::new(803, MessageCounts { messages: 804, room_mentions: 805 });
-    let update = HeadUpdate { mentioned: vec![(ANN, 806)], ..HeadUpdate::new(head) };
+    let update = HeadUpdate { mentioned: vec![Mention::by_name(ANN, 806)], ..HeadUpdate::new(head) };
     let acks = || {
         let ack = Ack { room: ROOM, writer: WRITER, n: 401, seq: 402, at: 403 };
         vec![WireAck::new(SESSION, 2, &ack), WireAck::new(SESSION, 3, &Ack { n: 404, ..ack })]
@@ -360,6 +362,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("read receipt", PeerMessage::ReadReceipt { to: RawId(ANN), room, user: RawId(BOB), seq: 4 }),
     ]
     .into_iter()
+    .chain(summaries::messages())
     .map(|(name, message)| (name.to_owned(), message))
     .collect::<Vec<_>>();
     // An error code is encoded as its position in the enum.
@@ -378,13 +381,15 @@ fn counts() -> Vec<WireCounts> {
 
 #[test]
 fn messages_between_nodes_have_the_bytes_of_the_release() {
-    let mut released = messages();
+    let (mut released, mut differing) = (messages(), Vec::new());
     for (name, message) in messages_today() {
         let bytes = hex(&message.encode());
-        let line = format!("{name}: {bytes}");
-        assert_eq!(released.remove(&*name), Some(&*bytes), "today, or to be added if it is new:\n{line}");
+        if released.remove(&*name) != Some(&*bytes) {
+            differing.push(format!("{name}: {bytes}"));
+        }
         assert_eq!(PeerMessage::decode(&unhex(&bytes)), Ok(message), "{name}");
     }
+    assert!(differing.is_empty(), "today, or to be added if they are new:\n{}", differing.join("\n"));
     assert!(released.is_empty(), "nothing stands for these any more: {:?}", released.keys());
 }
 

@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 use crate::{
     environment::{ActorSettings, Environment},
     inbound::Inbound,
-    peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
+    peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, MIN_KNOWN_MESSAGES, PeerId, Peers, Priority},
     remote::wire::PeerMessage,
     start::Actors,
     test_support::{PlainFrames, TestClock},
@@ -65,6 +65,8 @@ pub(super) struct Net {
     latency: Mutex<(Random, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
+    /// What each node announces of the messages that it knows.
+    known_messages: u32,
 }
 
 /// The cluster as one node sees it.
@@ -75,7 +77,16 @@ struct NodeView {
 
 impl Net {
     pub(super) fn new() -> Arc<Self> {
+        Self::with(KNOWN_MESSAGES)
+    }
+
+    pub(super) fn of_previous_release() -> Arc<Self> {
+        Self::with(MIN_KNOWN_MESSAGES)
+    }
+
+    fn with(known_messages: u32) -> Arc<Self> {
         Arc::new(Self {
+            known_messages,
             store: Arc::new(MemoryStore::new()),
             clock: TestClock::new(),
             inbounds: RwLock::default(),
@@ -104,7 +115,12 @@ impl Net {
         recorded
             .iter()
             .flatten()
-            .filter(|(_, bytes)| which(PeerMessage::decode(bytes).unwrap()))
+            .filter(|(_, bytes)| match PeerMessage::decode(bytes).unwrap() {
+                PeerMessage::Announcement { message, .. } if which(PeerMessage::decode(message).unwrap()) => {
+                    true
+                }
+                message => which(message),
+            })
             .map(|(to, _)| *to)
             .collect()
     }
@@ -309,7 +325,7 @@ impl Peers for NodeView {
     }
 
     fn known_messages(&self, _: PeerId) -> u32 {
-        KNOWN_MESSAGES
+        self.net.known_messages
     }
 
     fn send(

@@ -5,6 +5,7 @@ mod latest;
 mod lists;
 mod many_rooms;
 mod marks;
+mod previous_release;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use store::traits::paging::joined_rooms;
 use tokio::time::sleep;
 
-use super::{Cluster, peer};
+use super::{Cluster, net::Net, peer};
 use crate::{
     environment::ActorSettings,
     messages::{NewEntry, NewRoom, RoomCommand},
@@ -217,14 +218,29 @@ async fn the_restart_of_another_node_costs_only_the_marks_of_users_whose_home_mo
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_crash_of_another_node_costs_one_read_for_each_room() {
+async fn the_crash_of_another_node_costs_one_read_for_each_of_its_own_rooms() {
     let mut cluster = Cluster::with_rooms(ROOMS).await;
     let _devices = [cluster.device(1, ANN).await, cluster.device(2, BOB).await];
+    let own = (0..ROOMS).filter(|number| cluster.is_on(3, room(*number).as_u128())).count();
+    sleep(SETTLE).await;
     let before = cluster.net.store.accesses();
     cluster.crash(3);
     sleep(SETTLE).await;
-    // And each session's sign-in and account.
-    assert_eq!(cluster.net.store.accesses() - before, ROOMS + 2 * (READS_OF_A_USER + 2));
+    // And each user's memberships and read marks, and each session's sign-in and account.
+    assert_eq!(cluster.net.store.accesses() - before, own + 2 * 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_message_that_leaves_its_authors_mark_is_not_unread_for_them() {
+    let cluster = Cluster::with_rooms(1).await;
+    let stays = cluster.device(1, BOB).await;
+    let body =
+        Body::new(&json!({ "text": "later", "mark_read": false, "mentions": { "room": true } })).unwrap();
+    cluster.post(2, room(0), NewEntry { body, ..draft(BOB, 1, "-") }).await;
+    sleep(SETTLE).await;
+    for counts in [stays.counts(), cluster.first_counts(3).await, cluster.stored_counts().await] {
+        assert_eq!(counts[&room(0)], (1, 1));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,8 +252,7 @@ async fn a_mark_before_what_the_owner_has_read_is_looked_up_once() {
     cluster.delete(1, room(0), 10).await;
     cluster.start(4).await;
     cluster.place(&[peer(4)]);
-    // Until the nodes have forgotten that the owner did not say which message was deleted.
-    sleep(3 * SETTLE).await;
+    sleep(SETTLE).await;
     let right = Counts::from([(room(0), (300, 1))]);
     assert_eq!(cluster.device(1, BOB).await.counts(), right);
     let (bob, reads) = cluster.reads(cluster.device(2, BOB)).await;

@@ -1,111 +1,110 @@
-//! Heads on their way between nodes. Only this file knows the messages that carry a [`HeadUpdate`]: `CountedHeads` has the
-//! totals and mentions, and `Deletions`, which precedes it, has the deleted messages too. `HeadsWithEntries` takes the place of
-//! `CountedHeads` for a node that follows some of the rooms.
+//! Updates and summaries on their way between nodes.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
-use protocol::{RoomId, Seq};
-use store::traits::log::MessageCounts;
-use telemetry::TraceContext;
+use protocol::{Entry, RoomId};
 
-use super::{UnreadHandle, UnreadMessage, followers::Followers};
+use super::{UnreadHandle, UnreadMessage, followers::Followers, summaries::MAX_ROOMS};
 use crate::{
-    peers::Priority,
+    peers::PeerId,
     recent::size,
     remote::{
         RemoteNodes,
-        wire::{self, PeerMessage, RawId, WireEntry, WireHead},
+        wire::{
+            self, PeerMessage, RawId, WireEntry,
+            summaries::{WireReply, WireRequest, WireUpdate},
+        },
     },
-    room_counts::{Deletions, HeadUpdate, RoomCounts},
+    room_counts::HeadUpdate,
+    room_summary::Request,
 };
 
-/// Rooms in one message to another node: some 80 KB.
-const MAX_HEADS: usize = 2_000;
-/// Bytes of entries in such a message. The node asks for further ones.
-const MAX_ENTRY_BYTES: usize = 128 * 1024;
+/// Bytes of updates in one message, and the same of entries. A node asks for further entries.
+const MAX_UPDATE_BYTES: usize = 128 * 1024;
+/// Bytes of summaries in one message. The node asks again for further ones.
+const MAX_SUMMARY_BYTES: usize = 256 * 1024;
 
-/// Sends the heads of changed rooms to all nodes: some 30 bytes for each room, node and second. Subscriptions for
-/// every member of every room would take memory on all nodes.
-pub(super) fn broadcast_heads(
+/// Announces the updates of changed rooms to all nodes: some 30 bytes for each room, node and second. Subscriptions for every member
+/// of every room would take memory on all nodes.
+pub(super) fn announce_updates(
     remote: &RemoteNodes,
     followers: &Followers,
-    updates: impl Iterator<Item = (RoomId, HeadUpdate)>,
+    updates: &[(RoomId, HeadUpdate)],
 ) {
-    let mut all = Vec::new();
-    for (room, update) in updates {
-        let head = WireHead::new(room, &update);
-        if !update.deletions.is_empty() {
-            // Required: no later head repeats them.
-            let Deletions { messages, is_incomplete } = update.deletions;
-            let message = PeerMessage::Deletions { head: head.clone(), messages, is_incomplete };
-            remote.broadcast(Priority::Required, &message);
+    let (mut part, mut bytes) = (Vec::new(), 0);
+    for update in updates.iter().map(|(room, update)| WireUpdate::new(*room, update)) {
+        bytes += update.bytes();
+        part.push(update);
+        if bytes >= MAX_UPDATE_BYTES {
+            announce_part(remote, followers, std::mem::take(&mut part));
+            bytes = 0;
         }
-        all.push(head);
     }
-    for heads in all.chunks(MAX_HEADS) {
-        send_heads(remote, followers, heads);
+    if !part.is_empty() {
+        announce_part(remote, followers, part);
     }
 }
 
-fn send_heads(remote: &RemoteNodes, followers: &Followers, heads: &[WireHead]) {
-    remote.note_announcement();
-    let followed: Vec<_> = heads.iter().map(|head| (head.room, followers.take(head.room.0))).collect();
-    let plain = Bytes::from(PeerMessage::CountedHeads { heads: heads.to_vec() }.encode());
-    for peer in remote.others().iter() {
-        let mut space = MAX_ENTRY_BYTES;
-        let own = followed.iter().filter(|(_, (entries, peers))| !entries.is_empty() && peers.contains(peer));
+fn announce_part(remote: &RemoteNodes, followers: &Followers, updates: Vec<WireUpdate>) {
+    let followed: Vec<_> =
+        updates.iter().map(|update| (update.room, followers.take(update.room.0))).collect();
+    let with_entries = |peer: PeerId| {
+        let mut space = MAX_UPDATE_BYTES;
+        let own =
+            followed.iter().filter(|(_, (entries, peers))| !entries.is_empty() && peers.contains(&peer));
         let fitting = own.filter_map(|(room, (entries, _))| {
             space =
                 space.checked_sub(entries.iter().map(|entry| size_of::<WireEntry>() + size(entry)).sum())?;
             Some((*room, entries.iter().map(WireEntry::new).collect()))
         });
         let entries: Vec<_> = fitting.collect();
-        let bytes = match entries.is_empty() {
-            true => plain.clone(),
-            false => PeerMessage::HeadsWithEntries { heads: heads.to_vec(), entries }.encode().into(),
-        };
-        // A node that is not reached reads the store when it is back.
-        let _ = remote.send_bytes(*peer, Priority::BestEffort, bytes, TraceContext::NONE);
-    }
+        (!entries.is_empty()).then(|| PeerMessage::Updates { updates: updates.clone(), entries }.encode())
+    };
+    // A repeat has no entries, because they may have been deleted meanwhile.
+    let plain = PeerMessage::Updates { updates: updates.clone(), entries: Vec::new() };
+    remote.announce_numbered(&Bytes::from(plain.encode()), with_entries);
 }
 
 impl UnreadHandle {
-    pub(crate) fn heads_received(
+    pub(crate) fn updates_received(
         &self,
-        heads: Vec<WireHead>,
+        peer: PeerId,
+        updates: impl Iterator<Item = (RoomId, HeadUpdate)>,
         entries: &[(RawId<RoomId>, Vec<WireEntry<'_>>)],
     ) {
-        let by_room: HashMap<_, _> = entries.iter().map(|(room, entries)| (room.0, entries)).collect();
-        let updates = heads.into_iter().map(|head| {
-            let (room, update) = head.into_update(Deletions::default());
-            let entries = by_room.get(&room).and_then(|entries| wire::entries(entries).ok());
-            (room, HeadUpdate { entries: entries.unwrap_or_default(), ..update })
+        let readable =
+            entries.iter().filter_map(|(room, entries)| Some((room.0, wire::entries(entries).ok()?)));
+        let mut entries: HashMap<RoomId, Vec<Entry>> = readable.collect();
+        let complete = |(room, update)| {
+            (room, HeadUpdate { entries: entries.remove(&room).unwrap_or_default(), ..update })
+        };
+        let updates = Vec::from_iter(updates.map(complete));
+        self.summaries().changed_elsewhere(&updates);
+        self.tell(UnreadMessage::RemoteUpdates(peer, updates));
+    }
+
+    /// Answers in a task that has a deadline.
+    pub(crate) fn summaries_requested(&self, peer: PeerId, call: u64, rooms: Vec<WireRequest>) {
+        if rooms.len() > MAX_ROOMS {
+            return tracing::error!(%peer, rooms = rooms.len(), "a peer asks for the summaries of too many rooms");
+        }
+        let (requests, sources) =
+            (Vec::from_iter(rooms.into_iter().map(Request::from)), Arc::clone(&self.sources));
+        tokio::spawn(async move {
+            let (replies, mut bytes) = (sources.owners.summaries.reply(&requests).await, 0);
+            let fit = |reply: WireReply| {
+                let fits = bytes < MAX_SUMMARY_BYTES;
+                bytes += reply.bytes();
+                if fits { reply } else { WireReply::Pending }
+            };
+            let rooms = replies.into_iter().map(WireReply::from).map(fit).collect();
+            // If it is lost, the peer reads the store.
+            let _ = sources.owners.remote.send(peer, &PeerMessage::Summaries { call, rooms });
         });
-        self.updates_received(updates.collect());
     }
 
-    pub(crate) fn deletions_received(&self, head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool) {
-        self.updates_received(vec![head.into_update(Deletions { messages, is_incomplete })]);
-    }
-
-    fn updates_received(&self, updates: Vec<(RoomId, HeadUpdate)>) {
-        self.summaries().grown_elsewhere(updates.iter().map(|(room, update)| (*room, update.head.seq)));
-        self.tell(UnreadMessage::RemoteHeads(updates));
-    }
-}
-
-impl WireHead {
-    pub(crate) fn new(room: RoomId, update: &HeadUpdate) -> Self {
-        let MessageCounts { messages, room_mentions } = update.head.totals.unwrap_or_default();
-        let mentioned = update.mentioned.iter().map(|(user, seq)| (RawId(*user), *seq)).collect();
-        Self { room: RawId(room), seq: update.head.seq, messages, room_mentions, mentioned }
-    }
-
-    fn into_update(self, deletions: Deletions) -> (RoomId, HeadUpdate) {
-        let Self { room, seq, messages, room_mentions, mentioned } = self;
-        let head = RoomCounts::new(seq, MessageCounts { messages, room_mentions });
-        let mentioned = mentioned.into_iter().map(|(user, seq)| (user.0, seq)).collect();
-        (room.0, HeadUpdate { mentioned, deletions, ..HeadUpdate::new(head) })
+    pub(crate) fn summaries_received(&self, peer: PeerId, call: u64, rooms: Vec<WireReply>) {
+        self.sources.owners.calls.complete(peer, call, rooms.into_iter().map(Into::into).collect());
     }
 }

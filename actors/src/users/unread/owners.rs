@@ -1,133 +1,189 @@
-//! Asks the nodes on which a user's rooms are placed for their counts, each node once, and answers such requests.
+//! Gets summaries from the nodes on which rooms are placed, each node with one request, and counts in the store what they don't know.
+//! Results come as soon as they are known, so a slow room delays no other.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
-
-use futures_util::future::join_all;
-use protocol::{RoomId, Seq, UserId};
-use store::{
-    StoreError,
-    traits::log::{LogCounts, MessageCounts},
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::Duration,
 };
+
+use futures_util::{
+    FutureExt, Stream, StreamExt,
+    stream::{self, FuturesUnordered},
+};
+use protocol::entry::Durability;
+use store::{Store, StoreError};
 use tokio::time::{Instant, timeout};
 
-use super::{cache::Counted, summaries::Summaries};
+use super::{
+    previous_release::PreviousRelease,
+    summaries::{MAX_ROOMS, Summaries, patience},
+};
 use crate::{
     peers::PeerId,
-    remote::{
-        Location, RemoteNodes,
-        rpc::PendingCalls,
-        wire::{PeerMessage, RawId, WireCounts},
-    },
+    remote::{RemoteNodes, rpc::PendingCalls, wire::PeerMessage},
+    room_summary::{Counts, Reply, Request, Summary},
 };
 
-/// Rooms in one request: some 10 KB, and twice as much in the answer. Larger requests are not answered.
-pub(super) const MAX_ROOMS: usize = 500;
-/// Deleted messages in one answer: some 40 KB. Rooms with further ones are counted in the store.
-const MAX_DELETED: usize = 10_000;
-/// How long a node may take to answer. Then its rooms are counted in the store.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a node may take to answer, beyond its wait for the store. Then its rooms are counted in the store.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long nodes are asked again while they read the store.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// All nodes that count, this one included.
+/// A request, and whether its room is known to be durable. That saves a read if the store has to count.
+pub(super) type Wanted = (Request, bool);
+/// The result of the request at this place. Wanted counts are never [`Counts::Unknown`].
+pub(super) type Found = (usize, Result<Summary, StoreError>);
+
+/// What is to be done next for the requests at some places.
+enum Step {
+    Ask(Option<PeerId>, Vec<usize>),
+    ReadRecords(Vec<usize>),
+    Count(Vec<usize>),
+}
+
+/// All nodes that keep summaries, this one included.
 pub(super) struct Owners {
-    remote: Arc<RemoteNodes>,
+    pub(super) store: Arc<dyn Store>,
+    pub(super) remote: Arc<RemoteNodes>,
     pub(super) summaries: Arc<Summaries>,
-    pub(super) calls: PendingCalls<Vec<WireCounts>>,
+    pub(super) calls: PendingCalls<Vec<Reply>>,
+    pub(super) previous_release: PreviousRelease,
 }
 
 impl Owners {
-    pub(super) fn new(remote: Arc<RemoteNodes>, summaries: Arc<Summaries>) -> Self {
-        Self { remote, summaries, calls: PendingCalls::default() }
+    pub(super) fn new(store: Arc<dyn Store>, remote: Arc<RemoteNodes>) -> Self {
+        let summaries = Arc::new(Summaries::new(Arc::clone(&store), Arc::clone(&remote)));
+        let previous_release = PreviousRelease::new(Arc::clone(&remote), Arc::clone(&summaries));
+        Self { store, remote, summaries, calls: PendingCalls::default(), previous_release }
     }
 
-    /// Counts behind at most [`MAX_ROOMS`] marks of a user, in their order. None is [`Counted::Pending`].
-    pub(super) async fn count(
+    /// One result for each request, in any order.
+    pub(super) fn get<'a>(&'a self, wanted: &'a [Wanted]) -> impl Stream<Item = Found> + Send + 'a {
+        let mut by_node: BTreeMap<Option<PeerId>, Vec<usize>> = BTreeMap::new();
+        for (place, (request, _)) in wanted.iter().enumerate() {
+            by_node.entry(self.remote.next_owner(request.room)).or_default().push(place);
+        }
+        let deadline = Instant::now() + READ_TIMEOUT;
+        let start = move |step| self.step(wanted, step, deadline).boxed();
+        let running = FuturesUnordered::new();
+        for (node, places) in by_node {
+            places.chunks(MAX_ROOMS).for_each(|places| running.push(start(Step::Ask(node, places.to_vec()))));
+        }
+        let results = stream::unfold(running, move |mut running| async move {
+            let (found, steps) = running.next().await?;
+            running.extend(steps.into_iter().map(start));
+            Some((stream::iter(found), running))
+        });
+        results.flatten().boxed()
+    }
+
+    /// The summaries in the order of the requests, or the first error.
+    pub(super) async fn get_all(&self, wanted: &[Wanted]) -> Result<Vec<Summary>, StoreError> {
+        let (mut summaries, mut results) =
+            (vec![Summary::default(); wanted.len()], std::pin::pin!(self.get(wanted)));
+        while let Some((place, summary)) = results.next().await {
+            summaries[place] = summary?;
+        }
+        Ok(summaries)
+    }
+
+    async fn step(&self, wanted: &[Wanted], step: Step, deadline: Instant) -> (Vec<Found>, Vec<Step>) {
+        let (result, places) = match step {
+            Step::Ask(node, places) => return self.ask(wanted, node, places, deadline).await,
+            Step::ReadRecords(places) => (self.read_records(wanted, &places).await, places),
+            Step::Count(places) => {
+                (self.count(wanted, &places).await.map(|found| (found, Vec::new())), places)
+            }
+        };
+        result.unwrap_or_else(|error| {
+            (places.into_iter().map(|place| (place, Err(error.clone()))).collect(), Vec::new())
+        })
+    }
+
+    async fn ask(
         &self,
-        user: UserId,
-        marks: &[(RoomId, Seq)],
-    ) -> Result<Vec<Counted>, StoreError> {
-        let (mut counted, deadline) = (vec![Counted::Pending; marks.len()], Instant::now() + READ_TIMEOUT);
-        while counted.contains(&Counted::Pending) {
-            if Instant::now() > deadline {
-                return Err(StoreError::Unavailable("the owners of rooms wait for the database".to_owned()));
+        wanted: &[Wanted],
+        node: Option<PeerId>,
+        places: Vec<usize>,
+        deadline: Instant,
+    ) -> (Vec<Found>, Vec<Step>) {
+        let requests: Vec<Request> = places.iter().map(|place| wanted[*place].0).collect();
+        let replies = match node {
+            None => Some(self.summaries.reply(&requests).await),
+            Some(peer) => {
+                timeout(patience(&requests) + ANSWER_TIMEOUT, self.call(peer, &requests)).await.ok().flatten()
             }
-            let mut by_node: BTreeMap<Option<PeerId>, Vec<usize>> = BTreeMap::new();
-            for place in (0..marks.len()).filter(|place| counted[*place] == Counted::Pending) {
-                let node = match self.remote.room_location(marks[place].0) {
-                    Location::Remote(peer) => Some(peer),
-                    Location::Local | Location::Unknown => None,
-                };
-                by_node.entry(node).or_default().push(place);
-            }
-            let ask = |(node, places): (Option<PeerId>, Vec<usize>)| async move {
-                let marks: Vec<_> = places.iter().map(|place| marks[*place]).collect();
-                let answer = match node {
-                    Some(peer) => self.ask(peer, user, &marks).await,
-                    None => Some(self.summaries.count(user, &marks).await),
-                };
-                places.into_iter().zip(answer.unwrap_or_else(|| vec![Counted::Unknown; marks.len()]))
-            };
-            for (place, answer) in join_all(by_node.into_iter().map(ask)).await.into_iter().flatten() {
-                counted[place] = answer;
+        };
+        let replies =
+            replies.into_iter().flatten().chain(std::iter::repeat(Reply::Found(Summary::default())));
+        let (mut found, mut pending, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+        for (place, reply) in places.into_iter().zip(replies) {
+            match reply {
+                Reply::Pending if Instant::now() < deadline => pending.push(place),
+                Reply::Pending | Reply::Failed => {
+                    found.push((
+                        place,
+                        Err(StoreError::Unavailable("the owner of a room can't read it".to_owned())),
+                    ));
+                }
+                Reply::Found(Summary { counts: Counts::Unknown, .. }) if wanted[place].0.mark.is_some() => {
+                    unknown.push(place)
+                }
+                Reply::Found(summary) => found.push((place, Ok(summary))),
             }
         }
-        Ok(counted)
+        let again = (!pending.is_empty()).then_some(Step::Ask(node, pending));
+        (
+            found,
+            again.into_iter().chain((!unknown.is_empty()).then_some(Step::ReadRecords(unknown))).collect(),
+        )
     }
 
     /// `None` if the node does not answer.
-    async fn ask(&self, peer: PeerId, user: UserId, marks: &[(RoomId, Seq)]) -> Option<Vec<Counted>> {
+    async fn call(&self, peer: PeerId, requests: &[Request]) -> Option<Vec<Reply>> {
+        if self.remote.is_previous_release(peer) {
+            return self.previous_release.ask(peer, requests).await;
+        }
         let mut call = self.calls.begin(peer);
-        let asked = marks.iter().map(|(room, mark)| (RawId(*room), *mark)).collect();
-        self.remote
-            .send(peer, &PeerMessage::RequestCounts { call: call.id, user: RawId(user), marks: asked })
-            .ok()?;
-        let answer = timeout(ANSWER_TIMEOUT, &mut call.answer).await.ok()?.ok()?;
-        (answer.len() == marks.len()).then(|| answer.into_iter().map(from_wire).collect())
+        let rooms = requests.iter().copied().map(Into::into).collect();
+        self.remote.send(peer, &PeerMessage::RequestSummaries { call: call.id, rooms }).ok()?;
+        (&mut call.answer).await.ok()
     }
 
-    /// Answers in a task that ends within a moment.
-    pub(super) fn answer(&self, peer: PeerId, call: u64, user: UserId, marks: Vec<(RawId<RoomId>, Seq)>) {
-        if marks.len() > MAX_ROOMS {
-            return tracing::error!(%peer, rooms = marks.len(), "a peer asks for the counts of too many rooms");
+    /// Finds the rooms that have nothing to count.
+    async fn read_records(
+        &self,
+        wanted: &[Wanted],
+        places: &[usize],
+    ) -> Result<(Vec<Found>, Vec<Step>), StoreError> {
+        let (mut durable, unclear): (Vec<usize>, Vec<usize>) =
+            places.iter().partition(|place| wanted[**place].1);
+        let ids = Vec::from_iter(unclear.iter().map(|place| wanted[*place].0.room));
+        let records = if ids.is_empty() { Vec::new() } else { self.store.rooms(&ids).await? };
+        let existing = records.iter().filter(|record| !record.deleted);
+        let kinds: HashMap<_, _> = existing.map(|record| (record.room, record.durability)).collect();
+        let mut found = Vec::new();
+        for (place, room) in unclear.into_iter().zip(ids) {
+            match kinds.get(&room) {
+                Some(Durability::Durable) => durable.push(place),
+                Some(Durability::Ephemeral) => found.push((place, Ok(only(Counts::Ephemeral)))),
+                None => found.push((place, Ok(only(Counts::Deleted)))),
+            }
         }
-        let marks: Vec<_> = marks.into_iter().map(|(room, mark)| (room.0, mark)).collect();
-        let (remote, summaries) = (Arc::clone(&self.remote), Arc::clone(&self.summaries));
-        tokio::spawn(async move {
-            let (counted, mut space) = (summaries.count(user, &marks).await, MAX_DELETED);
-            let rooms = counted.into_iter().map(|counted| to_wire(counted, &mut space)).collect();
-            let _ = remote.send(peer, &PeerMessage::Counts { call, rooms }); // if it is lost, the peer reads the store
-        });
+        // A shared database takes one request for each room anyway.
+        let together = if self.store.is_shared() { 1 } else { MAX_ROOMS };
+        Ok((found, durable.chunks(together).map(|places| Step::Count(places.to_vec())).collect()))
+    }
+
+    async fn count(&self, wanted: &[Wanted], places: &[usize]) -> Result<Vec<Found>, StoreError> {
+        let requests = places.iter().map(|place| wanted[*place].0);
+        let marks = Vec::from_iter(requests.map(|request| (request.room, request.mark.unwrap_or(0))));
+        let logs = self.store.log_counts(&marks).await?.into_iter();
+        Ok(places.iter().copied().zip(logs.map(|log| Ok(only(Counts::without_owner(log))))).collect())
     }
 }
 
-/// `space`: how many deleted messages still fit into the answer.
-fn to_wire(counted: Counted, space: &mut usize) -> WireCounts {
-    match counted {
-        Counted::Unknown => WireCounts::Unknown,
-        Counted::Pending => WireCounts::Pending,
-        Counted::Deleted => WireCounts::Deleted,
-        Counted::Ephemeral => WireCounts::Ephemeral,
-        Counted::Durable(log) if log.deleted.count() > *space => WireCounts::Unknown,
-        Counted::Durable(LogCounts { head, total, read, removed_upto, deleted, .. }) => {
-            *space -= deleted.count();
-            let [total, read] = [total, read].map(|counts| (counts.messages, counts.room_mentions));
-            WireCounts::Durable { head, total, read, removed_upto, deleted: deleted.after(0).collect() }
-        }
-    }
-}
-
-fn from_wire(counts: WireCounts) -> Counted {
-    match counts {
-        WireCounts::Unknown => Counted::Unknown,
-        WireCounts::Pending => Counted::Pending,
-        WireCounts::Deleted => Counted::Deleted,
-        WireCounts::Ephemeral => Counted::Ephemeral,
-        WireCounts::Durable { head, total, read, removed_upto, deleted } => {
-            let [total, read] =
-                [total, read].map(|(messages, room_mentions)| MessageCounts { messages, room_mentions });
-            let deleted = deleted.into_iter().collect();
-            Counted::Durable(LogCounts { head, total, read, removed_upto, deleted, authors: Vec::new() })
-        }
-    }
+fn only(counts: Counts) -> Summary {
+    Summary { counts, overview: None }
 }

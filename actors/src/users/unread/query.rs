@@ -1,35 +1,43 @@
 //! All that the state asks for, and where the answers come from. The state knows neither the store nor the owners of rooms.
 
-use std::{
-    collections::{BTreeSet, HashMap},
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::OnceLock, time::Duration};
 
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::{
+    FutureExt, Stream, StreamExt,
+    future::{BoxFuture, join_all},
+    stream::{self, FuturesUnordered},
+};
 use protocol::{RoomId, Seq, UserId, entry::Durability};
 use store::{
-    Store, StoreError,
+    StoreError,
+    rules::read_marks::log_summary::RecentMentions,
     traits::{
         log::LogCounts,
-        marks,
-        members::MemberRecord,
+        marks::{self, MAX_MENTIONS},
+        members::Mention,
         paging::{Pager, joined_rooms},
     },
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{
-    EVERYBODY,
-    cache::Counted,
-    owners::{MAX_ROOMS, Owners},
+    latest_frame::NewEntries,
+    owners::{Owners, Wanted},
+    summaries::{FRESH, MAX_ROOMS},
 };
-use crate::messages::{LatestEntries, LatestRequest, ReadPosition};
+use crate::{
+    messages::{LatestEntries, LatestRequest, ReadPosition},
+    room_summary::{Counts, Request, Summary},
+};
 
-/// How long the owner of an ephemeral room may take to answer. The user's other rooms wait for it.
+/// How long the owner of an ephemeral room may take to answer.
 const OWNER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pause before a failed [`Query::Marks`] is answered, because the state repeats it at once.
+/// The pause before a failure is answered, because the state repeats the query at once.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// How long the results of one query wait for each other, so that a session gets them in one frame.
+const TOGETHER: Duration = Duration::from_millis(500);
+/// Users in one request for entries: some 85 KB.
+const MAX_USERS: usize = 5_000;
 
 /// Asks the actors of rooms for what the store does not have, or would cost more. `None` if there is no answer.
 pub(crate) trait RoomLookups: Send + Sync {
@@ -43,294 +51,239 @@ pub(crate) trait RoomLookups: Send + Sync {
 /// What the state needs to know.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Query {
-    /// The rooms of a user, with heads, read marks and mentions. `number` tells this query from earlier ones.
-    Rooms { user: UserId, number: u64 },
-    /// The counts of rooms from these read marks on.
-    Marks(Vec<MarkLookup>),
-    /// The deleted messages of these rooms.
-    Deletions(Vec<DeletionLookup>),
-    /// The read marks of a user in these durable rooms.
-    ReadMarks(UserId, Vec<RoomId>),
+    /// What belongs to one user. `number` tells this query from earlier ones, and `rooms` are those for [`Scope::Marks`].
+    User { user: UserId, number: u64, scope: Scope, rooms: Vec<RoomId> },
+    /// The summaries of rooms.
+    Rooms(Vec<Lookup>),
     /// The new entries of rooms, for members who don't have them open.
     Latest(Vec<LatestRequest>),
 }
 
-/// A [`Query`] with its result, which is `None` if the store has failed. Each lookup has one [`LogCounts`].
+/// The result of a [`Query`], or a part of it. It is `None` after a failure.
 pub(super) enum Answer {
-    Rooms { user: UserId, number: u64, loaded: Option<LoadedRooms> },
-    Marks(Vec<MarkLookup>, Option<Vec<LogCounts>>),
-    Deletions(Vec<DeletionLookup>, Option<Vec<LogCounts>>),
-    ReadMarks(UserId, Option<Vec<(RoomId, Seq)>>),
-    Latest(Vec<(LatestRequest, Option<LatestEntries>)>),
+    User { user: UserId, number: u64, loaded: Option<LoadedUser> },
+    Rooms(Vec<(Lookup, Option<Counted>)>),
+    Latest(Vec<(LatestRequest, Option<NewEntries>)>),
 }
 
-/// A read mark whose unread count does not follow from what this node knows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct MarkLookup {
-    pub(super) user: UserId,
-    pub(super) room: RoomId,
-    pub(super) mark: Seq,
-    /// Whether the user has just set the mark, so that all their sessions are told.
-    pub(super) is_new_mark: bool,
+/// What is read of a user. Each includes the earlier ones, and costs one more read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Scope {
+    Marks,
+    Memberships,
+    Mentions,
 }
 
-/// A room in which messages may be deleted without this node's knowledge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct DeletionLookup {
-    pub(super) room: RoomId,
-    /// The lowest read mark of its members on this node.
-    pub(super) mark: Seq,
-    /// The newest head that had come without all its deletions when the lookup began.
-    pub(super) incomplete_at: Seq,
-}
-
-/// The rooms of a user.
-pub(super) struct LoadedRooms {
-    pub(super) rooms: Vec<LoadedRoom>,
-    /// The messages that mention the user by name.
-    pub(super) mentions: Vec<(RoomId, Seq)>,
-}
-
-/// One of them, counted from the user's read mark on.
-pub(super) struct LoadedRoom {
-    pub(super) room: RoomId,
-    pub(super) mark: Seq,
-    pub(super) log: LogCounts,
-    pub(super) is_ephemeral: bool,
-}
-
-/// Rooms of a user by what is still to be done for them.
+/// What the store has of a user.
 #[derive(Default)]
-struct SortedRooms {
-    counted: Vec<LoadedRoom>,
-    /// Durable ones that the store has to count, with the marks.
-    uncounted: Vec<(RoomId, Seq)>,
-    ephemeral: Vec<RoomId>,
+pub(super) struct LoadedUser {
+    /// Each with the user's read mark, and its durability if that was read, too.
+    pub(super) rooms: Vec<(RoomId, Seq, Option<Durability>)>,
+    pub(super) mentions: Vec<(RoomId, Mention)>,
 }
 
-/// The rooms among these that the user has joined, each with the sequence number of the join.
-fn joins_in(memberships: &[(RoomId, MemberRecord)]) -> Vec<(RoomId, Seq)> {
-    let joined = memberships.iter().filter(|(_, member)| member.is_joined());
-    joined.map(|(room, member)| (*room, member.joined_seq)).collect()
+/// A request for the counts of a room after a read mark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Lookup {
+    pub(super) room: RoomId,
+    pub(super) mark: Seq,
+    pub(super) purpose: Purpose,
+    /// The number of the event with which this node began to watch the room, its head, and its durability, as the state knew them.
+    pub(super) watched_since: u64,
+    pub(super) head: Seq,
+    pub(super) durability: Option<Durability>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The count of this member.
+    Member(UserId),
+    /// The deletions that an update has not named.
+    Deletions,
+    /// All that updates before this time would have said.
+    Loss(Instant),
+}
+
+/// What a [`Lookup`] has found.
+#[derive(Debug)]
+pub(super) enum Counted {
+    Deleted,
+    Ephemeral(ReadPosition),
+    /// From this mark on. It is later than that of the lookup if the member has written since.
+    Durable(Seq, Box<LogCounts>, RecentMentions),
 }
 
 /// Who answers queries.
 pub(super) struct Sources {
-    store: Arc<dyn Store>,
     pub(super) owners: Owners,
     pub(super) rooms: OnceLock<Box<dyn RoomLookups>>,
 }
 
 impl Sources {
-    pub(super) fn new(store: Arc<dyn Store>, owners: Owners) -> Self {
-        Self { store, owners, rooms: OnceLock::new() }
-    }
-
-    pub(super) async fn answer(&self, query: Query) -> Answer {
+    /// Calls `tell` with the answer, or with its parts as they come.
+    pub(super) async fn answer(&self, query: Query, tell: impl Fn(Answer) + Send + Sync) {
         match query {
-            Query::Rooms { user, number } => {
-                let loaded = self.rooms_of(user).await.inspect_err(|error| {
+            Query::User { user, number, scope, rooms } => {
+                let loaded = self.load(user, scope, rooms).await;
+                if let Err(error) = &loaded {
                     tracing::warn!(%error, "can't read a user's rooms: trying again");
-                });
-                Answer::Rooms { user, number, loaded: loaded.ok() }
-            }
-            Query::Marks(lookups) => {
-                let marks: Vec<_> = lookups.iter().map(|lookup| (lookup.room, lookup.mark)).collect();
-                let logs = self.log_counts(&marks).await;
-                if let Err(error) = &logs {
-                    tracing::debug!(%error, "can't count unread messages: trying again");
                     sleep(RETRY_PAUSE).await;
                 }
-                Answer::Marks(lookups, logs.ok())
+                tell(Answer::User { user, number, loaded: loaded.ok() });
             }
-            Query::Deletions(lookups) => {
-                let marks: Vec<_> = lookups.iter().map(|lookup| (lookup.room, lookup.mark)).collect();
-                let logs = self.store.log_counts(&marks).await;
-                if let Err(error) = &logs {
-                    tracing::debug!(%error, "can't read which messages are deleted: trying again");
-                }
-                Answer::Deletions(lookups, logs.ok())
-            }
-            Query::ReadMarks(user, rooms) => {
-                let marks = self.store.read_marks(user, &rooms).await;
-                if let Err(error) = &marks {
-                    tracing::debug!(%error, "can't read a user's read marks: trying again");
-                }
-                Answer::ReadMarks(user, marks.ok().map(|marks| rooms.into_iter().zip(marks).collect()))
+            Query::Rooms(lookups) => {
+                let mut shared: BTreeMap<Wanted, Vec<Lookup>> = BTreeMap::new();
+                let (count, now) = (lookups.len(), Instant::now());
+                lookups
+                    .into_iter()
+                    .for_each(|lookup| shared.entry(lookup.wanted(now)).or_default().push(lookup));
+                let (wanted, lookups): (Vec<_>, Vec<_>) = shared.into_iter().unzip();
+                let found = self.owners.get(&wanted).flat_map(|(place, summary)| {
+                    stream::iter(Vec::from_iter(
+                        lookups[place].iter().map(|lookup| self.complete(*lookup, summary.clone()).boxed()),
+                    ))
+                });
+                in_parts(found.buffer_unordered(count).boxed(), |part| tell(Answer::Rooms(part))).await;
             }
             Query::Latest(requests) => {
-                let ask = async |request: LatestRequest| match self.rooms.get() {
-                    Some(rooms) => (request.clone(), rooms.latest(request).await),
-                    None => (request, None),
-                };
-                Answer::Latest(join_all(requests.into_iter().map(ask).collect::<Vec<_>>()).await)
+                let found =
+                    FuturesUnordered::from_iter(requests.into_iter().map(|request| self.latest(request)));
+                in_parts(found, |part| tell(Answer::Latest(part))).await;
             }
         }
     }
 
-    /// How far the user has read those of these rooms that they have joined. Ignore the result for ephemeral and deleted rooms.
-    pub(super) async fn positions(
-        &self,
-        user: UserId,
-        memberships: &[(RoomId, MemberRecord)],
-    ) -> Result<HashMap<RoomId, ReadPosition>, StoreError> {
-        let (store, marks) = (&*self.store, self.marks(user, joins_in(memberships)).await?);
-        let by_owners = self.counted_by_owners(user, &marks).await?;
-        let uncounted: Vec<_> = marks.iter().copied().filter(|mark| !by_owners.contains_key(mark)).collect();
-        let mut logs: Vec<_> = by_owners.into_iter().collect();
-        if !uncounted.is_empty() {
-            let counted = uncounted.iter().zip(marks::count_unread(store, user, &uncounted).await?);
-            logs.extend(counted.map(|((room, _), (mark, log))| ((*room, mark), log)));
-        }
-        let unread = logs.iter().filter(|(_, log)| log.unread().messages > 0).map(|((room, _), _)| *room);
-        let unread: Vec<RoomId> = unread.collect();
-        let mentions = if unread.is_empty() {
-            Vec::new()
+    async fn load(&self, user: UserId, scope: Scope, known: Vec<RoomId>) -> Result<LoadedUser, StoreError> {
+        let (store, mut loaded) = (&*self.owners.store, LoadedUser::default());
+        if scope == Scope::Marks {
+            loaded.rooms.extend(known.into_iter().map(|room| (room, 0, None)));
+        } else if self.owners.summaries.keeps_counts {
+            let mut pager = Pager::default();
+            while pager.has_more() {
+                let page = pager.advance(store.memberships_of(user, pager.cursor(), MAX_ROOMS).await?);
+                let joined = page.into_iter().filter(|(_, member)| member.is_joined());
+                loaded.rooms.extend(joined.map(|(room, member)| (room, member.joined_seq, None)));
+            }
         } else {
-            marks::mentions_in_rooms(store, user, &unread).await?
-        };
-        let position = |((room, mark), log): ((RoomId, Seq), LogCounts)| {
-            let by_name = mentions.iter().filter(|(other, _)| *other == room).map(|(_, seq)| *seq);
-            (room, ReadPosition::counted(mark, &log, by_name))
-        };
-        Ok(logs.into_iter().map(position).collect())
-    }
-
-    /// As [`store::RoomLog::log_counts`]. Equal marks are counted once, and by the owners of their rooms if possible.
-    async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
-        let distinct = Vec::from_iter(marks.iter().copied().collect::<BTreeSet<_>>());
-        let mut logs = self.counted_by_owners(EVERYBODY, &distinct).await?;
-        let uncounted: Vec<_> = distinct.into_iter().filter(|mark| !logs.contains_key(mark)).collect();
-        if !uncounted.is_empty() {
-            logs.extend(uncounted.iter().copied().zip(self.store.log_counts(&uncounted).await?));
+            // With a database in this process, the records of the rooms come in the same read.
+            let rooms = joined_rooms(store, user, |_| true).await?.into_iter();
+            loaded
+                .rooms
+                .extend(rooms.map(|mine| (mine.room.room, mine.unread_after(), Some(mine.room.durability))));
         }
-        Ok(marks.iter().map(|mark| logs.get(mark).cloned().unwrap_or_default()).collect())
+        if loaded.rooms.is_empty() {
+            return Ok(loaded);
+        }
+        let ids = Vec::from_iter(loaded.rooms.iter().map(|(room, ..)| *room));
+        for ((_, mark, _), stored) in loaded.rooms.iter_mut().zip(store.read_marks(user, &ids).await?) {
+            *mark = stored.max(*mark);
+        }
+        if scope == Scope::Mentions {
+            loaded.mentions = store.mentions(user).await?;
+        }
+        if loaded.mentions.len() >= MAX_MENTIONS {
+            // Further ones take a read for each room, which only the unread rooms are worth.
+            let wanted = loaded
+                .rooms
+                .iter()
+                .map(|(room, mark, _)| (Request { mark: Some(*mark), ..Request::of(*room) }, true));
+            let summaries = self.owners.get_all(&Vec::from_iter(wanted)).await?;
+            let unread = ids.into_iter().zip(summaries).filter(|(_, summary)| summary.counts.has_unread());
+            loaded.mentions =
+                marks::mentions_in_rooms(store, user, &Vec::from_iter(unread.map(|(room, _)| room))).await?;
+        }
+        Ok(loaded)
     }
 
-    /// The counts of those rooms whose owners know them. Deleted and ephemeral rooms have nothing to count.
-    async fn counted_by_owners(
+    async fn complete(
+        &self,
+        lookup: Lookup,
+        summary: Result<Summary, StoreError>,
+    ) -> (Lookup, Option<Counted>) {
+        let failed =
+            |error: &StoreError| tracing::debug!(%error, "can't count unread messages: trying again");
+        let counted = match (summary.inspect_err(failed).map(|summary| summary.counts), lookup.purpose) {
+            (Ok(Counts::Durable(log, mentions)), Purpose::Member(user))
+                if log.authors.iter().any(|it| it.user == user) =>
+            {
+                let counted =
+                    Box::pin(self.after_own_message(user, lookup.room, &log)).await.inspect_err(failed);
+                counted.ok().map(|(mark, log)| Counted::Durable(mark, Box::new(log), mentions))
+            }
+            (Ok(Counts::Durable(log, mentions)), _) => Some(Counted::Durable(lookup.mark, log, mentions)),
+            (Ok(Counts::Ephemeral), Purpose::Member(user)) => {
+                self.ephemeral_position(user, lookup.room).await.map(Counted::Ephemeral)
+            }
+            (Ok(Counts::Deleted), _) => Some(Counted::Deleted),
+            (Ok(Counts::Ephemeral | Counts::Unknown) | Err(_), _) => None,
+        };
+        if counted.is_none() {
+            sleep(RETRY_PAUSE).await;
+        }
+        (lookup, counted)
+    }
+
+    /// A room whose owner has crashed lacks the read marks of its last authors until it is used again. So the user's is stored here,
+    /// before anybody sees it. Returns it, with the counts after it.
+    pub(super) async fn after_own_message(
         &self,
         user: UserId,
-        marks: &[(RoomId, Seq)],
-    ) -> Result<HashMap<(RoomId, Seq), LogCounts>, StoreError> {
-        let mut logs = HashMap::new();
-        for marks in marks.chunks(MAX_ROOMS).filter(|_| self.owners.summaries.is_enabled()) {
-            for (mark, counted) in marks.iter().zip(self.owners.count(user, marks).await?) {
-                match counted {
-                    Counted::Durable(log) => _ = logs.insert(*mark, log),
-                    Counted::Deleted | Counted::Ephemeral => _ = logs.insert(*mark, LogCounts::default()),
-                    Counted::Unknown | Counted::Pending => {}
-                }
-            }
+        room: RoomId,
+        log: &LogCounts,
+    ) -> Result<(Seq, LogCounts), StoreError> {
+        let mark = log
+            .authors
+            .iter()
+            .filter(|author| author.user == user)
+            .map(|author| author.seq)
+            .max()
+            .unwrap_or(0);
+        self.owners.store.put_read_mark(user, room, mark).await?;
+        let wanted = (Request { mark: Some(mark), ..Request::of(room) }, true);
+        match self.owners.get_all(&[wanted]).await?.pop().map(|summary| summary.counts) {
+            Some(Counts::Durable(log, _)) => Ok((mark, *log)),
+            _ => Err(StoreError::Unavailable("the room was deleted meanwhile".to_owned())),
         }
-        Ok(logs)
     }
 
-    async fn rooms_of(&self, user: UserId) -> Result<LoadedRooms, StoreError> {
-        let store = &*self.store;
-        let SortedRooms { counted: mut rooms, uncounted, ephemeral } =
-            match self.owners.summaries.is_enabled() {
-                true => self.sort_by_owners(user).await?,
-                false => self.sort_by_store(user).await?,
-            };
-        if !uncounted.is_empty() {
-            for (&(room, _), (mark, log)) in
-                uncounted.iter().zip(marks::count_unread(store, user, &uncounted).await?)
-            {
-                rooms.push(LoadedRoom { room, mark, log, is_ephemeral: false });
-            }
-        }
-        let ids: Vec<RoomId> =
-            rooms.iter().filter(|loaded| loaded.log.head > loaded.mark).map(|loaded| loaded.room).collect();
-        let mentions =
-            if rooms.is_empty() { Vec::new() } else { marks::mentions_in_rooms(store, user, &ids).await? };
-        for part in ephemeral.chunks(MAX_ROOMS) {
-            rooms.extend(self.ask_owners(user, part).await);
-        }
-        Ok(LoadedRooms { rooms, mentions })
+    async fn ephemeral_position(&self, user: UserId, room: RoomId) -> Option<ReadPosition> {
+        timeout(OWNER_TIMEOUT, self.rooms.get()?.ephemeral_position(user, room)).await.ok()?
     }
 
-    async fn sort_by_store(&self, user: UserId) -> Result<SortedRooms, StoreError> {
-        let rooms = joined_rooms(&*self.store, user, |_| true).await?;
-        let (ephemeral, durable): (Vec<_>, Vec<_>) =
-            rooms.into_iter().partition(|item| item.room.durability == Durability::Ephemeral);
-        let joins = durable.iter().map(|item| (item.room.room, item.unread_after())).collect();
-        Ok(SortedRooms {
-            counted: Vec::new(),
-            uncounted: self.marks(user, joins).await?,
-            ephemeral: ephemeral.iter().map(|item| item.room.room).collect(),
-        })
+    async fn latest(&self, request: LatestRequest) -> (LatestRequest, Option<NewEntries>) {
+        let Some(rooms) = self.rooms.get() else { return (request, None) };
+        let parts = request.users.chunks(MAX_USERS);
+        let ask = |users: &[UserId]| rooms.latest(LatestRequest { users: users.to_vec(), ..request });
+        let (answers, mut found) = (join_all(Vec::from_iter(parts.clone().map(ask))).await, None);
+        for (users, answer) in parts.zip(answers) {
+            let Some(LatestEntries { entries, firsts, has_previews }) = answer else { continue };
+            let new: &mut NewEntries = found.get_or_insert_default();
+            (new.entries, new.has_previews) = (entries, has_previews);
+            new.firsts.extend(users.iter().zip(firsts).filter_map(|(user, first)| Some((*user, first?))));
+        }
+        (request, found)
     }
+}
 
-    /// Reads only what belongs to the user, unless the owner of a room does not say what it is.
-    async fn sort_by_owners(&self, user: UserId) -> Result<SortedRooms, StoreError> {
-        let (mut sorted, mut pager) = (SortedRooms::default(), Pager::default());
-        while pager.has_more() {
-            let page = pager.advance(self.store.memberships_of(user, pager.cursor(), MAX_ROOMS).await?);
-            let marks = self.marks(user, joins_in(&page)).await?;
-            let mut unknown = Vec::new();
-            for (&(room, mark), counted) in marks.iter().zip(self.owners.count(user, &marks).await?) {
-                match counted {
-                    Counted::Durable(log) => {
-                        sorted.counted.push(LoadedRoom { room, mark, log, is_ephemeral: false })
-                    }
-                    Counted::Ephemeral => sorted.ephemeral.push(room),
-                    Counted::Deleted => {}
-                    Counted::Unknown | Counted::Pending => unknown.push((room, mark)),
-                }
-            }
-            self.sort_by_records(unknown, &mut sorted).await?;
-        }
-        Ok(sorted)
+impl Lookup {
+    fn wanted(self, now: Instant) -> Wanted {
+        let max_age = if let Purpose::Loss(at) = self.purpose { Some(now - at + FRESH) } else { None };
+        let request = Request { mark: Some(self.mark), max_age, ..Request::of(self.room) };
+        (request, self.durability == Some(Durability::Durable))
     }
+}
 
-    async fn sort_by_records(
-        &self,
-        marks: Vec<(RoomId, Seq)>,
-        sorted: &mut SortedRooms,
-    ) -> Result<(), StoreError> {
-        if marks.is_empty() {
-            return Ok(());
+/// Passes results on: all at once if they are quick, and otherwise those of each [`TOGETHER`].
+async fn in_parts<T>(mut results: impl Stream<Item = T> + Unpin, tell: impl Fn(Vec<T>)) {
+    let mut has_ended = false;
+    while !has_ended {
+        let (mut part, deadline) = (Vec::new(), Instant::now() + TOGETHER);
+        while !has_ended && let Ok(next) = timeout_at(deadline, results.next()).await {
+            has_ended = next.is_none();
+            part.extend(next);
         }
-        let ids: Vec<RoomId> = marks.iter().map(|(room, _)| *room).collect();
-        for record in self.store.rooms(&ids).await?.into_iter().filter(|record| !record.deleted) {
-            match record.durability {
-                Durability::Durable => {
-                    sorted.uncounted.extend(marks.iter().find(|(room, _)| *room == record.room))
-                }
-                Durability::Ephemeral => sorted.ephemeral.push(record.room),
-            }
+        if !part.is_empty() {
+            tell(part);
         }
-        Ok(())
-    }
-
-    /// The user's read marks in rooms that they have joined with these entries. Nothing before is unread.
-    async fn marks(&self, user: UserId, joins: Vec<(RoomId, Seq)>) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        if joins.is_empty() {
-            return Ok(joins);
-        }
-        let ids: Vec<RoomId> = joins.iter().map(|(room, _)| *room).collect();
-        let stored = self.store.read_marks(user, &ids).await?;
-        Ok(joins.into_iter().zip(stored).map(|((room, joined), mark)| (room, mark.max(joined))).collect())
-    }
-
-    /// Asks all owners at the same time. A room whose owner does not answer is new to the user until something happens in it.
-    async fn ask_owners(&self, user: UserId, ephemeral: &[RoomId]) -> Vec<LoadedRoom> {
-        let ask = |room: RoomId| {
-            let position = self.rooms.get().map(|rooms| rooms.ephemeral_position(user, room));
-            (room, position.map(|position| tokio::spawn(timeout(OWNER_TIMEOUT, position))))
-        };
-        let asked: Vec<_> = ephemeral.iter().copied().map(ask).collect();
-        let mut rooms = Vec::with_capacity(asked.len());
-        for (room, answer) in asked {
-            let position = match answer {
-                Some(answer) => answer.await.ok().and_then(Result::ok).flatten(),
-                None => None,
-            };
-            let ReadPosition { head, read: mark, .. } = position.unwrap_or_default();
-            let log = LogCounts { head, ..LogCounts::default() };
-            rooms.push(LoadedRoom { room, mark, log, is_ephemeral: true });
-        }
-        rooms
     }
 }

@@ -1,11 +1,11 @@
-//! Counts unread messages in the rooms that are placed on this node, for members on any node.
+//! Keeps the summaries of the rooms that are placed on this node, for members on any node.
 //!
 //! A room's claim makes its summary and its commits keep it current. Otherwise the first member who asks has it read from the store,
 //! for all. It is dropped when another node may have written to the room:
 //!
 //! * the room is placed elsewhere;
 //! * another node announces a newer head, or a member has read beyond the head;
-//! * announcements may be lost ([`super::losses`]).
+//! * announcements about the room may be [lost](crate::remote::losses).
 
 use std::{
     collections::HashMap,
@@ -18,74 +18,84 @@ use futures_util::{
     future::{BoxFuture, Shared, join_all},
 };
 use protocol::{
-    Entry, Kind, RoomId, Seq, UserId,
+    Entry, Kind, RoomId, Seq,
+    current::CurrentMessage,
     entry::{Durability, RoomChange},
     unread::marks_read,
 };
 use store::{
     Store, StoreError,
-    rules::read_marks::log_summary::{self, LogGrowth, LogSummary},
+    rules::{
+        read_marks::log_summary::{self, LogGrowth, LogSummary, RecentMentions},
+        reading::overview::RoomOverview,
+    },
     traits::{log::Row, marks::AuthorMark, members::RoomRecord},
 };
-use tokio::time::{Instant, timeout_at};
-
-use super::{
-    cache::{Cache, Counted, Read, Summary},
-    overviews::Overviews,
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, timeout, timeout_at},
 };
+
+use super::cache::{Cache, Log, Part, Read, Slot};
 use crate::{
-    remote::{Location, RemoteNodes},
+    remote::{Location, RemoteNodes, losses::Loss},
     room_counts::HeadUpdate,
+    room_summary::{Counts, Reply, Request, Summary},
 };
 
-/// How long an answer waits for the store. Whoever asks can then tell a slow database from a silent node.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// Rooms in one request: some 12 KB. Larger requests are not answered.
+pub(super) const MAX_ROOMS: usize = 500;
+/// How long counts wait for the store. The other rooms are answered then, and whoever asks can tell a slow database from a silent node.
+const PATIENCE: Duration = Duration::from_millis(300);
+/// The same for a room list, which needs all its rooms.
+const LIST_PATIENCE: Duration = Duration::from_secs(8);
 /// Lookups for one count. Two may lead to a read: of the log's end, and from an older mark on.
 const MAX_LOOKUPS: usize = 4;
-/// After a possible loss, summaries are dropped again after this time, because an append of a dead node may take effect late. It is
-/// over before nodes load their users again.
-const LATE_APPENDS: Duration = Duration::from_millis(2_500);
+/// Overviews that are read from the store at the same time.
+const MAX_OVERVIEW_READS: usize = 32;
+/// A summary that was checked so shortly before a loss is reported has the last appends of the failed node.
+pub(super) const FRESH: Duration = Duration::from_millis(500);
 
-/// Ends with a read, and says whether the store has answered it.
-type Reading = Shared<BoxFuture<'static, bool>>;
+/// Ends with a read. That of an overview has its result, which the cache does not keep if the room has changed meanwhile.
+type Reading = Shared<BoxFuture<'static, Result<Option<Arc<RoomOverview>>, Reply>>>;
 
 /// The summaries of this node.
 pub(crate) struct Summaries {
     store: Arc<dyn Store>,
     remote: Arc<RemoteNodes>,
-    is_enabled: bool,
+    /// Not with a database in this process: to read it costs less than to note every commit.
+    pub(super) keeps_counts: bool,
+    overview_reads: Semaphore,
     state: Mutex<State>,
-    /// Kept here because the events that invalidate a summary invalidate an overview, too.
-    pub(crate) overviews: Arc<Overviews>,
 }
 
 #[derive(Default)]
 struct State {
     cache: Cache,
-    /// The reads under way: at most one for each room and mark that somebody has asked for. The store limits their time.
+    /// The reads under way: at most one for each part that somebody has asked for. The store limits their time.
     reads: HashMap<Read, Reading>,
-    clear_at: Option<Instant>,
+}
+
+/// How long a node may wait for the store before it answers these requests.
+pub(super) fn patience(requests: &[Request]) -> Duration {
+    if requests.iter().any(|request| request.with_overview) { LIST_PATIENCE } else { PATIENCE }
 }
 
 /// What rooms and the cluster tell.
 impl Summaries {
     pub(super) fn new(store: Arc<dyn Store>, remote: Arc<RemoteNodes>) -> Self {
-        let is_enabled = remote.peers().is_some() || store.is_shared();
-        let overviews = Arc::new(Overviews::new(Arc::clone(&store), Arc::clone(&remote)));
-        Self { store, remote, is_enabled, state: Mutex::default(), overviews }
-    }
-
-    /// Not with a database in this process: to read it costs less than to note every commit.
-    pub(super) fn is_enabled(&self) -> bool {
-        self.is_enabled
+        let keeps_counts = remote.peers().is_some() || store.is_shared();
+        Self {
+            store,
+            remote,
+            keeps_counts,
+            overview_reads: Semaphore::new(MAX_OVERVIEW_READS),
+            state: Mutex::default(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.clear_at.take_if(|at| *at <= Instant::now()).is_some() {
-            state.cache.retain(|_| false);
-        }
-        state
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// To be asked under the lock, so that [`Self::placement_changed`] misses no summary.
@@ -93,21 +103,26 @@ impl Summaries {
         self.remote.room_location(room) == Location::Local
     }
 
+    /// `None` if the room is placed elsewhere.
+    fn change<T>(&self, room: RoomId, change: impl FnOnce(&mut Slot) -> T) -> Option<T> {
+        self.state().cache.change(room, || self.is_here(room), change)
+    }
+
     /// A room was claimed. Its log ends with these rows, and the claim has completed the derived tables.
     pub(crate) fn claimed(&self, room: RoomId, record: Option<&RoomRecord>, rows: &[Row], head: Seq) {
-        if !self.is_enabled {
-            return;
-        }
-        let summary =
-            record.and_then(without_counts).unwrap_or_else(|| Summary::Durable(LogSummary::of(rows, head)));
-        let cache = &mut self.state().cache;
-        if cache.head(room).is_some_and(|known| known >= head) && matches!(summary, Summary::Durable(_)) {
-            return; // it may reach further back
-        }
-        cache.remove(room);
-        if self.is_here(room) && rows.last().map_or(0, |row| row.seq) == head {
-            cache.insert(room, summary);
-        }
+        let log = match record.and_then(without_counts) {
+            _ if !self.keeps_counts => return,
+            Some(log) => log,
+            None if rows.last().map_or(0, |row| row.seq) == head => Log::Durable(LogSummary::of(rows, head)),
+            None => Log::Unread,
+        };
+        self.change(room, |slot| {
+            // The known one may reach further back.
+            if slot.head() < Some(head) || matches!(log, Log::Deleted | Log::Ephemeral) {
+                slot.set_log(log);
+            }
+            slot.checked_at = Instant::now();
+        });
     }
 
     /// A room has committed these entries. To be called before anybody is told of them.
@@ -118,138 +133,195 @@ impl Summaries {
         update: &HeadUpdate,
         entries: &[Entry],
     ) {
-        if !self.is_enabled {
+        if !self.keeps_counts {
             return;
         }
         let moves_mark = |entry: &&Entry| marks_read(&entry.kind, entry.target, entry.body.as_ref());
         let author = |entry: &Entry| AuthorMark { user: entry.from, seq: entry.seq };
-        let cache = &mut self.state().cache;
-        match (durability, update.head.totals) {
-            (Durability::Ephemeral, _) => cache.set_ephemeral(room),
+        self.change(room, |slot| match (durability, update.head.totals) {
+            // If these entries create the room, its claim could not know its kind.
+            (Durability::Ephemeral, _) if slot.head().is_some() => slot.set_log(Log::Ephemeral),
+            (Durability::Ephemeral, _) => {}
             (Durability::Durable, Some(total)) if !update.deletions.is_incomplete => {
-                cache.grow(room, || LogGrowth {
+                slot.grow(|| LogGrowth {
                     head: update.head.seq,
                     total,
                     deleted: update.deletions.messages.iter().copied().collect(),
                     authors: entries.iter().filter(moves_mark).map(author).collect(),
-                });
+                    mentions: RecentMentions { after: 0, all: update.mentioned.clone() },
+                })
             }
-            (Durability::Durable, _) => cache.unsettle(room),
-        }
+            (Durability::Durable, _) => slot.set_log(Log::unsettled()),
+        });
     }
 
-    /// Retention has removed entries of a room, or its actor has failed.
+    /// Takes the overview of a room from its owner; `None` if only the store knows it.
+    pub(crate) fn set_overview(&self, room: RoomId, overview: Option<RoomOverview>) {
+        self.change(room, |slot| slot.set_overview(overview.map(Arc::new)));
+    }
+
+    /// Sets the last message of a room whose settings and members have not changed after `member_seq`. Returns `false` if the whole
+    /// overview has to be set instead.
+    pub(crate) fn set_last(&self, room: RoomId, member_seq: Seq, last: Option<CurrentMessage>) -> bool {
+        let set = |slot: &mut Slot| {
+            let overview = slot.overview.as_mut().filter(|it| it.rules.record.applied_seq == member_seq);
+            overview.map(|overview| Arc::make_mut(overview).last = last)
+        };
+        self.change(room, set).flatten().is_some()
+    }
+
+    /// Retention or an erasure has removed content of a room, or its actor has failed.
     pub(crate) fn forget(&self, room: RoomId) {
-        self.state().cache.remove(room);
-        self.overviews.forget([room]);
+        self.state().cache.remove_if(room, |_| true);
     }
 
     pub(super) fn deleted(&self, room: RoomId) {
+        self.change(room, |slot| slot.set_log(Log::Deleted));
+    }
+
+    /// Another node has announced these updates.
+    pub(super) fn changed_elsewhere(&self, updates: &[(RoomId, HeadUpdate)]) {
         let cache = &mut self.state().cache;
-        if self.is_enabled && self.is_here(room) {
-            cache.insert(room, Summary::Deleted);
+        for (room, update) in updates {
+            cache.remove_if(*room, |slot| {
+                slot.head() < Some(update.head.seq) || update.deletions.is_incomplete
+            });
         }
     }
 
-    /// Another node has announced these heads.
-    pub(super) fn grown_elsewhere(&self, heads: impl Iterator<Item = (RoomId, Seq)> + Clone) {
-        self.overviews.forget(heads.clone().map(|(room, _)| room));
-        let cache = &mut self.state().cache;
-        heads.for_each(|(room, head)| cache.grown_elsewhere(room, head));
-    }
-
     pub(super) fn placement_changed(&self) {
-        self.state().cache.retain(|room| self.is_here(room));
-        self.overviews.placement_changed();
+        self.state().cache.remove_all(|room, _| !self.is_here(room));
     }
 
-    /// Another node may have written to any room without this node's knowledge.
-    pub(super) fn outdate(&self) {
-        let again_at = Instant::now() + LATE_APPENDS;
-        self.overviews.outdate(again_at);
-        let mut state = self.state();
-        state.cache.retain(|_| false);
-        state.clear_at = Some(again_at);
+    /// Drops the summaries that may lack what another node has written. A room of a failed node has come here since it was last heard.
+    pub(super) fn outdate(&self, loss: Loss) {
+        self.state().cache.remove_all(|_, slot| match loss {
+            Loss::Of(_, heard_at) => slot.since >= heard_at && slot.checked_at.elapsed() > FRESH,
+            Loss::Any => true,
+        });
     }
 }
 
 /// What members ask.
 impl Summaries {
-    /// Counts behind the marks of a user, in their order. Ends within [`PATIENCE`].
-    pub(super) async fn count(self: &Arc<Self>, user: UserId, marks: &[(RoomId, Seq)]) -> Vec<Counted> {
-        let deadline = Instant::now() + PATIENCE;
-        {
-            let cache = &mut self.state().cache;
-            marks.iter().for_each(|(room, mark)| cache.read_upto(*room, *mark));
+    /// The replies in the order of the requests. Ends within their [`patience`].
+    pub(super) async fn reply(self: &Arc<Self>, requests: &[Request]) -> Vec<Reply> {
+        let deadline = Instant::now() + patience(requests);
+        for &Request { room, mark, max_age, .. } in requests {
+            self.state().cache.remove_if(room, |slot| {
+                slot.head().is_some_and(|head| Some(head) < mark)
+                    || max_age.is_some_and(|age| slot.checked_at.elapsed() > age)
+            });
         }
-        let count = |&(room, mark): &(RoomId, Seq)| async move {
-            for _ in 0..MAX_LOOKUPS {
-                match self.look_up(user, room, mark) {
-                    Ok(counted) => return counted,
-                    Err(reading) => match timeout_at(deadline, reading).await {
-                        Ok(true) => {}
-                        Ok(false) => break,
-                        Err(_) => return Counted::Pending,
-                    },
-                }
-            }
-            Counted::Unknown
+        let reply = |request: &Request| {
+            let reply = timeout_at(deadline, self.summary(*request));
+            reply.map(|reply| reply.unwrap_or(Err(Reply::Pending)).map_or_else(|reply| reply, Reply::Found))
         };
-        let counts: Vec<_> = marks.iter().map(count).collect();
-        join_all(counts).await
+        join_all(Vec::from_iter(requests.iter().map(reply))).await
     }
 
-    fn look_up(self: &Arc<Self>, user: UserId, room: RoomId, mark: Seq) -> Result<Counted, Reading> {
-        let State { cache, reads, .. } = &mut *self.state();
-        if !cache.has(room) && !self.is_here(room) {
-            return Ok(Counted::Unknown);
+    async fn summary(
+        self: &Arc<Self>,
+        Request { room, mark, with_overview, .. }: Request,
+    ) -> Result<Summary, Reply> {
+        let mut summary = Summary::default();
+        for mark in std::iter::repeat_n(mark.filter(|_| self.keeps_counts), MAX_LOOKUPS).flatten() {
+            match self.look_up(room, mark, |slot| slot.counts(room, mark)) {
+                Ok(counts) => {
+                    summary.counts = counts.unwrap_or_default();
+                    break;
+                }
+                Err(reading) => _ = reading.await?,
+            }
         }
-        cache.count(user, room, mark).map_err(|read| {
+        // Counts that the caller reads in the store would be newer than the overview.
+        if with_overview && (mark.is_none() || summary.counts != Counts::Unknown) {
+            summary.overview = match self.look_up(room, 0, |slot| slot.overview(room)) {
+                Ok(overview) => overview,
+                Err(reading) => reading.await?,
+            };
+        }
+        Ok(summary)
+    }
+
+    /// `None` if the room is placed elsewhere. `near` is an entry of its log.
+    fn look_up<T>(
+        self: &Arc<Self>,
+        room: RoomId,
+        near: Seq,
+        part: impl FnOnce(&mut Slot) -> Result<T, Read>,
+    ) -> Result<Option<T>, Reading> {
+        let State { cache, reads } = &mut *self.state();
+        cache.change(room, || self.is_here(room), part).transpose().map_err(|read| {
             // A task of its own, so that it ends even if nobody waits.
-            let start = || tokio::spawn(Arc::clone(self).read(read, mark)).map(|read| read.unwrap_or(false));
+            let start = || {
+                tokio::spawn(Arc::clone(self).read(read, near)).map(|read| read.unwrap_or(Err(Reply::Failed)))
+            };
             reads.entry(read).or_insert_with(|| start().boxed().shared()).clone()
         })
     }
 
-    async fn read(self: Arc<Self>, read: Read, near: Seq) -> bool {
-        let failed =
-            |error: &StoreError| tracing::debug!(room.id = %read.room, %error, "can't summarise a room");
-        if let Some(mark) = read.mark {
-            let logs = self.store.log_counts(&[(read.room, mark)]).await.inspect_err(failed);
-            let mut state = self.state();
-            state.reads.remove(&read);
-            logs.iter().flatten().for_each(|log| state.cache.learn(read, mark, log));
-            return logs.is_ok();
-        }
-        let summary = self.summarise(read.room, near).await.inspect_err(failed).ok().flatten();
-        let (mut state, is_found) = (self.state(), summary.is_some());
-        state.reads.remove(&read);
-        state.cache.found(read, summary);
-        is_found
+    async fn read(self: Arc<Self>, read: Read, near: Seq) -> Result<Option<Arc<RoomOverview>>, Reply> {
+        let result = Box::pin(self.read_part(read, near)).await;
+        self.state().reads.remove(&read);
+        result.map_err(|error| {
+            tracing::debug!(room.id = %read.room, %error, "can't summarise a room");
+            // One damaged room must not keep its members from their other rooms.
+            if matches!(error, StoreError::Corrupt(_)) {
+                Reply::Found(Summary::default())
+            } else {
+                Reply::Failed
+            }
+        })
     }
 
-    /// `None` if the store does not know the room. Only durable rooms store messages, and none follows the deletion of a room. So
-    /// the end of most logs makes the room's record unnecessary.
-    async fn summarise(&self, room: RoomId, near: Seq) -> Result<Option<Summary>, StoreError> {
-        let (rows, derived_upto) = log_summary::read_tail(&*self.store, room, near).await?;
-        if rows.iter().any(deletes_room) {
-            return Ok(Some(Summary::Deleted));
-        }
-        if !rows.iter().any(|row| row.kind.is_message()) {
-            let Some(record) = self.store.room(room).await? else { return Ok(None) };
-            if let Some(summary) = without_counts(&record) {
-                return Ok(Some(summary));
+    async fn read_part(&self, read: Read, near: Seq) -> Result<Option<Arc<RoomOverview>>, StoreError> {
+        match read.part {
+            Part::LogEnd => {
+                let log = self.summarise(read.room, near).await?;
+                self.state().cache.complete(read, |slot| slot.log_found(log));
+            }
+            Part::LogFrom(mark) => {
+                let counts = self.store.log_counts(&[(read.room, mark)]).await?.pop().unwrap_or_default();
+                self.state().cache.complete(read, |slot| {
+                    if let Log::Durable(log) = &mut slot.log {
+                        log.learn(mark, &counts);
+                    }
+                });
+            }
+            Part::Overview => {
+                let late = |_| StoreError::Unavailable("too many rooms wait to be read".to_owned());
+                let _turn = timeout(LIST_PATIENCE, self.overview_reads.acquire()).await.map_err(late)?;
+                let overview = RoomOverview::read(&*self.store, read.room).await?.map(Arc::new);
+                self.state().cache.complete(read, |slot| slot.overview.clone_from(&overview));
+                return Ok(overview);
             }
         }
-        Ok(Some(Summary::Durable(LogSummary::of(&rows, derived_upto))))
+        Ok(None)
+    }
+
+    /// Only durable rooms store messages, and none follows the deletion of a room. So the end of most logs makes the room's record
+    /// unnecessary.
+    async fn summarise(&self, room: RoomId, near: Seq) -> Result<Log, StoreError> {
+        let (rows, derived_upto) = log_summary::read_tail(&*self.store, room, near).await?;
+        if rows.iter().any(deletes_room) {
+            return Ok(Log::Deleted);
+        }
+        if !rows.iter().any(|row| row.kind.is_message()) {
+            let Some(record) = self.store.room(room).await? else { return Ok(Log::unsettled()) };
+            if let Some(log) = without_counts(&record) {
+                return Ok(log);
+            }
+        }
+        Ok(Log::Durable(LogSummary::of(&rows, derived_upto)))
     }
 }
 
-/// The summary of a room whose log has nothing to count.
-fn without_counts(record: &RoomRecord) -> Option<Summary> {
+/// The log of a room that has nothing to count.
+fn without_counts(record: &RoomRecord) -> Option<Log> {
     match record.durability {
-        _ if record.deleted => Some(Summary::Deleted),
-        Durability::Ephemeral => Some(Summary::Ephemeral),
+        _ if record.deleted => Some(Log::Deleted),
+        Durability::Ephemeral => Some(Log::Ephemeral),
         Durability::Durable => None,
     }
 }

@@ -165,7 +165,7 @@ impl Export<'_> {
         }
         self.write_users().await?;
         self.notes.left_out(
-            "passwords, tokens, keys, integrations, settings, permissions, scheduled messages, read marks, and earlier versions of messages",
+            "passwords, tokens, keys, integrations, settings, permissions, scheduled messages, read marks, states of inbox items, and earlier versions of messages",
             "",
         );
         // The ids of all servers are random, so they need no source each. A user's archive has only a part of its rooms.

@@ -3,10 +3,7 @@
 use actors::{rooms::NewEntry, session::Refusal};
 use protocol::{Body, ErrorCode, Kind, Millis, UserId, unread::MARK_READ};
 use serde_json::Value;
-use store::{
-    rules::programs::integrations::RecordId,
-    traits::{documents::Record, members::UserRoom},
-};
+use store::{rules::programs::integrations::RecordId, traits::documents::Record};
 use telemetry::TraceContext;
 
 use super::{Content, Plan, Scheduled, ScheduledState, key_of};
@@ -50,9 +47,10 @@ impl Operations {
             },
         };
         // The id of the job is random, and new for each time.
-        self.send_notice(user, item.job.id.as_u128(), &notice).await?;
+        let notice = self.post_notice(user, item.job.id.as_u128(), &notice).await?;
+        let notice = notice.filter(|_| state == ScheduledState::Due);
         let settle = |stored: Option<Scheduled>| {
-            Some(Scheduled { state: state.clone(), ..stored.filter(|stored| *stored == item)? })
+            Some(Scheduled { state: state.clone(), notice, ..stored.filter(|stored| *stored == item)? })
         };
         self.records().change(item.key(), settle).await?;
         self.users.preferences_changed(user);
@@ -65,7 +63,7 @@ impl Operations {
         if !self.store.user(user).await?.is_some_and(|account| account.may_act()) {
             return Ok(Some(Refusal::new(ErrorCode::Disabled, "your account was disabled or suspended")));
         }
-        let body = if self.has_unread(item).await? { without_marking(body) } else { body.clone() };
+        let body = without_marking(body).unwrap_or_else(|| body.clone());
         let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
 
         match self
@@ -93,13 +91,6 @@ impl Operations {
         }
     }
 
-    async fn has_unread(&self, item: &Scheduled) -> Result<bool, Error> {
-        let (room, member) =
-            tokio::try_join!(self.store.room(item.plan.room), self.store.member(item.plan.room, item.user))?;
-        let Some((room, member)) = room.zip(member) else { return Ok(false) };
-        Ok(self.rooms.read_position(item.user, &UserRoom { room, member }).await?.unread > 0)
-    }
-
     async fn forget_sent(&self, item: &Scheduled) -> Result<(), Error> {
         self.records::<Scheduled>().delete(item.key()).await?;
         self.users.preferences_changed(item.user);
@@ -111,9 +102,9 @@ fn is_pending(item: &Scheduled) -> bool {
     matches!(item.state, ScheduledState::Waiting | ScheduledState::Sending)
 }
 
-/// The author is not there, and so has not read what came before. A body at the size limit stays as it is.
-fn without_marking(body: &Body) -> Body {
+/// The author is not there, and so has not read what came before. `None` if the body is at the size limit.
+pub(super) fn without_marking(body: &Body) -> Option<Body> {
     let mut fields: Value = body.parse().unwrap_or_default();
     fields[MARK_READ] = false.into();
-    Body::new(&fields).unwrap_or_else(|_| body.clone())
+    Body::new(&fields).ok()
 }

@@ -41,6 +41,8 @@ const LISTED: usize = 100;
 const CONCURRENT: usize = 4;
 /// Threads that begin within such a part of the log are read together. It divides a bucket of the log.
 const NEIGHBOURS: Seq = 256;
+/// So many of a thread's newest unread replies are read, because the user's own scheduled ones don't count.
+const CHECKED_FOR_OWN: usize = 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
@@ -194,7 +196,7 @@ async fn summaries<'a>(
     let mut lookups = Vec::new();
     for mut room in rooms {
         room.threads.truncate(share);
-        lookups.push(summarise(store, room));
+        lookups.push(summarise(store, user, room));
     }
     Ok((stream::iter(lookups).buffered(CONCURRENT).try_concat().await?, is_truncated))
 }
@@ -259,7 +261,11 @@ fn fair_share(mut counts: Vec<usize>) -> usize {
     MAX_FOLLOWED
 }
 
-async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<Summary<'a>>, StoreError> {
+async fn summarise<'a>(
+    store: &dyn Store,
+    user: UserId,
+    room: RoomThreads<'a>,
+) -> Result<Vec<Summary<'a>>, StoreError> {
     let RoomThreads { readable, threads, .. } = room;
     let room = readable.room();
     let marks: HashMap<Seq, Seq> = threads.iter().map(|thread| (thread.root, thread.read)).collect();
@@ -277,7 +283,10 @@ async fn summarise<'a>(store: &dyn Store, room: RoomThreads<'a>) -> Result<Vec<S
     let earlier: Vec<&ThreadEntry> =
         threads.iter().flat_map(|thread| thread.iter().rev().skip(1)).filter(is_new).collect();
     let lasts = threads.iter().filter_map(|thread| Some(thread.last()?.seq));
-    let rows = readable.rows(&Vec::from_iter(lasts.chain(earlier.iter().map(|reply| reply.root)))).await?;
+    let newest = threads.iter().flat_map(|thread| thread.iter().rev().take(CHECKED_FOR_OWN)).filter(is_new);
+    let seqs = lasts.chain(earlier.iter().map(|reply| reply.root)).chain(newest.map(|reply| reply.seq));
+    let rows = readable.rows(&Vec::from_iter(seqs)).await?;
+    never_unread.extend(rows.iter().filter(|row| row.from == user).map(|row| row.seq));
     let imported =
         |rows: &[Row]| BTreeSet::from_iter(rows.iter().filter(|row| row.is_imported()).map(|row| row.seq));
     let known = imported(&rows);

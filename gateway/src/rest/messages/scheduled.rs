@@ -97,6 +97,19 @@ struct ScheduledItem {
     /// With `failed`: why.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<ScheduledError>,
+    /// With `due`: the notice of the reminder. It is done in your inbox when you delete the reminder or give it a new time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notice: Option<ScheduledNotice>,
+}
+
+/// The message that has reminded you.
+#[derive(Serialize, ToSchema)]
+struct ScheduledNotice {
+    /// The id of its room.
+    #[schema(value_type = String)]
+    room: RoomId,
+    /// Its sequence number.
+    seq: Seq,
 }
 
 /// Why a scheduled message was refused.
@@ -110,7 +123,9 @@ struct ScheduledError {
 }
 
 impl From<Scheduled> for ScheduledItem {
-    fn from(Scheduled { id, plan: Plan { room, target, at, content }, state, .. }: Scheduled) -> Self {
+    fn from(
+        Scheduled { id, plan: Plan { room, target, at, content }, state, notice, .. }: Scheduled,
+    ) -> Self {
         let (r#type, body, note) = match content {
             Content::Message(body) => (ScheduledType::Message, Some(body), None),
             Content::Reminder(note) => (ScheduledType::Reminder, None, (!note.is_empty()).then_some(note)),
@@ -121,7 +136,8 @@ impl From<Scheduled> for ScheduledItem {
             ScheduledState::Failed(code, message) => ("failed", Some(ScheduledError { code, message })),
             ScheduledState::Due => ("due", None),
         };
-        Self { id, r#type, room, at, state, target, body, note, error }
+        let notice = notice.map(|(room, seq)| ScheduledNotice { room, seq });
+        Self { id, r#type, room, at, state, target, body, note, error, notice }
     }
 }
 

@@ -125,6 +125,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         | "GET /v1/users/{user}/rooms"
         | "GET /v1/threads"
         | "GET /v1/inbox"
+        | "GET /v1/inbox/states"
         | "GET /v1/reports"
         | "GET /v1/activity"
         | "GET ROOM"
@@ -184,6 +185,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         "PUT ROOM/previews/settings" => with(json!({ "enabled": true })),
         "PUT ROOM/position" => with(json!({ "after": last })),
         "PUT ROOM/entries/{seq}/answer" => each(json!({ "kind": "reaction", "body": { "emoji": "🤖" } })),
+        "PATCH ROOM/inbox" => with(json!({ "keep": { "after": 0, "upto": last }, "unread": hidden })),
         "PUT ROOM/read" => with(json!({ "seq": reply })),
         "PUT ROOM/threads/{seq}" => each(json!({ "following": true, "read": last })),
         "POST ROOM/entries/{seq}/report" => each(json!({})),

@@ -76,6 +76,7 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         Kind::DeletedBot
         | Kind::Position
         | Kind::InboxEntry
+        | Kind::InboxStates
         | Kind::UnsentNotifications
         | Kind::ListedHook
         | Kind::ArchiveLock

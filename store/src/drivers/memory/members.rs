@@ -43,7 +43,8 @@ impl State {
             let by = self.deletions.entry((room, deletion.target)).or_insert(deletion.by);
             *by = deletion.by.max(*by);
         }
-        self.mentions.extend(derived.mentions.iter().map(|mention| (mention.user, room, mention.seq)));
+        self.mentions
+            .extend(derived.mentions.iter().map(|mention| ((mention.user, room, mention.seq), *mention)));
         derived.inbox.iter().for_each(|update| self.put_inbox_update(room, update));
         derived.participants.iter().for_each(|reply| self.put_participants(room, reply));
         self.thread_entries.extend(derived.thread_entries.iter().map(|entry| (room, *entry)));

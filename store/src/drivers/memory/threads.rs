@@ -30,8 +30,10 @@ impl State {
                 *following = Some(true);
             }
         }
-        let view = self.threads.entry((reply.author, room, reply.root)).or_default();
-        view.read = view.read.max(reply.seq);
+        if reply.marks_read {
+            let view = self.threads.entry((reply.author, room, reply.root)).or_default();
+            view.read = view.read.max(reply.seq);
+        }
     }
 }
 

@@ -29,6 +29,7 @@ use crate::{
         listing,
         log::{Append, MAX_MARK_LAG, WriterMark, bucket_of},
         members::{DeletionRecord, DerivedUpdates, MemberRecord, Mention, RoomRecord},
+        updates::Release,
     },
 };
 
@@ -310,11 +311,16 @@ impl Core {
     }
 
     async fn put_mentions(&self, room: RoomId, mentions: &[Mention]) -> Result<(), StoreError> {
-        let values: Vec<_> = mentions
-            .iter()
-            .map(|mention| (mention.user.to_bytes(), room.to_bytes(), int(mention.seq), int(mention.seq)))
-            .collect();
-        write_each(values, |values| self.upsert(&self.statements.put_mention, values)).await
+        let put = |Mention { user, seq, concern }| async move {
+            let (user, room, seq) = (user.to_bytes(), room.to_bytes(), int(seq));
+            match concern.column() {
+                None => self.upsert(&self.statements.put_mention, (user, room, seq, seq)).await,
+                // Release 0.3.0 would count the row as a mention.
+                Some(_) if !self.is_known_finalised(Release::V0_4) => Ok(()),
+                Some(own) => self.upsert(&self.statements.put_own_message, (user, room, seq, own, seq)).await,
+            }
+        };
+        write_each(mentions.to_vec(), put).await
     }
 
     async fn put_openings(&self, room: RoomId, openings: &[Opening]) -> Result<(), StoreError> {

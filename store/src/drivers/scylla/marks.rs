@@ -17,6 +17,7 @@ use crate::{
         audit::{AuditRecord, Redaction},
         listing,
         marks::{AuthorMark, MAX_MENTIONS, ReadMark, WRONG_CLOCK},
+        members::{Concern, Mention},
         paging::Pager,
         threads::MAX_FOLLOWED,
     },
@@ -89,14 +90,18 @@ impl Marks for ScyllaStore {
         Ok(marks)
     }
 
-    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        self.core.rows(&self.core.statements.mentions, (user.to_bytes(), limit(MAX_MENTIONS))).await
+    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Mention)>, StoreError> {
+        let found =
+            self.core.rows(&self.core.statements.mentions, (user.to_bytes(), limit(MAX_MENTIONS))).await?;
+        let mention = |(room, seq, own)| (room, Mention { user, seq, concern: Concern::from_column(own) });
+        Ok(found.into_iter().map(mention).collect())
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
         let values = (user.to_bytes(), room.to_bytes(), limit(MAX_MENTIONS));
         let found = self.core.rows(&self.core.statements.mentions_in, values).await?;
-        Ok(found.into_iter().rev().map(|(seq,)| seq).collect())
+        let mention = |(seq, own)| Mention { user, seq, concern: Concern::from_column(own) };
+        Ok(found.into_iter().rev().map(mention).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

@@ -45,8 +45,8 @@ const fn version_of(release: Release) -> u32 {
 }
 
 /// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 14: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 14;
+/// of accounts, by which people are found; 3 to 15: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 15;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
@@ -64,6 +64,7 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("account", "protected", "boolean"),
     ("room", "archived", "boolean"),
     ("room", "permissions", "text"),
+    ("mention", "own_mentions_room", "boolean"),
 ];
 
 /// The rows of `schema_version`.

@@ -72,8 +72,8 @@ impl Core {
         room: RoomId,
         replies: &[Participants],
     ) -> Result<(), StoreError> {
-        let newest: BTreeMap<_, _> =
-            replies.iter().map(|reply| ((reply.root, reply.author), reply.seq)).collect();
+        let read = replies.iter().filter(|reply| reply.marks_read);
+        let newest: BTreeMap<_, _> = read.map(|reply| ((reply.root, reply.author), reply.seq)).collect();
         let put = |((root, user), seq)| self.put_thread_mark(user, (room, root), seq);
         write_each(Vec::from_iter(newest), put).await
     }

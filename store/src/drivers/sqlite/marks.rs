@@ -15,6 +15,7 @@ use crate::{
         audit::{AuditRecord, Redaction},
         listing,
         marks::{AuthorMark, MAX_MENTIONS, ReadMark},
+        members::{Concern, Mention},
     },
 };
 
@@ -27,6 +28,14 @@ pub(super) fn put_read_marks(db: &Connection, room: RoomId, marks: &[AuthorMark]
         upsert.execute(params![mark.user.to_bytes(), room.to_bytes(), int(mark.seq)])?;
     }
     Ok(())
+}
+
+fn mention(row: &rusqlite::Row<'_>) -> Result<Mention, SqliteError> {
+    Ok(Mention {
+        user: codec::user_id(row, 0)?,
+        seq: row.number(1)?,
+        concern: Concern::from_column(row.value(2)?),
+    })
 }
 
 #[async_trait]
@@ -58,17 +67,17 @@ impl Marks for SqliteStore {
         self.read(move |db| rooms.into_iter().map(|room| mark(db, room)).collect()).await
     }
 
-    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        let sql = "SELECT room, seq FROM mention WHERE user = ?1 ORDER BY room, seq LIMIT ?2";
+    async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Mention)>, StoreError> {
+        let sql = "SELECT user, seq, own_mentions_room, room FROM mention WHERE user = ?1 ORDER BY room, seq LIMIT ?2";
         let values = (user.to_bytes(), codec::rows(MAX_MENTIONS));
-        self.all(sql, values, |row| Ok((codec::room_id(row, 0)?, row.number(1)?))).await
+        self.all(sql, values, |row| Ok((codec::room_id(row, 3)?, mention(row)?))).await
     }
 
-    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
-        let sql = "SELECT seq FROM (SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq DESC LIMIT ?3)
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Mention>, StoreError> {
+        let sql = "SELECT * FROM (SELECT user, seq, own_mentions_room FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq DESC LIMIT ?3)
                  ORDER BY seq";
         let values = (user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS));
-        self.all(sql, values, |row| row.number(0)).await
+        self.all(sql, values, mention).await
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

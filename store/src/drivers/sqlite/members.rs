@@ -329,8 +329,8 @@ pub(super) fn put_derived(
         db.run(sql, (room.to_bytes(), int(deletion.target), int(deletion.by)))?;
     }
     for mention in &derived.mentions {
-        let sql = "INSERT INTO mention (user, room, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        db.run(sql, (mention.user.to_bytes(), room.to_bytes(), int(mention.seq)))?;
+        let sql = "INSERT INTO mention (user, room, seq, own_mentions_room) VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO NOTHING";
+        db.run(sql, (mention.user.to_bytes(), room.to_bytes(), int(mention.seq), mention.concern.column()))?;
     }
     for update in &derived.inbox {
         put_inbox_update(db, room, update)?;

@@ -50,7 +50,10 @@ pub(super) fn put_participants(
     for user in &reply.mentioned {
         db.run(sql, (user.to_bytes(), room.to_bytes(), int(reply.root), int(reply.seq)))?;
     }
-    put_thread_mark(db, reply.author, (room, reply.root), reply.seq)
+    if reply.marks_read {
+        put_thread_mark(db, reply.author, (room, reply.root), reply.seq)?;
+    }
+    Ok(())
 }
 
 fn put_thread_mark(

@@ -1,19 +1,22 @@
 //! The inbox of a user: messages that mention them, and replies and reactions to their messages.
 //!
 //! It is derived from the logs and stores references only. What they refer to is read with the rights that the user has now.
+//! [`states`] says which items are still new.
+
+pub mod states;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{
-    Kind, Millis, RoomId, Seq, UserId, current::CurrentMessage, mentions::Mentions, threads::ThreadReply,
+    Entry, Kind, Millis, RoomId, Seq, UserId, current::CurrentMessage, mentions::Mentions,
+    threads::ThreadReply,
 };
 
-pub use crate::records::inbox::{InboxRecord, InboxUpdate, ReactionChange};
 use crate::{
     Store, StoreError,
     rules::{
-        read_marks::read_state::ReadState,
+        read_marks::{item_states::ItemStates, read_state::ReadState},
         reading::{readable::Readable, reader::ReadAs},
     },
     traits::{
@@ -21,9 +24,11 @@ use crate::{
         kinds,
     },
 };
+pub use crate::{
+    records::inbox::{InboxRecord, InboxUpdate, ReactionChange},
+    rules::read_marks::item_states::KEPT_FOR,
+};
 
-/// How long an entry stays in an inbox: 30 days.
-pub const KEPT_FOR: Millis = 30 * 24 * 60 * 60 * 1_000;
 /// For one page, at most so many times its size of records is looked up.
 const MAX_ROUNDS: usize = 5;
 /// Records that one request reads.
@@ -32,12 +37,16 @@ const RECORDS_PER_READ: usize = 500;
 const CONCURRENT: usize = 4;
 
 impl InboxRecord {
-    /// Its place in the inbox, where the newest entries come first: 48 bits each of its time and its room, and 32 of its
-    /// sequence number.
+    /// Its place in the inbox, where the newest entries come first.
     pub fn place(&self) -> u128 {
-        let room = self.room.as_u128() & ((1 << 48) - 1);
-        !(u128::from(self.at) << 80 | room << 32 | u128::from(self.seq) & u128::from(u32::MAX))
+        place(self.at, self.room, self.seq)
     }
+}
+
+/// 48 bits each of an entry's time and its room, and 32 of its sequence number.
+fn place(at: Millis, room: RoomId, seq: Seq) -> u128 {
+    let room = room.as_u128() & ((1 << 48) - 1);
+    !(u128::from(at) << 80 | room << 32 | u128::from(seq) & u128::from(u32::MAX))
 }
 
 /// The last place whose record has not expired. In a CQL database, tombstones follow it, which slow a read down.
@@ -66,6 +75,8 @@ pub enum Reason {
     Reply,
     /// It reacts to a message of the user.
     Reaction,
+    /// It is another message, whose state the user has set.
+    Message,
 }
 
 /// An entry of an inbox, as it is now.
@@ -79,9 +90,16 @@ pub struct InboxItem {
     pub entry: CurrentMessage,
     /// The user's message that it replies or reacts to.
     pub target: Option<CurrentMessage>,
-    /// Whether the entry is [unread](ReadState::is_unread).
+    /// Whether it is still new: see [`states`].
     pub is_unread: bool,
-    place: u128,
+    /// Whether the entry is [unread](ReadState::is_unread) by its read mark.
+    is_after_mark: bool,
+}
+
+impl InboxItem {
+    fn place(&self) -> u128 {
+        place(self.entry.entry.at, self.room, self.entry.entry.seq)
+    }
 }
 
 /// A page of an inbox.
@@ -108,12 +126,12 @@ pub async fn page(
     let (records, blocked) = tokio::try_join!(records, store.blocked_by(user))?;
     let (mut items, mut examined) = (Vec::new(), 0);
     for round in records.chunks(limit + 1).take(MAX_ROUNDS) {
-        let found = read_items(store, user, round).await?;
+        let found = read_items(store, user, round, now).await?;
         items.extend(found.into_iter().filter(|item| !blocked.contains(&item.entry.entry.from)));
         examined += round.len();
         if items.len() > limit {
             items.truncate(limit);
-            return Ok(InboxPage { next: items.last().map(|item| item.place), items });
+            return Ok(InboxPage { next: items.last().map(InboxItem::place), items });
         }
     }
     Ok(InboxPage { items, next: (examined < records.len()).then(|| records[examined - 1].place()) })
@@ -149,14 +167,17 @@ async fn read_items(
     store: &dyn Store,
     user: UserId,
     records: &[InboxRecord],
+    now: Millis,
 ) -> Result<Vec<InboxItem>, StoreError> {
-    let mut rooms: BTreeMap<RoomId, Vec<InboxRecord>> = BTreeMap::new();
+    let mut rooms: BTreeMap<RoomId, Vec<Seq>> = BTreeMap::new();
     for record in records {
-        rooms.entry(record.room).or_default().push(*record);
+        rooms.entry(record.room).or_default().push(record.seq);
     }
-    let reads: Vec<_> = rooms.iter().map(|(room, records)| read_room(store, user, *room, records)).collect();
+    let reads: Vec<_> = rooms.iter().map(|(room, seqs)| read_room(store, user, *room, seqs, now)).collect();
     let mut items: Vec<InboxItem> = stream::iter(reads).buffered(CONCURRENT).try_concat().await?;
-    items.sort_by_key(|item| item.place);
+    // A reply whose target is gone concerns the user no more.
+    items.retain(|item| item.reason != Reason::Message);
+    items.sort_by_key(InboxItem::place);
     Ok(items)
 }
 
@@ -164,18 +185,29 @@ async fn read_room(
     store: &dyn Store,
     user: UserId,
     room: RoomId,
-    records: &[InboxRecord],
+    seqs: &[Seq],
+    now: Millis,
 ) -> Result<Vec<InboxItem>, StoreError> {
     let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else {
         return Ok(Vec::new());
     };
-    let seqs: Vec<Seq> = records.iter().map(|record| record.seq).collect();
-    let entries = readable.entries(&seqs).await?;
-    let wanted: BTreeSet<Seq> = entries.values().filter_map(|entry| entry.target).chain(seqs).collect();
+    let (mut items, states) =
+        tokio::try_join!(items_at(readable, user, seqs), ItemStates::load(store, user, room, now))?;
+    for item in &mut items {
+        item.is_unread = states.is_unread(item.entry.entry.seq).unwrap_or(item.is_after_mark);
+    }
+    Ok(items)
+}
+
+/// The items for those of these entries that are messages of other users, or reactions to the user's own. They follow the read marks.
+async fn items_at(readable: Readable<'_>, user: UserId, seqs: &[Seq]) -> Result<Vec<InboxItem>, StoreError> {
+    let (store, room) = (readable.store(), readable.room());
+    let entries = readable.entries(seqs).await?;
+    let targets = entries.values().filter_map(|entry| entry.target);
+    let wanted: BTreeSet<Seq> = targets.chain(seqs.iter().copied()).collect();
     let messages = readable.messages(&Vec::from_iter(wanted)).await?;
     let message = |seq: Seq| messages.iter().find(|one| one.entry.seq == seq && one.entry.body.is_some());
-    let item = |record: &InboxRecord| {
-        let entry = entries.get(&record.seq)?;
+    let item = |entry: &Entry| {
         let is_in_thread = ThreadReply::of(&entry.kind, entry.target, entry.body.as_ref()?).is_some();
         let target =
             entry.target.and_then(message).filter(|target| target.entry.from == user && !is_in_thread);
@@ -183,7 +215,8 @@ async fn read_room(
             (Kind::Reaction, None) => return None,
             (Kind::Reaction, Some(_)) => (Reason::Reaction, entry.clone().into()),
             (_, Some(_)) => (Reason::Reply, message(entry.seq)?.clone()),
-            (_, None) => (Reason::Mention, message(entry.seq).filter(|one| mentions(one, user))?.clone()),
+            (_, None) if mentions(entry, user) => (Reason::Mention, message(entry.seq)?.clone()),
+            (_, None) => (Reason::Message, message(entry.seq)?.clone()),
         };
         Some(InboxItem {
             reason,
@@ -191,25 +224,24 @@ async fn read_room(
             entry,
             target: target.cloned(),
             is_unread: false,
-            place: record.place(),
+            is_after_mark: false,
         })
     };
-    let mut items: Vec<InboxItem> = records.iter().filter_map(item).collect();
+    let mut items: Vec<InboxItem> =
+        entries.values().filter(|entry| entry.from != user).filter_map(item).collect();
     let joined_seq = store.member(room, user).await?.map_or(0, |member| member.joined_seq);
     let mut read = ReadState::load(store, user, room, joined_seq).await?;
     for item in &mut items {
-        item.is_unread = read.is_unread(&item.entry.entry).await?;
+        item.is_after_mark = read.is_unread(&item.entry.entry).await?;
+        item.is_unread = item.is_after_mark;
     }
     Ok(items)
 }
 
-fn mentions(message: &CurrentMessage, user: UserId) -> bool {
-    let entry = &message.entry;
-    entry
-        .body
-        .as_ref()
-        .and_then(|body| Mentions::of(&entry.kind, body))
-        .is_some_and(|all| all.users.contains(&user))
+/// Whether a message mentions the user, by name or with everybody.
+fn mentions(entry: &Entry, user: UserId) -> bool {
+    let mentions = entry.body.as_ref().and_then(|body| Mentions::of(&entry.kind, body));
+    mentions.is_some_and(|all| all.room || all.users.contains(&user))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The rule for which [unread](crate::rules::read_marks::read_state) messages notify. Push, e-mail digests and a backend's `unread` events all ask it.
 
-use protocol::{Entry, Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
+use protocol::{Entry, Kind, Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
 
 use crate::{
     Store, StoreError,
@@ -40,9 +40,9 @@ impl NotificationRule {
         }
     }
 
-    /// Whether an entry notifies. It has to be an unread message, sent since the user joined by somebody whom they have not blocked.
-    /// Mentions and replies in followed threads then notify at both levels. [`NotificationLevel::All`] adds what the room shows, and
-    /// all threads of a conversation.
+    /// Whether an entry notifies. It has to be an unread message that is not ticked off, sent since the user joined by somebody whom
+    /// they have not blocked. Mentions and replies in followed threads then notify at both levels. [`NotificationLevel::All`] adds what
+    /// the room shows, and all threads of a conversation.
     ///
     /// # Errors
     /// When the store fails.
@@ -64,15 +64,16 @@ impl NotificationRule {
         let wants_all = level == NotificationLevel::All;
         let is_mentioned =
             Mentions::of(&entry.kind, body).is_some_and(|all| all.room || all.users.contains(&read.user));
-        let Some(ThreadReply { root, also_in_room }) = ThreadReply::of(&entry.kind, entry.target, body)
-        else {
-            return Ok(wants_all || is_mentioned);
+        let notifies = match ThreadReply::of(&entry.kind, entry.target, body) {
+            None => wants_all || is_mentioned,
+            // The room may still count a reply that the user has seen in its thread.
+            Some(ThreadReply { root, .. }) if read.thread(root).await?.read >= entry.seq => false,
+            Some(ThreadReply { root, also_in_room }) => {
+                is_mentioned || wants_all && (also_in_room || is_conversation) || follows(read, root).await?
+            }
         };
-        // The room may still count a reply that the user has seen in its thread.
-        if read.thread(root).await?.read >= entry.seq {
-            return Ok(false);
-        }
-        Ok(is_mentioned || wants_all && (also_in_room || is_conversation) || follows(read, root).await?)
+        let is_item = is_mentioned || is_conversation || entry.kind == Kind::Reply;
+        Ok(notifies && !(is_item && read.is_ticked_off(entry.seq, self.now).await?))
     }
 }
 
@@ -96,7 +97,11 @@ mod tests {
     use crate::{
         Threads,
         drivers::memory::MemoryStore,
-        traits::notifications::{QuietHours, RoomNotifications},
+        rules::read_marks::item_states::ItemStates,
+        traits::{
+            documents::{Record, Records},
+            notifications::{QuietHours, RoomNotifications},
+        },
     };
 
     const USER: UserId = UserId::from_u128(1);
@@ -150,6 +155,19 @@ mod tests {
     #[tokio::test]
     async fn reading_the_room_does_not_read_its_threads() {
         assert_eq!(notifying(&rule(None, 0), true, 9).await, ["followed", "unfollowed"]);
+    }
+
+    #[tokio::test]
+    async fn a_direct_message_that_is_ticked_off_does_not_notify() {
+        let (store, mut states) = (MemoryStore::default(), ItemStates::none(USER, ROOM));
+        states.set(8, false, NOON);
+        Records::new(&store).change(states.key(), |_| Some(states.clone())).await.unwrap();
+        let mut read = ReadState::new(&store, USER, ROOM, 1, 0);
+        for (seq, notifies) in [(8, false), (9, true)] {
+            let entry = json!({ "seq": seq, "at": 0, "from": AUTHOR, "kind": "message", "body": {} });
+            let entry = serde_json::from_value(entry).unwrap();
+            assert_eq!(rule(None, 0).notifies(&mut read, true, &entry).await.unwrap(), notifies);
+        }
     }
 
     #[tokio::test]

@@ -13,6 +13,7 @@ use crate::{
     traits::{
         log::{LogCounts, MAX_MARK_LAG, MessageCounts, Row},
         marks::AuthorMark,
+        members::Mention,
     },
 };
 
@@ -20,6 +21,9 @@ use crate::{
 const MAX_POINTS: usize = 1_024;
 /// The newest authors that are kept while a log grows. The store has the marks of earlier ones, or gets them within a moment.
 const MAX_AUTHORS: usize = 32;
+
+/// The newest mentions that are kept: those of two messages that name as many users as they may.
+const MAX_RECENT_MENTIONS: usize = 2 * protocol::mentions::MAX_USERS;
 
 /// An entry with the totals up to it.
 type Point = (Seq, MessageCounts);
@@ -37,6 +41,24 @@ pub struct LogSummary {
     removed_upto: Seq,
     /// Marks that the store may lack, in order.
     authors: Vec<AuthorMark>,
+    mentions: RecentMentions,
+}
+
+/// The mentions at the end of a log, which the store may still lack.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RecentMentions {
+    /// None is missing after this entry.
+    pub after: Seq,
+    /// In order.
+    pub all: Vec<Mention>,
+}
+
+impl RecentMentions {
+    fn extend(&mut self, later: impl Iterator<Item = Mention>) {
+        self.all.extend(later);
+        let excess = self.all.len().saturating_sub(MAX_RECENT_MENTIONS);
+        self.after = self.all.drain(..excess).map(|mention| mention.seq).fold(self.after, Seq::max);
+    }
 }
 
 /// What new entries add to a log.
@@ -50,6 +72,8 @@ pub struct LogGrowth {
     pub deleted: DeletedMessages,
     /// The read marks that follow from them, in order.
     pub authors: Vec<AuthorMark>,
+    /// Their mentions.
+    pub mentions: RecentMentions,
 }
 
 impl LogGrowth {
@@ -58,6 +82,7 @@ impl LogGrowth {
         (self.head, self.total) = (later.head, later.total);
         self.deleted.merge(&later.deleted);
         add_authors(&mut self.authors, later.authors.iter().copied(), MAX_AUTHORS);
+        self.mentions.extend(later.mentions.all.iter().copied());
     }
 }
 
@@ -85,6 +110,9 @@ impl LogSummary {
         let mut authors = Vec::new();
         let marks = rows.iter().filter(|row| row.seq > derived_upto).filter_map(Row::author_mark);
         add_authors(&mut authors, marks, usize::MAX);
+        let mut mentions =
+            RecentMentions { after: rows.first().map_or(0, |row| row.seq - 1), all: Vec::new() };
+        mentions.extend(rows.iter().flat_map(Mention::of));
         // Rows of release `d61934f` have no totals, so only the store counts them.
         let counted = rows.iter().rposition(|row| row.counts.is_none()).map_or(0, |last| last + 1);
         let rows = &rows[counted.min(rows.len().saturating_sub(1))..];
@@ -98,8 +126,14 @@ impl LogSummary {
         let targets = rows.iter().filter_map(|row| Some(row.deletion()?.target));
         let erased = rows.iter().filter(|row| row.body.is_none()).map(|row| row.seq);
         let deleted = targets.chain(erased).filter_map(counted_for).collect();
-        let mut summary =
-            Self { points: vec![first], deleted, complete_after: first.0, removed_upto: 0, authors };
+        let mut summary = Self {
+            points: vec![first],
+            deleted,
+            complete_after: first.0,
+            removed_upto: 0,
+            authors,
+            mentions,
+        };
         rows.iter().skip(1).for_each(|row| summary.push((row.seq, row.counts())));
         summary
     }
@@ -117,6 +151,7 @@ impl LogSummary {
     pub fn bytes(&self) -> usize {
         self.points.capacity() * size_of::<Point>()
             + self.authors.capacity() * size_of::<AuthorMark>()
+            + self.mentions.all.capacity() * size_of::<Mention>()
             + self.deleted.count() * 2 * size_of::<Seq>()
     }
 
@@ -137,6 +172,15 @@ impl LogSummary {
         })
     }
 
+    /// The newest mentions after a read mark.
+    pub fn mentions(&self, mark: Seq) -> RecentMentions {
+        let RecentMentions { after, all } = &self.mentions;
+        RecentMentions {
+            after: *after,
+            all: all.iter().copied().filter(|mention| mention.seq > mark).collect(),
+        }
+    }
+
     fn totals_at(&self, seq: Seq) -> Option<MessageCounts> {
         let next = match self.points.binary_search_by_key(&seq, |point| point.0) {
             Ok(place) => return Some(self.points[place].1),
@@ -149,7 +193,10 @@ impl LogSummary {
 
     /// Takes new entries. It may know some of them already, but must not have missed any before them.
     pub fn grow(&mut self, growth: &LogGrowth) {
-        if growth.head > self.head() {
+        let known = self.head();
+        if growth.head > known {
+            self.mentions.after = self.mentions.after.max(growth.mentions.after);
+            self.mentions.extend(growth.mentions.all.iter().copied().filter(|mention| mention.seq > known));
             self.push((growth.head, growth.total));
             add_authors(&mut self.authors, growth.authors.iter().copied(), MAX_AUTHORS);
         }

@@ -3,11 +3,13 @@
 
 use std::collections::HashMap;
 
-use protocol::{Entry, RoomId, Seq, UserId, threads::ThreadReply, unread::marks_read};
+use protocol::{Entry, Millis, RoomId, Seq, UserId, threads::ThreadReply, unread::marks_read};
 
+use super::item_states::ItemStates;
 use crate::{Store, StoreError, rules::reading::openings::first_for_member, traits::threads::FollowedThread};
 
-/// How far a member has read a room and its threads. The mark of a thread is looked up once, when it is needed.
+/// How far a member has read a room and its threads. The mark of a thread, and the states of inbox items, are looked up once, when
+/// they are needed.
 pub struct ReadState<'a> {
     pub(crate) store: &'a dyn Store,
     pub(crate) user: UserId,
@@ -17,6 +19,7 @@ pub struct ReadState<'a> {
     /// The first entry that the member may read, once it was needed.
     first_readable: Option<Seq>,
     threads: HashMap<Seq, FollowedThread>,
+    states: Option<ItemStates>,
 }
 
 impl<'a> ReadState<'a> {
@@ -30,6 +33,7 @@ impl<'a> ReadState<'a> {
             mark: mark.max(joined_seq),
             first_readable: None,
             threads: HashMap::new(),
+            states: None,
         }
     }
 
@@ -78,6 +82,14 @@ impl<'a> ReadState<'a> {
             Some(_) | None => self.mark,
         };
         Ok(entry.seq > mark)
+    }
+
+    pub(crate) async fn is_ticked_off(&mut self, seq: Seq, now: Millis) -> Result<bool, StoreError> {
+        let states = match &self.states {
+            Some(states) => states,
+            None => self.states.insert(ItemStates::load(self.store, self.user, self.room, now).await?),
+        };
+        Ok(states.is_unread(seq) == Some(false))
     }
 
     async fn may_read(&mut self, seq: Seq) -> Result<bool, StoreError> {

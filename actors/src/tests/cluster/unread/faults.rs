@@ -4,7 +4,7 @@ use rookery_test_support::Random;
 use store::{Members, RoomLog, rules::removal::retention::RetentionPolicy, traits::log::BUCKET_ROWS};
 
 use super::*;
-use crate::tests::cluster::net::Cut;
+use crate::{ClusterHandler, tests::cluster::net::Cut};
 
 #[tokio::test(start_paused = true)]
 async fn first_counts_are_those_of_the_store_after_any_entries_marks_and_moves() {
@@ -47,7 +47,7 @@ async fn first_counts_are_those_of_the_store_after_any_entries_marks_and_moves()
 
 #[tokio::test(start_paused = true)]
 async fn what_a_link_has_lost_is_repaired_when_it_is_back_or_its_node_is_gone() {
-    for is_gone in [false, true] {
+    for (is_gone, is_late) in [(false, false), (false, true), (true, false)] {
         let mut cluster = Cluster::with_rooms(3).await;
         cluster.place(&[peer(3)]);
         let bob = cluster.device(1, BOB).await;
@@ -64,13 +64,38 @@ async fn what_a_link_has_lost_is_repaired_when_it_is_back_or_its_node_is_gone() 
         sleep(SETTLE).await;
         let right: Counts = (0..).map(room).zip([(2, 2), (0, 0), (0, 0), (1, 1)]).collect();
         assert!(right.iter().all(|(room, counts)| bob.counts().get(room) != Some(counts)));
+        if is_late {
+            sleep(7 * SETTLE).await;
+        }
+        let before = cluster.net.store.accesses();
         if is_gone {
             cluster.crash(3)
         } else {
             cluster.net.heal(peer(1), peer(3))
         }
         until(|| bob.counts() == right).await;
+        assert!(bob.sees.has(|frame| matches!(frame, ServerFrame::ReadMark(mark) if mark.room == room(2))));
+        // One read deletes the mention that was read.
+        let is_repeated = cluster.net.store.accesses() - before <= 1;
+        assert_eq!(is_repeated, !is_gone && !is_late, "a node that is back soon repeats what was lost");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_a_node_has_written_after_it_was_given_up_is_found_when_it_is_replaced() {
+    let mut cluster = Cluster::with_rooms(1).await;
+    cluster.place(&[peer(1)]);
+    let bob = cluster.device(1, BOB).await;
+    for other in [1, 2] {
+        cluster.net.cut(peer(other), peer(3), Cut::Loses);
+        cluster.at(other).inbound.peer_gone(peer(3));
+    }
+    cluster.net.see(peer(3), &[peer(3)]);
+    sleep(SETTLE).await;
+    cluster.post(3, room(0), draft(ANN, 1, "unheard")).await;
+    cluster.crash(3);
+    cluster.start(4).await;
+    until(|| bob.counts()[&room(0)] == (2, 1)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -122,7 +147,10 @@ async fn rooms_of_a_silent_node_are_counted_in_the_store() {
     let cluster = Cluster::with_rooms(ROOMS).await;
     let right = cluster.stored_counts().await;
     cluster.net.pause(peer(3));
-    assert_eq!(cluster.first_counts(1).await, right);
+    let bob = cluster.device(1, BOB).await;
+    let others = (0..ROOMS).filter(|number| !cluster.is_on(3, room(*number).as_u128())).count();
+    assert_eq!(bob.counts().len(), others, "the other rooms don't wait");
+    until(|| bob.counts() == right).await;
 }
 
 #[tokio::test(start_paused = true)]

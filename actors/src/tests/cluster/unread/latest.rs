@@ -114,9 +114,12 @@ async fn a_node_that_has_missed_a_removal_passes_on_no_later_entry() {
     bob.await_head(open).await;
     cluster.net.cut(peer(owner), peer(other), Cut::Loses);
     cluster.at(owner).rooms.command(room(0), ANN, RoomCommand::Kick(BOB)).await.unwrap();
+    // Until the owner can't repeat what the link has lost.
+    sleep(7 * SETTLE).await;
     cluster.net.heal_silently(peer(owner), peer(other));
     let secret = cluster.post(owner, room(0), draft(ANN, 1, "secret")).await;
-    bob.await_head(secret).await;
+    ann.await_head(secret).await;
+    sleep(SETTLE).await;
     assert_eq!((bob.seqs(), ann.seqs().last()), (vec![open], Some(&secret)));
 }
 
@@ -244,7 +247,9 @@ async fn a_node_asks_for_the_entries_of_a_room_once_and_then_gets_them_with_the_
         [peer(owner)]
     );
     assert_eq!(
-        cluster.net.receivers(|sent| matches!(sent, PeerMessage::HeadsWithEntries { .. })),
+        cluster
+            .net
+            .receivers(|sent| matches!(sent, PeerMessage::Updates { entries, .. } if !entries.is_empty())),
         [peer(other); 4]
     );
 }

@@ -12,7 +12,7 @@ const CAROL: UserId = UserId::from_u128(3);
 const READS_OF_A_LIST: usize = 4;
 
 impl Cluster {
-    async fn list(&self, node: u64, user: UserId, limit: usize) -> Vec<ListedRoom> {
+    pub(super) async fn list(&self, node: u64, user: UserId, limit: usize) -> Vec<ListedRoom> {
         let (mut rooms, mut cursor) = (Vec::new(), None);
         loop {
             let page = self.at(node).rooms.list(user, cursor.as_deref(), limit).await.unwrap();
@@ -25,7 +25,7 @@ impl Cluster {
         }
     }
 
-    async fn stored_list(&self, user: UserId) -> Vec<ListedRoom> {
+    pub(super) async fn stored_list(&self, user: UserId) -> Vec<ListedRoom> {
         let mut rooms = Vec::new();
         for mine in self.net.store.rooms_of(user, None, 1_000).await.unwrap().items {
             rooms.push(self.at(1).rooms.describe(mine).await.unwrap());

@@ -36,8 +36,6 @@ impl Device {
 async fn a_user_in_more_than_a_thousand_rooms_hears_of_all() {
     const MANY: usize = 1_020;
     let cluster = Cluster::with_rooms(MANY).await;
-    // A node remembers mentions for up to 20 s, and announces them to a new session as news.
-    sleep(2 * SETTLE).await;
     let (plain, summing) = (cluster.device(2, BOB).await, cluster.summing_device(3).await);
     assert_eq!((plain.counts().len(), summing.counts().len(), summing.totals().len()), (MANY, 0, 1));
     assert!(!plain.sees.has(|frame| matches!(frame, ServerFrame::Heads(heads) if heads.rooms.len() > 1_000)));

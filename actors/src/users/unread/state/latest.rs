@@ -1,33 +1,26 @@
 //! Sends the new entries of a room before its head, to sessions that have asked for them. Otherwise each client would read them from
 //! the store for its list.
 //!
-//! The owner of the room gives the entries and says who may read them, because this node may have missed a removal. Until it has
-//! answered, the room's head stays where it is: a head beyond the entries would make all clients read the store.
+//! The owner of the room gives the entries and says who may read them, because this node may have missed a removal.
 
-use std::collections::HashMap;
-
-use protocol::{RoomId, Seq, UserId};
-use store::traits::log::LogCounts;
+use protocol::{RoomId, Seq};
 
 use super::{Output, UnreadState, news::Recipients};
 use crate::{
-    messages::{LatestEntries, LatestRequest},
-    room_counts::HeadUpdate,
+    messages::LatestRequest,
+    room_counts::{HeadUpdate, RoomCounts},
     users::unread::{
         latest_frame::{Detail, NewEntries},
-        query::{MarkLookup, Query},
+        query::Query,
     },
 };
 
-/// Users in one request: some 85 KB.
-const MAX_USERS: usize = 5_000;
-
-/// A room's request that is under way, and what waits for it because it would move the head.
+/// A room's request that is under way.
 pub(super) struct Fetch {
     pub(super) to: Recipients,
-    pub(super) upto: Seq,
+    pub(super) head: RoomCounts,
+    /// The updates that have come meanwhile, for the room's tail.
     pub(super) updates: Vec<HeadUpdate>,
-    pub(super) marks: Vec<(MarkLookup, LogCounts)>,
 }
 
 impl UnreadState {
@@ -42,19 +35,17 @@ impl UnreadState {
                     ready.push((room, to, Some(new)))
                 }
                 Some(wanted) => {
-                    let part = |users: &[UserId]| LatestRequest { users: users.to_vec(), ..wanted };
-                    requests.extend(wanted.users.chunks(MAX_USERS).map(part));
-                    self.fetching.insert(
-                        room,
-                        Fetch { to, upto: wanted.upto, updates: Vec::new(), marks: Vec::new() },
-                    );
+                    let Some(watched) = self.rooms.get_mut(&room) else { continue };
+                    watched.fetch = Some(Box::new(Fetch { to, head: watched.head, updates: Vec::new() }));
+                    requests.push(wanted);
                 }
             }
         }
         if !requests.is_empty() {
             out.push(Output::Query(Query::Latest(requests)));
         }
-        self.send_heads(ready.into_iter(), out);
+        let uncounted = self.send_heads(ready, out);
+        self.owe_heads(uncounted);
         rooms.into_iter().for_each(|(room, _)| self.trim_tail(room));
     }
 
@@ -80,30 +71,30 @@ impl UnreadState {
         (after < upto).then_some(LatestRequest { room, after, upto, users })
     }
 
-    /// Sends the entries with their heads, and then takes the updates that have come meanwhile.
+    /// Sends the entries with their heads.
     pub(super) fn latest_found(
         &mut self,
-        answers: Vec<(LatestRequest, Option<LatestEntries>)>,
+        answers: Vec<(LatestRequest, Option<NewEntries>)>,
         out: &mut Vec<Output>,
     ) {
-        let mut found: HashMap<RoomId, NewEntries> = HashMap::new();
-        for (LatestRequest { room, users, .. }, answer) in answers {
-            let Some(LatestEntries { entries, firsts, has_previews }) = answer else { continue };
-            let new = found.entry(room).or_default();
-            (new.entries, new.has_previews) = (entries, has_previews);
-            new.firsts.extend(users.into_iter().zip(firsts).filter_map(|(user, first)| Some((user, first?))));
-            self.rooms.entry(room).and_modify(|watched| watched.announced.has_previews = has_previews);
-        }
-        let fetched = std::mem::take(&mut self.fetching);
-        let complete = fetched.iter().filter(|(room, _)| self.has_all_deletions(**room));
-        self.send_heads(complete.map(|(room, fetch)| (*room, fetch.to, found.get(room))), out);
-        for (room, Fetch { updates, marks, .. }) in fetched {
-            if let Some(new) = found.remove(&room).filter(|_| !self.is_alone) {
+        let awaited = |(request, new): (LatestRequest, Option<NewEntries>)| {
+            let fetch =
+                self.rooms.get(&request.room)?.fetch.as_ref().filter(|it| it.head.seq == request.upto)?;
+            Some((request.room, fetch.to, new))
+        };
+        let found = Vec::from_iter(answers.into_iter().filter_map(awaited));
+        let uncounted =
+            self.send_heads(found.iter().map(|(room, to, new)| (*room, *to, new.as_ref())).collect(), out);
+        for (room, _, new) in found {
+            let Some(watched) = self.rooms.get_mut(&room) else { continue };
+            let (Some(fetch), Some(new)) = (watched.fetch.take(), new) else { continue };
+            watched.announced.has_previews = new.has_previews;
+            if !self.is_alone {
                 self.tails.begin(room, new, self.round);
                 self.trim_tail(room);
+                fetch.updates.iter().for_each(|update| self.tails.update(room, update));
             }
-            updates.into_iter().for_each(|update| self.head_changed(room, update));
-            marks.into_iter().for_each(|(lookup, log)| self.mark_found(lookup, &log, out));
         }
+        self.owe_heads(uncounted);
     }
 }

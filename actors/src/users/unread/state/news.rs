@@ -5,16 +5,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use protocol::{RoomId, Seq, SessionId, server::Head};
+use protocol::{RoomId, Seq, SessionId, UserId, server::Head};
 
-use super::{Output, UnreadState, heads_frame, look_up_marks};
+use super::{Output, UnreadState, heads_frame};
 use crate::{
     room_counts::RoomCounts,
     session::{FrameClass, Session},
-    users::unread::{
-        latest_frame::{Detail, LatestFrames, NewEntries},
-        query::MarkLookup,
-    },
+    users::unread::latest_frame::{Detail, LatestFrames, NewEntries},
 };
 
 const PREVIEW_ROUNDS: u64 = 5;
@@ -42,8 +39,6 @@ pub(super) struct Recipients {
 }
 
 impl Recipients {
-    pub(super) const ALL: Self = Self { previews: Some(0), others: Some(0) };
-
     /// `None` if such sessions are not told.
     pub(super) fn after(self, detail: Detail) -> Option<Seq> {
         if detail == Detail::Previews { self.previews } else { self.others }
@@ -53,6 +48,10 @@ impl Recipients {
 impl Announced {
     pub(super) fn upto(seq: Seq) -> Self {
         Self { previews: RoomCounts::without_totals(seq), others: seq, ..Self::default() }
+    }
+
+    pub(super) fn lower_to(&mut self, seq: Seq) {
+        *self = Self::upto(self.others.min(seq));
     }
 
     pub(super) fn to(&self, detail: Detail) -> Seq {
@@ -83,23 +82,20 @@ impl Announced {
 }
 
 impl UnreadState {
-    /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
+    /// Sends what has changed since the last time.
     pub(crate) fn send_news(&mut self, out: &mut Vec<Output>) {
         self.round += 1;
-        self.tell_kept_marks(out);
-        for (user, thread) in std::mem::take(&mut self.untold_threads) {
-            self.tell_of_thread(user, thread, out);
-        }
-        if self.fetching.is_empty() {
-            let due = self.take_due_rooms();
-            self.send_with_entries(due, out);
-        }
+        let due = self.take_due_rooms();
+        self.send_with_entries(due, out);
     }
 
+    /// A room waits while its summary or its last entries are being fetched.
     fn take_due_rooms(&mut self) -> Vec<(RoomId, Recipients)> {
-        let [news, grown, held] = [&mut self.news, &mut self.grown, &mut self.held].map(std::mem::take);
-        let mut rooms: HashSet<RoomId> = news.iter().chain(&grown).copied().chain(held).collect();
-        rooms.retain(|room| self.has_all_deletions(*room));
+        let waits = |room: &RoomId| self.rooms.get(room).is_some_and(|it| !it.is_known || it.fetch.is_some());
+        let take =
+            |rooms: &mut HashSet<RoomId>| HashSet::<_>::from_iter(rooms.extract_if(|room| !waits(room)));
+        let [news, grown, held] = [&mut self.news, &mut self.grown, &mut self.held].map(take);
+        let rooms: HashSet<RoomId> = news.iter().chain(&grown).copied().chain(held).collect();
         let recipients = |room| {
             let watched = self.rooms.get_mut(&room)?;
             let to = watched.announced.advance(
@@ -114,28 +110,24 @@ impl UnreadState {
         rooms.into_iter().filter_map(recipients).collect()
     }
 
-    pub(super) fn has_all_deletions(&self, room: RoomId) -> bool {
-        self.rooms.get(&room).is_some_and(|watched| !watched.lacks_deletions_after(0))
-    }
-
     /// Whether such a session is about to get the head of a room, with entries that it does not have yet.
     pub(super) fn awaits_entries(&self, room: RoomId, detail: Detail) -> bool {
-        let is_fetched = self.fetching.get(&room).is_some_and(|fetch| fetch.to.after(detail).is_some());
+        let Some(watched) = self.rooms.get(&room) else { return false };
+        let is_fetched = watched.fetch.as_ref().is_some_and(|fetch| fetch.to.after(detail).is_some());
         let is_held = detail == Detail::Previews && self.held.contains(&room);
         let is_listed = is_held || self.news.contains(&room) || self.grown.contains(&room);
-        let is_new =
-            self.rooms.get(&room).is_some_and(|watched| watched.announced.to(detail) != watched.head.seq);
+        let is_new = watched.announced.to(detail) != watched.head.seq;
         detail != Detail::HeadsOnly && (is_fetched || is_listed && is_new)
     }
 
-    /// Sends one `heads` to each recipient that is outside some of these rooms. Counts that lack totals are looked up, and follow.
-    pub(super) fn send_heads<'a>(
+    /// Sends one `heads` to each recipient that is outside some of these rooms. Returns those whose count has to be looked up.
+    pub(super) fn send_heads(
         &self,
-        rooms: impl Iterator<Item = (RoomId, Recipients, Option<&'a NewEntries>)>,
+        rooms: Vec<(RoomId, Recipients, Option<&NewEntries>)>,
         out: &mut Vec<Output>,
-    ) {
+    ) -> Vec<(UserId, SessionId, RoomId)> {
         let mut by_session: HashMap<SessionId, (&Session, Vec<_>, Vec<Head>)> = HashMap::new();
-        let mut lookups = Vec::new();
+        let mut uncounted = Vec::new();
         for (room, recipients, new) in rooms {
             let mut frames = new.map(|new| LatestFrames::new(room, new));
             for &user in self.rooms.get(&room).into_iter().flat_map(|watched| &watched.members) {
@@ -146,19 +138,16 @@ impl UnreadState {
                     continue;
                 };
                 let head = self.count(user, membership);
-                if head.is_none() {
-                    lookups.push(MarkLookup { user, room, mark: membership.mark.seq, is_new_mark: false });
-                }
                 for (to, after) in sessions {
                     let (_, entries, heads) =
                         by_session.entry(to.session.id).or_insert((&to.session, Vec::new(), Vec::new()));
                     entries
                         .extend(frames.as_mut().and_then(|frames| frames.for_reader(user, after, to.detail)));
                     heads.extend(head);
+                    uncounted.extend(head.is_none().then_some((user, to.session.id, room)));
                 }
             }
         }
-        look_up_marks(lookups, out);
         for (session, entries, heads) in by_session.into_values() {
             let heads = (!heads.is_empty()).then(|| heads_frame(heads));
             if entries.is_empty() {
@@ -166,6 +155,14 @@ impl UnreadState {
             } else {
                 out.push(Output::PushLatest(session.clone(), entries, heads));
             }
+        }
+        uncounted
+    }
+
+    pub(super) fn owe_heads(&mut self, uncounted: Vec<(UserId, SessionId, RoomId)>) {
+        for (user, session, room) in uncounted {
+            self.owe_head_to(user, session, room);
+            self.ask(user, room);
         }
     }
 }

@@ -1,19 +1,30 @@
 use std::time::Duration;
 
-use store::traits::log::MessageCounts;
+use protocol::server::{ReadMark, ThreadHead};
+use store::{
+    rules::read_marks::log_summary::RecentMentions,
+    traits::{
+        log::{LogCounts, MessageCounts},
+        members::Concern,
+    },
+};
 use tokio::time::Instant;
 
 use super::*;
 use crate::{
+    messages::ReadPosition,
+    remote::losses::Loss,
     room_counts::Deletions,
+    room_summary::NO_OWNER,
     test_support::session,
-    users::unread::query::{LoadedRoom, LoadedRooms},
+    users::unread::query::{Counted, LoadedUser, Purpose},
 };
 
 const USER: UserId = UserId::from_u128(1);
 const ROOM: RoomId = RoomId::from_u128(7);
+const OTHER_ROOM: RoomId = RoomId::from_u128(8);
 
-/// The outputs of one step by kind. Sessions are named by their numbers.
+/// The outputs of one event by kind. Sessions are named by their numbers.
 #[derive(Debug, Default, PartialEq)]
 struct Effects {
     frames: Vec<(u128, ServerFrame)>,
@@ -23,15 +34,82 @@ struct Effects {
 }
 
 impl Effects {
-    fn of(step: impl FnOnce(&mut Vec<Output>)) -> Self {
-        let (mut effects, mut out) = (Self::default(), Vec::new());
-        step(&mut out);
+    /// What sessions are told of rooms: head, unread messages and mentions.
+    fn heads(&self) -> Vec<(u128, Seq, u64, u64)> {
+        let mut told = Vec::new();
+        for (session, frame) in &self.frames {
+            if let ServerFrame::Heads(heads) = frame {
+                told.extend(heads.rooms.iter().map(|it| (*session, it.head, it.unread, it.mentions)));
+            }
+        }
+        told
+    }
+
+    /// The sessions that are told of the read mark at this entry.
+    fn marks(&self, seq: Seq) -> Vec<u128> {
+        let is_mark = |frame: &ServerFrame| matches!(frame, ServerFrame::ReadMark(ReadMark { seq: at, .. }) if *at == seq);
+        self.frames.iter().filter(|(_, frame)| is_mark(frame)).map(|(session, _)| *session).collect()
+    }
+
+    fn lookups(&self) -> Vec<Lookup> {
+        self.queries
+            .iter()
+            .flat_map(|query| if let Query::Rooms(lookups) = query { lookups.clone() } else { Vec::new() })
+            .collect()
+    }
+
+    /// The one load that has begun.
+    fn load(&self) -> (u64, Scope) {
+        let loads = self.queries.iter().filter_map(|it| {
+            if let Query::User { number, scope, .. } = it { Some((*number, *scope)) } else { None }
+        });
+        let [load] = Vec::from_iter(loads)[..] else { panic!("{self:?}") };
+        load
+    }
+}
+
+fn totals(messages: u64) -> MessageCounts {
+    MessageCounts { messages, room_mentions: 0 }
+}
+
+/// A log whose first entry is no message.
+fn log(mark: Seq, head: Seq) -> LogCounts {
+    LogCounts { head, total: totals(head - 1), read: totals(mark - 1), ..LogCounts::default() }
+}
+
+/// Messages after `after`, up to `head`.
+fn update(after: Seq, head: Seq) -> HeadUpdate {
+    HeadUpdate { after: Some(after), ..HeadUpdate::new(RoomCounts::new(head, totals(head - 1))) }
+}
+
+/// A user who has read the room up to this entry.
+fn reader(mark: Seq) -> LoadedUser {
+    LoadedUser { rooms: vec![(ROOM, mark, None)], mentions: Vec::new() }
+}
+
+fn owner() -> PeerId {
+    PeerId::of("owner", 1)
+}
+
+impl UnreadState {
+    /// In a cluster, with one session of a user who has read three of five entries.
+    fn with_reader() -> Self {
+        let mut state = Self::default();
+        let connected = state.connected(1);
+        let loaded = state.loaded(&connected, reader(3));
+        assert_eq!(state.counted(&loaded, 5).heads(), [(1, 5, 2, 0)]);
+        state
+    }
+
+    fn step(&mut self, event: impl FnOnce(&mut Self, &mut Vec<Output>)) -> Effects {
+        let (mut effects, mut out) = (Effects::default(), Vec::new());
+        event(self, &mut out);
+        self.begin_queries(&mut out);
         for output in out {
             match output {
                 Output::Push(session, frame, _) => effects.frames.push((session.id.as_u128(), frame)),
-                Output::PushLatest(..) => panic!("no session of these tests asks for entries"),
-                Output::PushTotals(..) | Output::PushChanged(..) => {
-                    panic!("no session of these tests asks for it")
+                Output::PushLatest(..) | Output::PushTotals(..) | Output::PushChanged(..) => {
+                    panic!("no session gets that here")
                 }
                 Output::Notify(session, notice) => effects.notices.push((session.id.as_u128(), notice)),
                 Output::Query(query) => effects.queries.push(query),
@@ -41,558 +119,352 @@ impl Effects {
         effects
     }
 
-    /// What sessions are told of rooms.
-    fn heads(&self) -> Vec<(u128, Head)> {
-        let mut told = Vec::new();
-        for (session, frame) in &self.frames {
-            if let ServerFrame::Heads(heads) = frame {
-                told.extend(heads.rooms.iter().map(|head| (*session, *head)));
-            }
-        }
-        told
+    fn connected(&mut self, number: u128) -> Effects {
+        self.step(|state, out| state.connect(session(USER, number).0, None, out))
     }
 
-    /// The number of the one load that has begun.
-    fn load(&self) -> u64 {
-        let [Query::Rooms { number, .. }] = self.queries[..] else { panic!("{self:?}") };
-        number
+    fn loaded(&mut self, asked: &Effects, loaded: impl Into<Option<LoadedUser>>) -> Effects {
+        self.step(|state, out| {
+            state.answered(Answer::User { user: USER, number: asked.load().0, loaded: loaded.into() }, out)
+        })
     }
-}
 
-fn connect(state: &mut UnreadState, number: u128) -> Effects {
-    Effects::of(|out| state.connect(session(USER, number).0, out))
-}
+    fn found(&mut self, lookups: Vec<Lookup>, counted: impl Fn(Lookup) -> Option<Counted>) -> Effects {
+        let answers = lookups.into_iter().map(|lookup| (lookup, counted(lookup))).collect();
+        self.step(|state, out| state.answered(Answer::Rooms(answers), out))
+    }
 
-fn answer(state: &mut UnreadState, answer: Answer) -> Effects {
-    Effects::of(|out| state.answered(answer, out))
-}
+    /// Answers the lookups from a log with this head, whose newest mentions are not known.
+    fn counted(&mut self, asked: &Effects, head: Seq) -> Effects {
+        let mentions = RecentMentions { after: head, all: Vec::new() };
+        self.found(asked.lookups(), |lookup| {
+            Some(Counted::Durable(lookup.mark, Box::new(log(lookup.mark, head)), mentions.clone()))
+        })
+    }
 
-fn finish_load(state: &mut UnreadState, number: u64, loaded: LoadedRooms) -> Effects {
-    answer(state, Answer::Rooms { user: USER, number, loaded: Some(loaded) })
-}
+    fn updated(&mut self, update: HeadUpdate) -> Effects {
+        self.step(|state, _| state.update(ROOM, update, Some(owner())))
+    }
 
-/// A session whose rooms are known.
-fn is_there(state: &mut UnreadState, number: u128) {
-    let load = connect(state, number).load();
-    assert_eq!(finish_load(state, load, view()).heads().len(), 1);
-}
+    fn read(&mut self, seq: Seq) -> Effects {
+        self.step(|state, out| state.mark_read(USER, ROOM, seq, out))
+    }
 
-fn mark_read(state: &mut UnreadState, seq: Seq) -> Effects {
-    Effects::of(|out| state.mark_read(USER, ROOM, seq, out))
-}
+    fn changed(&mut self, to: MemberState, head: Seq) -> Effects {
+        self.step(|state, out| state.member(USER, ROOM, to, head, out))
+    }
 
-fn member(state: &mut UnreadState, to: MemberState, head: Seq) -> Effects {
-    Effects::of(|out| state.member(USER, ROOM, to, head, out))
-}
-
-fn news(state: &mut UnreadState) -> Vec<(u128, Head)> {
-    Effects::of(|out| state.send_news(out)).heads()
-}
-
-fn deletion_queries(state: &mut UnreadState) -> Vec<Query> {
-    Effects::of(|out| state.look_up_deletions(out)).queries
-}
-
-fn reload(state: &mut UnreadState, now: Instant) -> Effects {
-    Effects::of(|out| state.reload_outdated(now, out))
-}
-
-fn totals(messages: u64) -> MessageCounts {
-    MessageCounts { messages, room_mentions: 0 }
-}
-
-/// Five entries, of which four are messages. Three entries are read.
-fn view() -> LoadedRooms {
-    let log = LogCounts { head: 5, total: totals(4), read: totals(2), ..LogCounts::default() };
-    let rooms = vec![LoadedRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
-    LoadedRooms { rooms, mentions: Vec::new() }
-}
-
-fn update(head: Seq, messages: u64) -> HeadUpdate {
-    HeadUpdate::new(RoomCounts::new(head, totals(messages)))
-}
-
-fn all_read_at(seq: Seq) -> ServerFrame {
-    ServerFrame::ReadMark(ReadMark { room: ROOM, seq, unread: 0, mentions: 0 })
+    /// A tick, so many seconds from now.
+    fn tick(&mut self, seconds: u64) -> Effects {
+        self.step(|state, out| {
+            state.plan_repairs(Instant::now() + Duration::from_secs(seconds));
+            state.send_news(out);
+            state.send_all_owed(out);
+        })
+    }
 }
 
 #[test]
-fn a_user_who_is_back_soon_gets_the_current_heads() {
-    let mut state = UnreadState::new(true);
-    is_there(&mut state, 1);
+fn a_single_node_keeps_a_user_who_is_away_for_a_moment() {
+    let mut state = UnreadState { is_alone: true, ..UnreadState::with_reader() };
     state.disconnect(USER, SessionId::from_u128(1));
-    state.head_changed(ROOM, update(9, 5));
-    assert_eq!(news(&mut state), [], "nobody is there");
-    let back = connect(&mut state, 2);
-    assert_eq!(back.heads(), [(2, Head { room: ROOM, head: 9, unread: 3, mentions: 0 })]);
-    assert_eq!(back.queries, []);
+    state.updated(update(5, 9));
+    assert_eq!(state.tick(0), Effects::default(), "nobody is there");
+    let back = state.connected(2);
+    assert_eq!((back.heads(), back.queries), (vec![(2, 9, 6, 0)], vec![]));
     state.disconnect(USER, SessionId::from_u128(2));
     state.left(USER);
     assert!(state.users.is_empty() && state.rooms.is_empty());
-    connect(&mut state, 3).load();
 }
 
 #[test]
-fn mentions_count_until_they_are_read() {
-    let mut state = UnreadState::new(true);
-    let load = connect(&mut state, 1).load();
-    finish_load(&mut state, load, LoadedRooms { mentions: vec![(ROOM, 2), (ROOM, 4)], ..view() });
-    let head = RoomCounts::new(8, MessageCounts { messages: 6, room_mentions: 1 });
-    let mentioned = vec![(USER, 6), (UserId::from_u128(9), 6)];
-    state.head_changed(ROOM, HeadUpdate { mentioned, ..HeadUpdate::new(head) });
-    assert_eq!(news(&mut state), [(1, Head { room: ROOM, head: 8, unread: 4, mentions: 3 })]);
-    let read = mark_read(&mut state, 8);
-    assert_eq!(read.mentions_deleted_upto, Some(8));
-    assert_eq!(read.frames, [(1, all_read_at(8))]);
+fn mentions_count_until_they_are_read_or_deleted_and_own_messages_never() {
+    let mut state = UnreadState::with_reader();
+    let own = Mention { user: USER, seq: 8, concern: Concern::Author { mentions_room: true } };
+    let mentioned = vec![
+        Mention::by_name(USER, 6),
+        Mention::by_name(USER, 7),
+        Mention::by_name(UserId::from_u128(9), 7),
+        own,
+    ];
+    let total = MessageCounts { messages: 7, room_mentions: 1 };
+    state.updated(HeadUpdate { mentioned, head: RoomCounts::new(8, total), ..update(5, 8) });
+    assert_eq!(state.tick(0).heads(), [(1, 8, 4, 2)]);
+    for (head, message, unread, mentions) in [(9, 2, 4, 2), (10, 6, 3, 1), (11, 6, 3, 1), (12, 8, 3, 1)] {
+        let deletions = Deletions { messages: vec![(message, message == 8)], is_incomplete: false };
+        state.updated(HeadUpdate { deletions, head: RoomCounts::new(head, total), ..update(head - 1, head) });
+        assert_eq!(state.tick(0).heads(), [(1, head, unread, mentions)]);
+    }
+    let read = state.read(12);
+    assert_eq!((read.marks(12), read.mentions_deleted_upto), (vec![1], Some(12)));
     assert!(state.mentions.is_empty());
 }
 
 #[test]
-fn a_deletion_subtracts_a_message_and_its_mention_once_and_only_behind_the_mark() {
-    let mut state = UnreadState::new(true);
-    let load = connect(&mut state, 1).load();
-    finish_load(&mut state, load, LoadedRooms { mentions: vec![(ROOM, 4)], ..view() });
-    for (head, message, unread, mentions) in [(6, 2, 2, 1), (7, 4, 1, 0), (8, 4, 1, 0)] {
-        let deletions = Deletions { messages: vec![(message, false)], is_incomplete: false };
-        state.head_changed(ROOM, HeadUpdate { deletions, ..update(head, 4) });
-        assert_eq!(news(&mut state), [(1, Head { room: ROOM, head, unread, mentions })]);
-        assert_eq!(deletion_queries(&mut state), []);
+fn updates_and_the_answer_to_a_lookup_give_the_same_count_in_any_order() {
+    for place in 0..3 {
+        let mut state = UnreadState::default();
+        let connected = state.connected(1);
+        // Before the load has found the room.
+        state.updated(HeadUpdate { mentioned: vec![Mention::by_name(USER, 5)], ..update(4, 5) });
+        let (loaded, mut told) = (state.loaded(&connected, reader(3)), Vec::new());
+        let deletions = Deletions { messages: vec![(4, false)], is_incomplete: false };
+        let mut updates = vec![
+            Some(HeadUpdate { deletions, head: RoomCounts::new(7, totals(5)), ..update(6, 7) }),
+            Some(update(5, 6)),
+        ];
+        updates.insert(place, None);
+        for update in updates {
+            told.extend(
+                if let Some(update) = update { state.updated(update) } else { state.counted(&loaded, 5) }
+                    .heads(),
+            );
+        }
+        let later = state.tick(10);
+        told.extend(later.heads());
+        assert_eq!((told.last(), later.queries), (Some(&(1, 7, 2, 1)), vec![]), "{place}");
     }
 }
 
 #[test]
-fn heads_wait_for_the_store_if_the_owner_has_not_said_what_is_deleted() {
-    let mut state = UnreadState::new(false);
-    is_there(&mut state, 1);
-    assert!(!state.may_have_deletions(ROOM, update(7, 6).head), "two messages");
-    assert!(state.may_have_deletions(ROOM, update(6, 4).head));
-    let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
-    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
-    let Some(Query::Deletions(failed)) = deletion_queries(&mut state).pop() else { panic!("it is asked") };
-    assert_eq!(news(&mut state), []);
-    let read = mark_read(&mut state, 3);
-    assert!(read.frames.is_empty() && matches!(read.queries[..], [Query::Marks(_)]), "{read:?}");
-    answer(&mut state, Answer::Deletions(failed, None));
-    let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else {
-        panic!("it is repeated")
+fn a_missing_update_has_its_room_looked_up_and_then_the_mentions_of_its_members() {
+    let mut state = UnreadState::with_reader();
+    state.updated(update(6, 7));
+    let soon = state.tick(1);
+    assert_eq!((soon.heads(), soon.queries), (vec![(1, 7, 4, 0)], vec![]), "it may only be late");
+    let repair = state.tick(3);
+    assert!(matches!(repair.lookups()[..], [Lookup { mark: 3, purpose: Purpose::Loss(_), .. }]));
+    let counted = state.counted(&repair, 7);
+    assert_eq!(counted.load().1, Scope::Mentions);
+    let loaded =
+        state.loaded(&counted, LoadedUser { mentions: vec![(ROOM, Mention::by_name(USER, 6))], ..reader(3) });
+    assert_eq!(loaded.heads(), [(1, 7, 4, 1)]);
+    assert_eq!(state.tick(10), Effects::default());
+}
+
+#[test]
+fn deletions_that_an_update_does_not_name_cost_one_lookup_at_a_time() {
+    let mut state = UnreadState::with_reader();
+    let deletion = |head| HeadUpdate {
+        deletions: Deletions { messages: Vec::new(), is_incomplete: true },
+        head: RoomCounts::new(head, totals(4)),
+        ..update(head - 1, head)
     };
-    assert_eq!(lookups.iter().map(|lookup| lookup.mark).collect::<Vec<_>>(), [3]);
-    let deleted = [(5, false)].into_iter().collect();
-    let log = LogCounts { head: 6, total: totals(4), read: totals(2), deleted, ..LogCounts::default() };
-    let told = answer(&mut state, Answer::Deletions(lookups, Some(vec![log])));
-    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 6, unread: 1, mentions: 0 })]);
-    state.head_changed(ROOM, update(7, 5));
-    assert_eq!(news(&mut state), [(1, Head { room: ROOM, head: 7, unread: 2, mentions: 0 })]);
+    let asked = state.updated(deletion(6));
+    assert!((7..30).all(|head| state.updated(deletion(head)).queries.is_empty()));
+    let again = state.found(asked.lookups(), |_| None);
+    let log = LogCounts { deleted: [(5, false)].into_iter().collect(), head: 29, ..log(3, 5) };
+    let found = state.found(again.lookups(), |_| {
+        Some(Counted::Durable(3, Box::new(log.clone()), RecentMentions::default()))
+    });
+    assert_eq!((found.queries, state.tick(0).heads()), (vec![], vec![(1, 29, 1, 0)]));
 }
 
 #[test]
-fn first_counts_wait_for_what_was_deleted_during_the_load_however_long_that_takes() {
-    let (mut state, began) = (UnreadState::new(false), Instant::now());
-    let load = connect(&mut state, 1).load();
-    let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
-    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
-    (0..60).for_each(|second| _ = reload(&mut state, began + Duration::from_secs(second)));
-    assert_eq!(finish_load(&mut state, load, view()).heads(), []);
-    let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("it is asked") };
-    let deleted = [(5, false)].into_iter().collect();
-    let log = LogCounts { head: 6, total: totals(4), read: totals(2), deleted, ..LogCounts::default() };
-    let told = answer(&mut state, Answer::Deletions(lookups, Some(vec![log])));
-    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 6, unread: 1, mentions: 0 })]);
-}
-
-#[test]
-fn the_store_counts_behind_a_mark_within_the_log() {
-    let mut state = UnreadState::new(true);
-    is_there(&mut state, 1);
-    let lookup = |is_new_mark| vec![MarkLookup { user: USER, room: ROOM, mark: 4, is_new_mark }];
-    let only_asks = |lookups| Effects { queries: vec![Query::Marks(lookups)], ..Effects::default() };
-    assert_eq!(mark_read(&mut state, 4), only_asks(lookup(true)));
-    state.head_changed(ROOM, update(7, 5));
-    assert_eq!(Effects::of(|out| state.send_news(out)), only_asks(lookup(false)));
-    let log = LogCounts { head: 7, total: totals(5), read: totals(3), ..LogCounts::default() };
-    let found = || Answer::Marks(lookup(false), Some(vec![log.clone()]));
-    let failed = || Answer::Marks(lookup(false), None);
+fn a_failed_node_has_only_its_rooms_looked_up_and_no_mentions_read() {
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    let both = || LoadedUser { rooms: vec![(ROOM, 3, None), (OTHER_ROOM, 3, None)], mentions: Vec::new() };
+    let loaded = state.loaded(&connected, both());
+    state.counted(&loaded, 5);
+    state.updated(update(5, 6));
+    let later = Instant::now() + Duration::from_secs(1);
+    let repair = state.step(|state, _| state.repair(Loss::Of(owner(), later), later));
     assert_eq!(
-        answer(&mut state, found()).heads(),
-        [(1, Head { room: ROOM, head: 7, unread: 2, mentions: 0 })]
+        (Vec::from_iter(repair.lookups().iter().map(|it| it.room)), repair.load().1),
+        (vec![ROOM], Scope::Memberships)
     );
-    assert_eq!(answer(&mut state, failed()), only_asks(lookup(false)));
-    mark_read(&mut state, 7);
-    assert_eq!(answer(&mut state, failed()), Effects::default(), "they are read");
-    let head = Head { room: ROOM, head: 7, unread: 0, mentions: 0 };
-    assert_eq!(answer(&mut state, found()).heads(), [(1, head)], "with the count after the newer mark");
+    assert_eq!(state.counted(&repair, 6).queries, []);
+    let notices = vec![(1, Notice::Removed { room: OTHER_ROOM, code: ErrorCode::NotAMember })];
+    let told = state.loaded(&repair, reader(6));
+    assert_eq!((told.marks(6), told.notices), (vec![1], notices));
+}
+
+#[test]
+fn few_repairs_run_at_a_time_and_new_sessions_wait_for_none() {
+    let mut state = UnreadState::default();
+    let fail = |state: &mut UnreadState, query: &Query| {
+        let Query::User { user, number, .. } = *query else { panic!("{query:?}") };
+        state.step(|state, out| state.answered(Answer::User { user, number, loaded: None }, out)).queries
+    };
+    let mut repeats = Vec::new();
+    for number in 2..1_000 {
+        let connected =
+            state.step(|state, out| state.connect(session(UserId::from_u128(number), number).0, None, out));
+        repeats.extend(fail(&mut state, &connected.queries[0]));
+    }
+    assert_eq!(repeats.len(), 8);
+    assert_eq!(fail(&mut state, &repeats[0]).len(), 1);
+    assert_eq!(state.connected(1).load().1, Scope::Mentions);
+}
+
+#[test]
+fn a_slow_room_delays_no_other_count_and_the_session_is_starting_until_it_is_counted() {
+    let (mut state, guard) = (UnreadState::default(), Arc::new(()));
+    let connected = state.step(|state, out| state.connect(session(USER, 1).0, Some(guard.clone()), out));
+    let rooms = vec![(ROOM, 3, None), (OTHER_ROOM, 1, None)];
+    let mut slow = state.loaded(&connected, LoadedUser { rooms, mentions: Vec::new() }).lookups();
+    let quick = Effects { queries: vec![Query::Rooms(slow.split_off(1))], ..Effects::default() };
+    assert_eq!((state.counted(&quick, 5).heads(), Arc::strong_count(&guard)), (vec![(1, 5, 4, 0)], 2));
+    let again = state.found(slow, |_| None);
+    assert_eq!((state.counted(&again, 5).heads(), Arc::strong_count(&guard)), (vec![(1, 5, 2, 0)], 1));
+}
+
+#[test]
+fn a_mark_within_the_log_is_looked_up_once_and_only_the_newest_is_told() {
+    let mut state = UnreadState::with_reader();
+    state.updated(update(5, 9));
+    let first = state.read(4);
+    assert_eq!((state.read(6), state.tick(0)), (Effects::default(), Effects::default()));
+    let second = state.counted(&first, 9);
+    assert_eq!(second.frames, []);
+    let told = state.counted(&second, 9);
+    assert_eq!((told.marks(6), told.heads()), (vec![1], vec![(1, 9, 3, 0)]));
+    assert_eq!(state.read(5).marks(6), [1], "a mark that arrives late does not move back");
+}
+
+#[test]
+fn a_mark_that_is_set_while_sessions_wait_is_told_to_all_of_them() {
+    for fails in [false, true] {
+        let mut state = UnreadState::default();
+        let mut first = state.connected(1);
+        assert_eq!((state.connected(2), state.read(5)), (Effects::default(), Effects::default()));
+        if fails {
+            first = state.loaded(&first, None);
+        }
+        let loaded = state.loaded(&first, reader(if fails { 5 } else { 3 }));
+        let mut told = state.counted(&loaded, 5).marks(5);
+        if !fails {
+            // The second session may know more than the first load has read.
+            let again = state.loaded(&loaded, reader(5));
+            told.extend(state.counted(&again, 5).marks(5));
+        }
+        assert_eq!(told, [1, 2]);
+    }
 }
 
 #[test]
 fn a_reply_in_a_thread_is_told_although_the_count_of_its_room_is_being_looked_up() {
-    let mut state = UnreadState::new(true);
-    is_there(&mut state, 1);
-    mark_read(&mut state, 4);
-    let thread = ThreadHead { room: ROOM, root: 2, head: Some(5), read: None };
-    let Effects { frames, queries, .. } = Effects::of(|out| state.thread(&[USER], thread, out));
-    let [Query::Marks(lookups)] = &queries[..] else { panic!("{queries:?}") };
-    assert_eq!((frames, news(&mut state)), (vec![], vec![]));
-    let log = LogCounts { head: 5, total: totals(4), read: totals(3), ..LogCounts::default() };
-    answer(&mut state, Answer::Marks(lookups.clone(), Some(vec![log])));
+    let mut state = UnreadState::with_reader();
+    let (asked, thread) = (state.read(4), ThreadHead { room: ROOM, root: 2, head: Some(5), read: None });
+    assert_eq!(state.step(|state, out| state.thread(&[USER], thread, out)), Effects::default());
     let told =
         Heads { rooms: vec![Head { room: ROOM, head: 5, unread: 1, mentions: 0 }], threads: vec![thread] };
-    assert_eq!(Effects::of(|out| state.send_news(out)).frames, [(1, ServerFrame::Heads(told))]);
-    assert_eq!(news(&mut state), []);
-}
-
-#[test]
-fn a_read_mark_that_arrives_late_does_not_move_back() {
-    let mut state = UnreadState::new(true);
-    is_there(&mut state, 1);
-    for seq in [5, 4] {
-        assert_eq!(mark_read(&mut state, seq).frames, [(1, all_read_at(5))]);
-    }
+    assert!(state.counted(&asked, 5).frames.contains(&(1, ServerFrame::Heads(told))));
 }
 
 #[test]
 fn an_ephemeral_room_that_restarts_is_unread_from_its_beginning() {
-    let mut state = UnreadState::new(true);
-    let load = connect(&mut state, 1).load();
-    let log = LogCounts { head: 500, ..LogCounts::default() };
-    let rooms = vec![LoadedRoom { room: ROOM, mark: 500, log, is_ephemeral: true }];
-    finish_load(&mut state, load, LoadedRooms { rooms, ..view() });
-    state.head_changed(ROOM, update(2, 1));
-    assert_eq!(news(&mut state), [(1, Head { room: ROOM, head: 2, unread: 2, mentions: 0 })]);
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    let loaded = state.loaded(&connected, reader(900));
+    let position = ReadPosition { head: 500, read: 499, ..ReadPosition::default() };
+    assert_eq!(
+        state.found(loaded.lookups(), |_| Some(Counted::Ephemeral(position))).heads(),
+        [(1, 500, 1, 0)]
+    );
+    state.updated(update(0, 2));
+    assert_eq!(state.tick(0).heads(), [(1, 2, 2, 0)]);
 }
 
 #[test]
 fn each_session_is_told_once_that_a_room_is_closed() {
     for deleted in [false, true] {
-        let mut state = UnreadState::new(true);
-        is_there(&mut state, 1);
-        assert_eq!(connect(&mut state, 2).heads().len(), 1);
+        let mut state = UnreadState { is_alone: true, ..UnreadState::with_reader() };
+        state.connected(2);
         state.open(USER, SessionId::from_u128(2), ROOM, true);
         let (told, code) = match deleted {
-            false => (member(&mut state, MemberState::Kicked, 6), ErrorCode::NotAMember),
-            true => (Effects::of(|out| state.room_deleted(ROOM, out)), ErrorCode::NotFound),
+            false => (state.changed(MemberState::Kicked, 6), ErrorCode::NotAMember),
+            true => (state.step(|state, out| state.room_deleted(ROOM, out)), ErrorCode::NotFound),
         };
         let notices = vec![(1, Notice::Removed { room: ROOM, code })];
         assert_eq!(told, Effects { notices, ..Effects::default() }, "the audience tells the other one");
-        assert_eq!(member(&mut state, MemberState::Kicked, 6), Effects::default());
+        assert_eq!(state.changed(MemberState::Kicked, 6), Effects::default());
         assert!(state.rooms.is_empty());
     }
 }
 
 #[test]
-fn changes_during_a_request_are_newer_than_its_answer() {
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    member(&mut state, MemberState::Left, 6);
-    assert_eq!(finish_load(&mut state, load, view()).heads(), []);
+fn answers_from_before_a_change_or_from_an_earlier_visit_are_ignored() {
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    state.changed(MemberState::Left, 6);
+    assert_eq!(state.loaded(&connected, reader(3)), Effects::default());
 
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    mark_read(&mut state, 5);
-    state.head_changed(ROOM, update(7, 5));
-    let told = finish_load(&mut state, load, view());
-    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 7, unread: 1, mentions: 0 })]);
-
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    let early = state.loaded(&connected, reader(3));
     state.disconnect(USER, SessionId::from_u128(1));
-    let next = connect(&mut state, 2).load();
-    assert_eq!(finish_load(&mut state, load, view()).heads(), [], "of an earlier visit");
-    assert_eq!(finish_load(&mut state, next, view()).heads().len(), 1);
+    state.updated(update(5, 6));
+    let connected = state.connected(2);
+    let loaded = state.loaded(&connected, reader(3));
+    assert_eq!(state.counted(&early, 5), Effects::default());
+    assert_eq!(state.counted(&loaded, 6).heads(), [(2, 6, 3, 0)]);
 }
 
 #[test]
-fn a_mark_that_is_set_before_the_first_heads_follows_them() {
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    assert_eq!(mark_read(&mut state, 5), Effects::default());
-    let told = finish_load(&mut state, load, view());
-    assert_eq!(told.heads().len(), 1);
-    assert_eq!(told.frames[1..], [(1, all_read_at(5))]);
+fn a_message_that_overtakes_the_news_of_a_join_counts() {
+    let mut state = UnreadState { is_alone: true, ..UnreadState::default() };
+    let connected = state.connected(1);
+    state.loaded(&connected, LoadedUser::default());
+    state.updated(HeadUpdate { mentioned: vec![Mention::by_name(USER, 4)], ..update(2, 4) });
+    let joined = state.changed(MemberState::Joined, 3);
+    state.counted(&joined, 4);
+    assert_eq!(state.tick(0).heads(), [(1, 4, 1, 1)]);
 }
 
 #[test]
-fn in_a_cluster_each_session_gets_what_the_store_says_after_it_has_connected() {
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    assert_eq!(connect(&mut state, 2), Effects::default());
-    let first = finish_load(&mut state, load, view());
-    assert_eq!(first.heads().iter().map(|(session, _)| *session).collect::<Vec<_>>(), [1]);
-    assert_ne!(mark_read(&mut state, 4), Effects::default());
-    assert_eq!(state.told_sessions(USER).count(), 1, "the other one may know of a later mark");
-    let mut later = view();
-    later.rooms[0].mark = 5;
-    later.rooms[0].log.read = totals(4);
-    let second = finish_load(&mut state, first.load(), later);
-    assert!(second.frames.contains(&(1, all_read_at(5))), "{second:?}");
-    assert!(second.heads().iter().any(|(session, head)| *session == 2 && head.unread == 0));
-}
-
-#[test]
-fn what_was_missed_while_a_link_was_down_is_read_from_the_store() {
-    let mut state = UnreadState::new(false);
-    is_there(&mut state, 1);
-    let now = Instant::now();
-    assert_eq!(reload(&mut state, now), Effects::default());
-    state.outdate(now);
-    let load = reload(&mut state, now + Duration::from_secs(5)).load();
-    let told = finish_load(&mut state, load, LoadedRooms { rooms: Vec::new(), ..view() });
-    let notices = vec![(1, Notice::Removed { room: ROOM, code: ErrorCode::NotAMember })];
-    assert_eq!(told, Effects { notices, ..Effects::default() });
-    assert_eq!(reload(&mut state, now + Duration::from_secs(9)), Effects::default());
-}
-
-#[test]
-fn all_members_learn_what_the_store_says_when_one_of_them_connects() {
-    let mut state = UnreadState::new(false);
-    is_there(&mut state, 1);
-    news(&mut state);
-    let other = UserId::from_u128(2);
-    let number = Effects::of(|out| state.connect(session(other, 2).0, out)).load();
-    let log = LogCounts { head: 7, total: totals(6), read: totals(2), ..LogCounts::default() };
-    let rooms = vec![LoadedRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
-    answer(&mut state, Answer::Rooms { user: other, number, loaded: Some(LoadedRooms { rooms, ..view() }) });
-    let mut told = news(&mut state);
-    told.retain(|(session, _)| *session == 1);
-    assert_eq!(told, [(1, Head { room: ROOM, head: 7, unread: 4, mentions: 0 })]);
-}
-
-#[test]
-fn a_session_is_starting_until_it_is_told_of_its_rooms() {
-    let (mut state, guard) = (UnreadState::new(false), std::sync::Arc::new(()));
-    let number = connect(&mut state, 1).load();
-    state.keep_until_told(USER, protocol::SessionId::from_u128(1), Some(guard.clone()));
-    assert_eq!(std::sync::Arc::strong_count(&guard), 2);
-    finish_load(&mut state, number, view());
-    assert_eq!(std::sync::Arc::strong_count(&guard), 1);
-}
-
-#[test]
-fn what_a_new_owner_repeats_is_no_news() {
-    let mut state = UnreadState::new(false);
-    is_there(&mut state, 1);
-    for (update, is_news) in [(update(7, 6), true), (update(7, 6), false)] {
-        state.head_changed(ROOM, update);
-        assert_eq!(!news(&mut state).is_empty(), is_news);
+fn a_new_owner_that_repeats_the_head_brings_no_news() {
+    let mut state = UnreadState::with_reader();
+    for (update, is_news) in [(update(5, 7), true), (update(7, 7), false)] {
+        state.updated(update);
+        assert_eq!(state.tick(10) != Effects::default(), is_news);
     }
 }
 
 #[test]
 fn a_removal_from_before_the_user_came_back_is_ignored() {
-    let mut state = UnreadState::new(false);
-    is_there(&mut state, 1);
-    assert_eq!(member(&mut state, MemberState::Kicked, 2), Effects::default());
-    assert!(state.unread(USER, ROOM).is_some());
+    let mut state = UnreadState::with_reader();
+    assert_eq!(state.changed(MemberState::Kicked, 2), Effects::default());
     // Only the store knows whether that was the last change.
-    reload(&mut state, Instant::now()).load();
-    assert_eq!(member(&mut state, MemberState::Kicked, 6).notices.len(), 1);
+    assert_eq!(state.tick(10).load().1, Scope::Memberships);
+    assert_eq!(state.changed(MemberState::Kicked, 6).notices.len(), 1);
 }
 
 #[test]
-fn sessions_that_know_nothing_wait_for_the_next_try_when_the_store_fails() {
-    let mut state = UnreadState::new(false);
-    let number = connect(&mut state, 1).load();
-    assert_eq!(connect(&mut state, 2), Effects::default());
-    let failed = answer(&mut state, Answer::Rooms { user: USER, number, loaded: None });
-    assert_eq!(failed, Effects::default());
-    let again = reload(&mut state, Instant::now()).load();
-    assert_eq!(finish_load(&mut state, again, view()).heads().len(), 2);
-}
-
-#[test]
-fn failed_loads_are_repeated_at_the_pace_of_the_database() {
-    let (mut state, now) = (UnreadState::new(false), Instant::now());
-    let end = |state: &mut UnreadState, loads: Vec<Query>, fails: bool| {
-        for load in loads {
-            let Query::Rooms { user, number } = load else { panic!("{load:?}") };
-            answer(state, Answer::Rooms { user, number, loaded: (!fails).then(view) });
-        }
-    };
-    let tick = |state: &mut UnreadState| Effects::of(|out| state.reload_outdated(now, out)).queries;
-    for number in 1..=1_000 {
-        let load = Effects::of(|out| state.connect(session(UserId::from_u128(number), number).0, out));
-        end(&mut state, load.queries, true);
-    }
-    let mut repeated = Vec::new();
-    for second in 0..12 {
-        let loads = tick(&mut state);
-        repeated.push(loads.len());
-        end(&mut state, loads, second < 5);
-    }
-    assert_eq!(repeated, [100, 50, 25, 12, 6, 6, 12, 25, 50, 100, 200, 200]);
-    assert_eq!((tick(&mut state).len(), tick(&mut state).len()), (200, 0), "these have not ended");
-}
-
-/// The sessions that are told of the mark at this entry now or with the next news, if the store answers all lookups so.
-fn told_of_mark(state: &mut UnreadState, now: Effects, seq: Seq, log: &LogCounts) -> Vec<u128> {
-    let mut frames = Vec::new();
-    for effects in [now, Effects::of(|out| state.send_news(out))] {
-        frames.extend(effects.frames);
-        for query in effects.queries {
-            let Query::Marks(lookups) = query else { continue };
-            let logs = vec![log.clone(); lookups.len()];
-            frames.extend(answer(state, Answer::Marks(lookups, Some(logs))).frames);
-        }
-    }
-    frames.retain(|(_, frame)| matches!(frame, ServerFrame::ReadMark(mark) if mark.seq == seq));
-    frames.into_iter().map(|(session, _)| session).collect()
-}
-
-/// As [`view`], with four entries read.
-fn later_view() -> LoadedRooms {
-    let mut later = view();
-    (later.rooms[0].mark, later.rooms[0].log.read) = (4, totals(3));
-    later
-}
-
-#[test]
-fn a_mark_within_the_log_that_is_set_during_the_first_load_is_told() {
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    for overtaking in [4, 2] {
-        mark_read(&mut state, overtaking);
-    }
-    let loaded = finish_load(&mut state, load, view());
-    assert_eq!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log), [1]);
-}
-
-#[test]
-fn a_mark_that_is_set_during_a_failed_load_is_told() {
-    let mut state = UnreadState::new(false);
-    let number = connect(&mut state, 1).load();
-    mark_read(&mut state, 4);
-    answer(&mut state, Answer::Rooms { user: USER, number, loaded: None });
-    news(&mut state);
-    let again = reload(&mut state, Instant::now()).load();
-    let loaded = finish_load(&mut state, again, later_view());
-    assert_eq!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log), [1]);
-}
-
-#[test]
-fn a_mark_is_told_to_a_session_that_waits_for_a_second_load() {
-    let mut state = UnreadState::new(false);
-    let load = connect(&mut state, 1).load();
-    connect(&mut state, 2);
-    mark_read(&mut state, 4);
-    let second = finish_load(&mut state, load, later_view()).load();
-    let loaded = finish_load(&mut state, second, later_view());
-    assert!(told_of_mark(&mut state, loaded, 4, &later_view().rooms[0].log).contains(&2));
-}
-
-#[test]
-fn a_mark_is_told_although_the_head_lacks_its_totals_for_a_moment() {
-    for is_found_by_load in [false, true] {
-        let mut state = UnreadState::new(false);
-        is_there(&mut state, 1);
-        // Somebody has joined, and the room's owner has not announced the head yet.
-        state.head_changed(ROOM, HeadUpdate::new(RoomCounts::without_totals(6)));
-        let log = later_view().rooms.remove(0).log;
-        let effects = if is_found_by_load {
-            state.outdate_user(USER);
-            let load = reload(&mut state, Instant::now()).load();
-            finish_load(&mut state, load, later_view())
-        } else {
-            let Some(Query::Marks(lookups)) = mark_read(&mut state, 4).queries.pop() else {
-                panic!("it is asked")
-            };
-            answer(&mut state, Answer::Marks(lookups, Some(vec![log.clone()])))
-        };
-        assert_eq!(told_of_mark(&mut state, effects, 4, &LogCounts { head: 6, ..log }), [1]);
-    }
-}
-
-#[test]
-fn the_count_of_a_read_mark_does_not_move_a_head_beyond_the_entries_that_are_being_fetched() {
-    let (mut state, (browser, sees)) = (UnreadState::new(true), session(USER, 1));
+fn no_head_passes_the_entries_that_are_being_fetched() {
+    let (mut state, (browser, sees)) = (UnreadState::default(), session(USER, 1));
     *sees.latest.lock().unwrap() = Some(Vec::new());
-    let load = Effects::of(|out| state.connect(browser, out)).load();
-    finish_load(&mut state, load, view());
-    state.head_changed(ROOM, update(7, 6));
-    assert_eq!(news(&mut state), [], "the entries are being fetched");
-    let Some(Query::Marks(lookups)) = mark_read(&mut state, 6).queries.pop() else { panic!("no lookup") };
-    let log = LogCounts { head: 9, total: totals(8), read: totals(5), ..LogCounts::default() };
-    answer(&mut state, Answer::Marks(lookups, Some(vec![log])));
-    let mark = ServerFrame::ReadMark(ReadMark { room: ROOM, seq: 6, unread: 3, mentions: 0 });
-    assert_eq!(answer(&mut state, Answer::Latest(Vec::new())).frames, [(1, mark)]);
-}
-
-const OTHER: UserId = UserId::from_u128(2);
-
-/// Entry 6 deletes message 5.
-fn delete_newest(state: &mut UnreadState) {
-    let deletions = Deletions { messages: vec![(5, false)], is_incomplete: false };
-    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
-}
-
-fn connect_other(state: &mut UnreadState, loaded: LoadedRooms) {
-    let number = Effects::of(|out| state.connect(session(OTHER, 9).0, out)).load();
-    answer(state, Answer::Rooms { user: OTHER, number, loaded: Some(loaded) });
+    let connected = state.step(|state, out| state.connect(browser, None, out));
+    let loaded = state.loaded(&connected, reader(3));
+    state.counted(&loaded, 5);
+    state.updated(update(5, 7));
+    let Some(Query::Latest(mut requests)) = state.tick(0).queries.pop() else { panic!("nothing is fetched") };
+    state.updated(update(7, 9));
+    assert_eq!(state.tick(0), Effects::default());
+    let answers = vec![(requests.remove(0), None)];
+    assert_eq!(state.step(|state, out| state.answered(Answer::Latest(answers), out)).heads(), [(1, 7, 4, 0)]);
+    assert!(
+        matches!(&state.tick(0).queries[..], [Query::Latest(next)] if (next[0].after, next[0].upto) == (7, 9))
+    );
 }
 
 #[test]
-fn a_message_during_a_load_counts_although_the_only_other_member_has_disconnected() {
-    let mut state = UnreadState::new(false);
-    connect_other(&mut state, view());
-    let load = connect(&mut state, 1).load();
-    state.head_changed(ROOM, update(6, 5));
-    state.disconnect(OTHER, SessionId::from_u128(9));
-    let told = finish_load(&mut state, load, view());
-    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 6, unread: 3, mentions: 0 })]);
-    assert_eq!(deletion_queries(&mut state), []);
-}
-
-#[test]
-fn a_deletion_that_a_disconnected_member_has_seen_is_looked_up_only_for_an_older_load() {
-    for is_during_load in [true, false] {
-        let mut state = UnreadState::new(false);
-        connect_other(&mut state, view());
-        if !is_during_load {
-            delete_newest(&mut state);
-        }
-        let load = connect(&mut state, 1).load();
-        if is_during_load {
-            delete_newest(&mut state);
-        }
-        state.disconnect(OTHER, SessionId::from_u128(9));
-        assert_eq!(finish_load(&mut state, load, view()).heads().is_empty(), is_during_load);
-        assert_eq!(deletion_queries(&mut state).len(), usize::from(is_during_load));
+fn an_owner_that_does_not_answer_is_asked_again_for_the_mentions_that_the_store_lacks() {
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    let mut asked = state.loaded(&connected, reader(3));
+    let counted = |after, all: Vec<Mention>| {
+        move |_| Some(Counted::Durable(3, Box::new(log(3, 5)), RecentMentions { after, all: all.clone() }))
+    };
+    for _ in 0..2 {
+        state.found(asked.lookups(), counted(NO_OWNER, Vec::new()));
+        asked = state.tick(3);
     }
-}
-
-#[test]
-fn a_deletion_during_a_load_counts_although_another_user_has_joined_since() {
-    let mut state = UnreadState::new(false);
-    connect_other(&mut state, LoadedRooms { rooms: Vec::new(), ..view() });
-    let load = connect(&mut state, 1).load();
-    delete_newest(&mut state);
-    state.member(OTHER, ROOM, MemberState::Joined, 7, &mut Vec::new());
-    state.head_changed(ROOM, update(7, 4));
-    let told = finish_load(&mut state, load, view());
-    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 7, unread: 1, mentions: 0 })]);
-}
-
-#[test]
-fn a_lookup_from_a_later_mark_does_not_release_the_counts_of_a_new_session() {
-    for ends_before_load in [true, false] {
-        let (mut state, mut all_read) = (UnreadState::new(false), view());
-        (all_read.rooms[0].mark, all_read.rooms[0].log.read) = (5, totals(4));
-        connect_other(&mut state, all_read);
-        let load = connect(&mut state, 1).load();
-        let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
-        state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
-        let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("no lookup") };
-        let log = LogCounts { head: 6, total: totals(4), read: totals(4), ..LogCounts::default() };
-        let mut answers = [
-            Answer::Rooms { user: USER, number: load, loaded: Some(view()) },
-            Answer::Deletions(lookups, Some(vec![log.clone()])),
-        ];
-        answers.rotate_left(usize::from(ends_before_load));
-        let mut told: Vec<_> = answers.into_iter().flat_map(|it| answer(&mut state, it).heads()).collect();
-        state.head_changed(ROOM, update(7, 5));
-        told.extend(news(&mut state));
-        let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("no lookup") };
-        let log = LogCounts { read: totals(2), deleted: [(5, false)].into_iter().collect(), ..log };
-        told.extend(answer(&mut state, Answer::Deletions(lookups, Some(vec![log]))).heads());
-        told.retain(|(session, _)| *session == 1);
-        assert_eq!(told, [(1, Head { room: ROOM, head: 7, unread: 2, mentions: 0 })]);
-    }
+    let answered = state.found(asked.lookups(), counted(0, vec![Mention::by_name(USER, 5)]));
+    let next = state.tick(3);
+    assert_eq!(
+        (answered.load().1, next.heads(), next.queries),
+        (Scope::Mentions, vec![(1, 5, 2, 1)], vec![])
+    );
 }

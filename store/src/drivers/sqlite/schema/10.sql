@@ -1,1 +1,2 @@
--- Changes no table. The higher version keeps 0.3.0 from opening a database that a later release has used.
+-- Null if the message mentions the user. Otherwise it is the user's own, and this says whether it mentions everybody.
+ALTER TABLE mention ADD COLUMN own_mentions_room INTEGER;

@@ -8,7 +8,7 @@ use crate::{
     traits::{
         accounts::{NewUser, SERVER_INVITES, UserRecord},
         emails::{EmailConfirmation, confirmed_email},
-        members::{DerivedUpdates, Mention},
+        members::DerivedUpdates,
         notifications::{SERVER_KEYS, UserNotifications},
         paging::Pager,
         people::SERVER_REPORTS,
@@ -158,8 +158,7 @@ async fn copy_mentions_and_threads(
     user: UserId,
     room: RoomId,
 ) -> Result<(), StoreError> {
-    let mentions: Vec<_> =
-        from.mentions_in(user, room).await?.into_iter().map(|seq| Mention { user, seq }).collect();
+    let mentions = from.mentions_in(user, room).await?;
     if !mentions.is_empty() {
         to.put_derived(room, &DerivedUpdates { mentions, ..DerivedUpdates::default() }).await?;
     }

@@ -1,0 +1,81 @@
+//! What a user's room list needs of the summaries.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
+
+use protocol::{RoomId, Seq, UserId};
+use store::{
+    StoreError,
+    rules::reading::overview::RoomOverview,
+    traits::{marks, members::MemberRecord},
+};
+
+use super::UnreadHandle;
+use crate::{
+    messages::ReadPosition,
+    room_summary::{Counts, Request},
+};
+
+/// What is known of some rooms of a user. A room's overview is not older than its position.
+#[derive(Default)]
+pub(crate) struct Listed {
+    /// Of those that the user has joined. Ignore it for ephemeral and deleted rooms.
+    pub(crate) positions: HashMap<RoomId, ReadPosition>,
+    /// Of those whose owners give one.
+    pub(crate) overviews: HashMap<RoomId, Arc<RoomOverview>>,
+}
+
+impl UnreadHandle {
+    pub(crate) async fn list(
+        &self,
+        user: UserId,
+        memberships: &[(RoomId, MemberRecord)],
+    ) -> Result<Listed, StoreError> {
+        let (owners, mut listed) = (&self.sources.owners, Listed::default());
+        let joined = Vec::from_iter(memberships.iter().filter(|(_, member)| member.is_joined()));
+        let ids = Vec::from_iter(joined.iter().map(|(room, _)| *room));
+        let stored = if ids.is_empty() { Vec::new() } else { owners.store.read_marks(user, &ids).await? };
+        let wanted = |room, mark| (Request { mark, with_overview: true, ..Request::of(room) }, true);
+        let marks =
+            Vec::from_iter(joined.iter().zip(stored).map(|((_, member), mark)| mark.max(member.joined_seq)));
+        let counted = Vec::from_iter(ids.iter().zip(&marks).map(|(room, mark)| wanted(*room, Some(*mark))));
+        let mut logs = Vec::new();
+        // After a crash, the store lacks a room's last mentions until the room is used again.
+        let mut mentions = BTreeMap::new();
+        for ((room, mark), summary) in ids.into_iter().zip(marks).zip(owners.get_all(&counted).await?) {
+            if let Counts::Durable(_, recent) = &summary.counts {
+                let own = recent.all.iter().filter(|mention| mention.user == user);
+                mentions.extend(own.map(|mention| ((room, mention.seq), *mention)));
+            }
+            match summary.counts {
+                Counts::Durable(log, _) if log.authors.iter().any(|author| author.user == user) => {
+                    logs.push((room, self.sources.after_own_message(user, room, &log).await?));
+                    continue; // these counts are newer than the overview
+                }
+                Counts::Durable(log, _) => logs.push((room, (mark, *log))),
+                Counts::Unknown | Counts::Deleted | Counts::Ephemeral => {
+                    logs.push((room, Default::default()))
+                }
+            }
+            listed.overviews.extend(summary.overview.map(|overview| (room, overview)));
+        }
+        let lacking = memberships.iter().filter(|(room, _)| !listed.overviews.contains_key(room));
+        let lacking = Vec::from_iter(lacking.map(|(room, _)| wanted(*room, None)));
+        let overviews = owners.get_all(&lacking).await?.into_iter().filter_map(|summary| summary.overview);
+        listed.overviews.extend(overviews.map(|overview| (overview.rules.record.room, overview)));
+        let unread = Vec::from_iter(
+            logs.iter().filter(|(_, (_, log))| log.unread().messages > 0).map(|(room, _)| *room),
+        );
+        if !unread.is_empty() {
+            let stored = marks::mentions_in_rooms(&*owners.store, user, &unread).await?;
+            mentions.extend(stored.into_iter().map(|(room, mention)| ((room, mention.seq), mention)));
+        }
+        for (room, (mark, log)) in logs {
+            let own = mentions.range((room, 0)..=(room, Seq::MAX)).map(|(_, mention)| *mention);
+            listed.positions.insert(room, ReadPosition::counted(mark, &log, own));
+        }
+        Ok(listed)
+    }
+}
