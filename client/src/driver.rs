@@ -122,6 +122,7 @@ async fn run_connection(
     }
     socket.wants_totals = shared.state().has_paged_room_list;
     socket.wants_streamed = shared.state().wants_streamed;
+    socket.previews = shared.state().observer.as_ref().and_then(|observer| observer.previews.clone());
     let identify = shared.state().identify(token.clone(), NAME);
     let mut connection = Connection {
         socket,

@@ -275,6 +275,8 @@ pub struct Socket {
     pub(crate) wants_streamed: bool,
     /// Such a frame, if the last [`Received::Alive`] stood for one.
     pub(crate) streamed: Option<Box<StreamedFrame>>,
+    /// Gets the `latest` frames, if `identify` is to ask for them.
+    pub(crate) previews: Option<crate::observe::PreviewObserver>,
 }
 
 impl Socket {
@@ -299,6 +301,7 @@ impl Socket {
                 wants_totals: false,
                 wants_streamed: false,
                 streamed: None,
+                previews: None,
             }),
             Err(tungstenite::Error::Http(response)) => {
                 let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
@@ -336,11 +339,15 @@ impl Socket {
     fn encode(&self, frame: &ClientFrame) -> Result<Message> {
         let bytes = match frame {
             ClientFrame::Identify(identify)
-                if self.have_keys_changed.is_some() || self.wants_totals || self.wants_streamed =>
+                if self.have_keys_changed.is_some()
+                    || self.wants_totals
+                    || self.wants_streamed
+                    || self.previews.is_some() =>
             {
                 let mut features = Features::default();
                 (features.changes, features.totals) = (self.have_keys_changed.is_some(), self.wants_totals);
                 features.streamed = self.wants_streamed;
+                (features.latest, features.previews) = (self.previews.is_some(), self.previews.is_some());
                 self.encoding.encode_identify(identify, features)
             }
             _ => self.encoding.encode_client(frame),
@@ -435,6 +442,13 @@ impl Socket {
                     && let Some(frame) = self.encoding.decode_streamed(bytes) =>
             {
                 self.streamed = Some(Box::new(frame));
+                Received::Alive
+            }
+            Err(_)
+                if let Some(observe) = &self.previews
+                    && let Some(latest) = self.encoding.decode_latest(bytes) =>
+            {
+                observe(&latest);
                 Received::Alive
             }
             Err(_) if self.wants_totals && self.encoding.decode_totals(bytes).is_some() => Received::Alive,

@@ -2,7 +2,7 @@
 
 use std::{fmt, sync::Arc};
 
-use protocol::{ClientFrame, RoomId, ServerFrame};
+use protocol::{ClientFrame, RoomId, ServerFrame, server::Latest};
 
 use crate::record::Seen;
 
@@ -22,16 +22,27 @@ pub enum Observed<'a> {
 
 /// Is called with everything that passes, in order. It must neither wait nor call the client.
 #[derive(Clone)]
-pub struct Observer(Arc<dyn Fn(Observed<'_>) + Send + Sync>);
+pub struct Observer {
+    observe: Arc<dyn Fn(Observed<'_>) + Send + Sync>,
+    pub(crate) previews: Option<PreviewObserver>,
+}
+
+pub(crate) type PreviewObserver = Arc<dyn Fn(&Latest) + Send + Sync>;
 
 impl Observer {
     /// Calls this function.
     pub fn new(observe: impl Fn(Observed<'_>) + Send + Sync + 'static) -> Self {
-        Self(Arc::new(observe))
+        Self { observe: Arc::new(observe), previews: None }
+    }
+
+    /// Has the client ask for the previews of rooms that are not open, and calls this function with each `latest` frame.
+    #[must_use]
+    pub fn with_previews(self, observe: impl Fn(&Latest) + Send + Sync + 'static) -> Self {
+        Self { previews: Some(Arc::new(observe)), ..self }
     }
 
     pub(crate) fn tell(&self, observed: Observed<'_>) {
-        (self.0)(observed);
+        (self.observe)(observed);
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) struct ClientState {
     last_served: Option<RoomId>,
     /// Frames that the application sends itself.
     requests: VecDeque<ClientFrame>,
-    observer: Option<Observer>,
+    pub(crate) observer: Option<Observer>,
     pub(crate) events: EventSender,
     pub(crate) has_paged_room_list: bool,
     pub(crate) wants_streamed: bool,

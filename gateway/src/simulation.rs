@@ -6,7 +6,7 @@
 //!
 //! * [`run`]: repeats a run exactly;
 //! * [`event`]: what can happen, and [`world`]: makes it happen, and checks the promises;
-//! * [`person`]: a user's client; [`connection`]: its way to a server;
+//! * [`person`]: a user's client, and [`watcher`]: one that opens no room; [`connection`]: their way to a server;
 //! * [`servers`]: the machines, and [`server`]: what runs on them; [`process`]: whether it does;
 //! * [`network`]: between servers, and [`peer`]: what each knows of the others;
 //! * [`database`]: loses, delays and repeats writes and answers.
@@ -30,6 +30,7 @@ mod random;
 mod run;
 mod server;
 mod servers;
+mod watcher;
 mod world;
 
 use std::{
@@ -46,7 +47,7 @@ use protocol::Kind;
 use rookery_test_support::Random;
 
 use self::{
-    event::{Event, Step},
+    event::{Event, Extra, Step},
     run::{Outcome, run},
 };
 
@@ -129,7 +130,7 @@ fn a_client_whose_messages_nobody_takes_notices_that_its_connection_is_closed() 
     let steps = [
         (18, Event::NoDatabase { time: ms(3_612) }),
         (4, Event::CutClient { who: 2, tells_server: true }),
-        (16, Event::Say { who: 1, room: 1, kind: Kind::Message, which: 0, bytes: 0 }),
+        (16, Event::Say { who: 1, room: 1, kind: Kind::Message, which: 0, bytes: 0, extra: Extra::None }),
         (4, Event::StallClient { who: 2, time: ms(7_204) }),
         (16, Event::Flood { who: 2, room: 1 }),
     ];
@@ -177,7 +178,7 @@ fn promises_hold_while_clients_servers_network_and_database_fail() {
 fn deliberate_bugs_are_found() {
     const SEEDS: u64 = 8;
     const STEPS: usize = 300;
-    for bug in [
+    for (bug, promise) in [
         "early-ack",
         "early-delivery",
         "forgotten-repeats",
@@ -188,8 +189,18 @@ fn deliberate_bugs_are_found() {
         "same-epoch",
         "short-page",
         "kept-member",
-    ] {
-        let found = (0..SEEDS).any(|seed| !run(seed, &steps(seed, STEPS), Some(bug)).wrong.is_empty());
+    ]
+    .map(|bug| (bug, ""))
+    .into_iter()
+    .chain([
+        ("counted-deletion", "Counts"),
+        ("dropped-mention", "StaysNew"),
+        ("late-counts", "FirstCounts"),
+        ("untold-mark", "MarksAnnounced"),
+    ]) {
+        let breaks =
+            |seed| run(seed, &steps(seed, STEPS), Some(bug)).wrong.iter().any(|it| it.starts_with(promise));
+        let found = (0..SEEDS).any(breaks);
         assert!(found, "nobody notices {bug}");
     }
 }

@@ -26,10 +26,23 @@ pub(super) enum Removal {
     IsBanned,
 }
 
+/// What a body has beside its text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Extra {
+    None,
+    /// It mentions the user with this number.
+    Mention(u8),
+    MentionOfRoom,
+    /// A reply is in a thread.
+    Thread,
+    /// It leaves its author's read mark where it is, as a scheduled message does.
+    Unread,
+}
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Event {
     /// Somebody sends an entry; `which` chooses the target of those that need one.
-    Say { who: usize, room: usize, kind: Kind, which: u64, bytes: usize },
+    Say { who: usize, room: usize, kind: Kind, which: u64, bytes: usize, extra: Extra },
     /// Somebody sends more at once than a slow reader's outbox holds.
     Flood { who: usize, room: usize },
     /// Somebody reads an old page, or marks the room as read.
@@ -38,6 +51,8 @@ pub(super) enum Event {
     Remove { who: usize, room: usize, how: Removal, away: Duration },
     /// A client's connection breaks; if the server is not told, it has to find out.
     CutClient { who: usize, tells_server: bool },
+    /// A device that opens no room connects again.
+    CutWatcher { which: usize },
     /// Nothing moves on a client's connection.
     StallClient { who: usize, time: Duration },
     /// A server ends at once, alone or with its machine, and is started again.
@@ -74,9 +89,17 @@ impl Event {
         let mut within = |from: u64, to: u64| Duration::from_millis(from + random.below(to - from));
         let (short, long) = (within(10, 2_000), within(1_000, 9_000));
         match random.below(1_000) {
-            0..780 => Self::Say { who, room, kind: kind(random), which: random.draw(), bytes: bytes(random) },
+            0..780 => Self::Say {
+                who,
+                room,
+                kind: kind(random),
+                which: random.draw(),
+                bytes: bytes(random),
+                extra: extra(random),
+            },
             780..880 => Self::Look { who, room, marks: random.percent(50) },
-            880..940 => Self::CutClient { who, tells_server: random.percent(70) },
+            880..885 => Self::CutWatcher { which: who },
+            885..940 => Self::CutClient { who, tells_server: random.percent(70) },
             940..960 => Self::StallClient { who, time: long },
             960..964 => Self::Flood { who, room },
             964..976 => {
@@ -110,4 +133,14 @@ fn kind(random: &mut Random) -> Kind {
 
 fn bytes(random: &mut Random) -> usize {
     if random.percent(2) { 8_000 } else { 0 }
+}
+
+fn extra(random: &mut Random) -> Extra {
+    match random.below(20) {
+        0..4 => Extra::Mention(1 + random.below(3) as u8),
+        4 => Extra::MentionOfRoom,
+        5 => Extra::Unread,
+        6..12 => Extra::Thread,
+        _ => Extra::None,
+    }
 }

@@ -19,10 +19,11 @@ use protocol::{
     client::{History, HistoryFrom, PresenceStatus, Read, RequestId, Watch},
 };
 use rookery_test_support::Random;
+use serde_json::json;
 use store::{RoomLog, drivers::memory::MemoryStore};
 use tokio::time::Instant;
 
-use super::{connection::Connection, servers::Servers};
+use super::{connection::Connection, event::Extra, servers::Servers};
 
 /// The client library uses ids below.
 const OWN_REQUESTS: RequestId = 1 << 40;
@@ -38,8 +39,6 @@ pub(super) struct Witness {
     /// The same for each page that it waits for.
     asked_for: BTreeMap<RequestId, Seq>,
     marks: BTreeMap<RoomId, Seq>,
-    /// Unread messages in each room.
-    unread: BTreeMap<RoomId, u64>,
     online: BTreeMap<UserId, bool>,
     connections: u64,
     /// For everything in `streams`, the newest entry that was stored when it came.
@@ -73,10 +72,6 @@ impl Witness {
             ServerFrame::Welcome(_) => {
                 self.connections += 1;
                 self.online.clear();
-                self.unread.clear();
-            }
-            ServerFrame::Heads(heads) => {
-                self.unread.extend(heads.rooms.iter().map(|head| (head.room, head.unread)));
             }
             ServerFrame::Ack(ack) => self.knows(ack.room, ack.seq),
             ServerFrame::Page(page) => {
@@ -87,7 +82,6 @@ impl Witness {
                 self.knows(page.room, page.head);
             }
             ServerFrame::ReadMark(mark) => {
-                self.unread.insert(mark.room, mark.unread);
                 let before = self.marks.insert(mark.room, mark.seq).unwrap_or(0);
                 if mark.seq < before {
                     self.wrong.push(format!("a read mark went back from {before} to {}", mark.seq));
@@ -144,6 +138,43 @@ pub(super) struct Person {
     requests: RequestId,
 }
 
+/// The settings of a device's client. `current` gets each of its connections.
+pub(super) fn settings(
+    user: u128,
+    device: u128,
+    random: &mut Random,
+    servers: &Arc<Servers>,
+    current: Arc<Mutex<Option<Connection>>>,
+) -> Settings {
+    let servers = Arc::clone(servers);
+    let connect = move || -> Connecting {
+        let made = servers.connect();
+        if let Some((connection, _)) = &made {
+            *current.lock().expect("no holder panics") = Some(connection.clone());
+        }
+        Box::pin(async move {
+            let (_, end) = made.ok_or_else(|| std::io::Error::from(std::io::ErrorKind::ConnectionRefused))?;
+            Ok(Box::new(end) as Box<dyn Stream>)
+        })
+    };
+    let id = UserId::from_u128(user);
+    let session = SignedIn {
+        user: Account { id, name: format!("user {user}") },
+        device: DeviceId::from_u128(device),
+        access_token: format!("{user}.{device}"),
+        refresh_token: None,
+    };
+    Settings {
+        encoding: Encoding::ALL[random.index(Encoding::ALL.len())],
+        seed: random.draw(),
+        backoff: (Duration::from_millis(20), Duration::from_secs(1)),
+        ..Settings::new(
+            Rest::new(Server::through(connect)).signed_in(session),
+            WriterId::from_u128(1_000 * device),
+        )
+    }
+}
+
 impl Person {
     pub(super) fn start(
         user: u128,
@@ -154,41 +185,14 @@ impl Person {
     ) -> Self {
         let connection = Arc::<Mutex<Option<Connection>>>::default();
         let store = Arc::clone(&servers.database.memory);
-        let (servers, current) = (Arc::clone(servers), Arc::clone(&connection));
-        let connect = move || -> Connecting {
-            let made = servers.connect();
-            if let Some((connection, _)) = &made {
-                *current.lock().expect("no holder panics") = Some(connection.clone());
-            }
-            Box::pin(async move {
-                let (_, end) =
-                    made.ok_or_else(|| std::io::Error::from(std::io::ErrorKind::ConnectionRefused))?;
-                Ok(Box::new(end) as Box<dyn Stream>)
-            })
-        };
-        let id = UserId::from_u128(user);
-        let session = SignedIn {
-            user: Account { id, name: format!("user {user}") },
-            device: DeviceId::from_u128(device),
-            access_token: format!("{user}.{device}"),
-            refresh_token: None,
-        };
-        let settings = Settings {
-            encoding: Encoding::ALL[random.index(Encoding::ALL.len())],
-            seed: random.draw(),
-            backoff: (Duration::from_millis(20), Duration::from_secs(1)),
-            ..Settings::new(
-                Rest::new(Server::through(connect)).signed_in(session),
-                WriterId::from_u128(1_000 * device),
-            )
-        };
+        let settings = settings(user, device, random, servers, Arc::clone(&connection));
         let witness = Arc::<Mutex<Witness>>::default();
         let sees = Arc::clone(&witness);
         let observer =
             Observer::new(move |observed| sees.lock().expect("no holder panics").observe(observed, &store));
         let client = Arc::new(Client::start_observed(settings, began, observer));
         Self {
-            user: id,
+            user: UserId::from_u128(user),
             client,
             witness,
             connection,
@@ -207,7 +211,7 @@ impl Person {
     }
 
     /// Sends an entry. One that needs a target is about an own message that `which` chooses; without one it is a message.
-    pub(super) fn say(&mut self, room: RoomId, kind: Kind, which: u64, text: &str) {
+    pub(super) fn say(&mut self, room: RoomId, kind: Kind, which: u64, text: &str, extra: Extra) {
         let acked = |(said_in, message): &(RoomId, usize)| match self.client.outcome(*message) {
             Outcome::Acked(seq) if *said_in == room => Some(seq),
             _ => None,
@@ -217,7 +221,16 @@ impl Person {
         let target = target.filter(|_| kind != Kind::Message);
         let kind = if target.is_some() { kind } else { Kind::Message };
         let is_message = kind == Kind::Message;
-        let body = Body::text(text).expect("a short text");
+        let body = match (extra, &kind) {
+            (Extra::Mention(user), Kind::Message | Kind::Reply) => {
+                json!({ "text": text, "mentions": { "users": [UserId::from_u128(user.into())] } })
+            }
+            (Extra::MentionOfRoom, Kind::Message) => json!({ "text": text, "mentions": { "room": true } }),
+            (Extra::Thread, Kind::Reply) => json!({ "text": text, "thread": true }),
+            (Extra::Unread, Kind::Message) => json!({ "text": text, "mark_read": false }),
+            _ => json!({ "text": text }),
+        };
+        let body = Body::new(&body).expect("a short object");
         if let Ok(message) = self.client.try_send(room, kind, target, body)
             && is_message
         {
@@ -225,8 +238,8 @@ impl Person {
         }
     }
 
-    /// Reads an old page, or marks the room as read.
-    pub(super) fn look(&mut self, room: RoomId, marks: bool) {
+    /// Reads an old page, or marks the room as read up to the entry that it returns.
+    pub(super) fn look(&mut self, room: RoomId, marks: bool) -> Option<Seq> {
         let known = self.witness().known.get(&room).copied().unwrap_or(0);
         self.requests += 1;
         let frame = if marks {
@@ -236,6 +249,7 @@ impl Person {
             ClientFrame::History(History { id: self.requests, room, from, limit: Some(20) })
         };
         self.client.request(frame); // not sent without a connection
+        marks.then_some(known)
     }
 
     /// Watches these users, if the client has connected since it last did.
@@ -245,11 +259,6 @@ impl Person {
         if now != self.watches_on && self.client.request(watch()) {
             self.watches_on = now;
         }
-    }
-
-    /// The unread messages that the client shows; `None` if it knows nothing of the room.
-    pub(super) fn unread(&self, room: RoomId) -> Option<u64> {
-        self.witness().unread.get(&room).copied()
     }
 
     /// Asks for the presence of others again: who shares no room with them is not told.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use actors::rooms::{NewRoom, RoomCommand};
+use actors::rooms::{ListedRoom, NewRoom, ReadPosition, RoomCommand};
 use client::{
     Client, Record,
     check::{Log, Phase, check},
@@ -12,9 +12,9 @@ use protocol::{
     Body, DeviceId, ErrorCode, Kind, Millis, RoomId, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, Visibility},
 };
-use rookery_test_support::Random;
+use rookery_test_support::{Random, attention};
 use store::{
-    Accounts, Marks, Members, RoomLog,
+    Accounts, Marks, RoomLog,
     rules::reading::reader,
     traits::{
         accounts::{SignIn, TokenFamily},
@@ -27,16 +27,17 @@ use tokio::{
 };
 
 use super::{
-    event::{Event, Removal, Step},
+    event::{Event, Extra, Removal, Step},
     person::{Person, Testimony},
     servers::{PLACES, Servers},
+    watcher::Watcher,
 };
 
 /// Users and devices: the first user, who owns the rooms, has two clients.
 const DEVICES: [(u128, u128); PEOPLE] = [(1, 1), (1, 2), (2, 3), (3, 4), (4, 5), (5, 6)];
 pub(super) const PEOPLE: usize = 6;
-/// Further devices of two of them, which open no room and show what is unread.
-const IDLE_DEVICES: [(u128, u128); 2] = [(1, 7), (2, 8)];
+/// Further devices of three of them, which open no room and show what is unread.
+const WATCHERS: [(u128, u128); 3] = [(1, 7), (2, 8), (3, 9)];
 pub(super) const ROOMS: usize = 2;
 const OWNER: UserId = UserId::from_u128(1);
 
@@ -56,7 +57,8 @@ pub(super) type Happened = BTreeMap<&'static str, usize>;
 pub(super) struct World {
     servers: Arc<Servers>,
     people: Vec<Person>,
-    idle_devices: Vec<Person>,
+    watchers: Vec<Watcher>,
+    began: Instant,
     rooms: [RoomId; ROOMS],
     /// Numbers the messages, so that no two are alike.
     said: u64,
@@ -104,16 +106,17 @@ impl World {
                 sleep(Duration::from_millis(50)).await;
             }
         }
-        for (user, device) in DEVICES.into_iter().chain(IDLE_DEVICES) {
+        for (user, device) in DEVICES.into_iter().chain(WATCHERS) {
             servers.database.memory.create_sign_in(&sign_in(user, device)).await.expect("memory never fails");
         }
-        let mut start = |(user, device)| Person::start(user, device, random, &servers, began);
-        let people: Vec<Person> = DEVICES.into_iter().map(&mut start).collect();
-        let idle_devices = IDLE_DEVICES.into_iter().map(&mut start).collect();
+        let people =
+            DEVICES.map(|(user, device)| Person::start(user, device, random, &servers, began)).into();
+        let watchers = WATCHERS.map(|device| Watcher::start(device, rooms, random, &servers, began)).into();
         let mut world = Self {
             servers,
             people,
-            idle_devices,
+            watchers,
+            began,
             rooms,
             said: 0,
             tasks: JoinSet::new(),
@@ -152,11 +155,19 @@ impl World {
         sleep(step.after).await;
         let (servers, network) = (Arc::clone(&self.servers), Arc::clone(&self.servers.network));
         match step.event.clone() {
-            Event::Say { who, room, kind, which, bytes } => self.say(who, room, kind, which, bytes),
-            Event::Flood { who, room } => {
-                (0..FLOOD).for_each(|_| self.say(who, room, Kind::Message, 0, 12_000))
+            Event::Say { who, room, kind, which, bytes, extra } => {
+                self.say(who, room, kind, which, bytes, extra)
             }
-            Event::Look { who, room, marks } => self.people[who].look(self.rooms[room], marks),
+            Event::Flood { who, room } => {
+                (0..FLOOD).for_each(|_| self.say(who, room, Kind::Message, 0, 12_000, Extra::None))
+            }
+            Event::Look { who, room, marks } => {
+                if let Some(seq) = self.people[who].look(self.rooms[room], marks) {
+                    let own = self.watchers.iter().filter(|watcher| watcher.user == self.people[who].user);
+                    own.for_each(|watcher| watcher.note(attention::Event::Reads { room, seq }));
+                }
+            }
+            Event::CutWatcher { which } => self.watchers[which % WATCHERS.len()].client.cut(),
             Event::Remove { who, room, how, away } => self.remove(who, room, how, away),
             Event::CutClient { who, tells_server } => {
                 let Some(connection) = self.people[who].connection() else { return };
@@ -220,10 +231,10 @@ impl World {
         });
     }
 
-    fn say(&mut self, who: usize, room: usize, kind: Kind, which: u64, bytes: usize) {
+    fn say(&mut self, who: usize, room: usize, kind: Kind, which: u64, bytes: usize, extra: Extra) {
         self.said += 1;
         let text = format!("{} {}", self.said, "x".repeat(bytes));
-        self.people[who].say(self.rooms[room], kind, which, &text);
+        self.people[who].say(self.rooms[room], kind, which, &text, extra);
     }
 
     fn remove(&mut self, who: usize, room: usize, how: Removal, away: Duration) {
@@ -259,9 +270,12 @@ impl World {
         for place in 0..PLACES {
             self.servers.start(place).await;
         }
+        let calm_from = self.micros();
+        // Its first counts have to come while the servers repair what the faults have done.
+        self.watchers[0].client.cut();
         self.join_all().await;
         self.arrive().await;
-        self.count_unread().await;
+        self.check_watchers(calm_from).await;
         self.see_each_other().await;
         let happened = self.check().await;
         self.servers.all().iter().for_each(|server| server.end());
@@ -287,37 +301,36 @@ impl World {
         }
     }
 
-    /// Waits until the devices that have no room open show the right numbers.
-    async fn count_unread(&mut self) {
-        let deadline = Instant::now() + CALM;
-        let devices = std::mem::take(&mut self.idle_devices);
-        for person in &devices {
-            for room in self.rooms {
-                let mut seen = (None, 0);
-                let right = async {
-                    while seen.0 != Some(seen.1) {
-                        sleep(Duration::from_millis(50)).await;
-                        seen = (person.unread(room), self.unread(person.user, room).await);
-                    }
-                };
-                if tokio::time::timeout_at(deadline, right).await.is_err() {
-                    let (shown, right) = seen;
-                    self.wrong.push(format!("unread: {} sees {shown:?} of {right} messages", person.user));
-                }
-            }
-        }
+    fn micros(&self) -> u64 {
+        self.began.elapsed().as_micros() as u64
     }
 
-    /// The messages behind a user's read mark that are not deleted, counted in the log.
-    async fn unread(&self, user: UserId, room: RoomId) -> u64 {
-        let store = &self.servers.database.memory;
-        let mark = store.read_marks(user, &[room]).await.expect("the memory answers")[0];
-        let member = store.member(room, user).await.expect("the memory answers");
-        let read = mark.max(member.map_or(0, |member| member.joined_seq));
-        let rows = self.rows(room).await;
-        let deleted: Vec<Seq> = rows.iter().filter_map(|row| Some(row.deletion()?.target)).collect();
-        let unread = rows.iter().filter(|row| row.seq > read && row.kind.is_message());
-        unread.filter(|row| !deleted.contains(&row.seq)).count() as u64
+    /// Waits until the devices that have no room open have to be current, and checks all that they were told.
+    async fn check_watchers(&mut self, calm_from: u64) {
+        let times = attention::Times { faults: vec![(0, calm_from)], calm_from, quiet_from: self.micros() };
+        sleep(Duration::from_micros(attention::CURRENT_WITHIN)).await;
+        let mut logs = Vec::new();
+        for room in self.rooms {
+            let log = logs.push_mut(attention::Log::default());
+            self.rows(room).await.iter().for_each(|row| log.add(&reader::to_entry(row, None)));
+        }
+        for (watcher, server) in std::mem::take(&mut self.watchers).into_iter().zip(self.servers.all()) {
+            let list = server.rooms.list(watcher.user, None, ROOMS).await.expect("nothing fails any more");
+            for ListedRoom { mine, position, last, .. } in list.items {
+                let room =
+                    self.rooms.iter().position(|room| *room == mine.room.room).expect("there are no others");
+                let ReadPosition { head, read: mark, unread, mentions } = position.unwrap_or_default();
+                watcher.note(attention::Event::Listed {
+                    room,
+                    head,
+                    mark,
+                    unread,
+                    mentions,
+                    last: last.map(|it| it.entry.seq),
+                });
+            }
+            self.wrong.extend(watcher.check(&logs, &times));
+        }
     }
 
     /// The last user leaves. The others have to see that, and each other.

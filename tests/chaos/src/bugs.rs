@@ -40,14 +40,18 @@ const fn together(bug: &'static str, promise: &'static str, fault: &'static str)
     Case { servers: 3, fault, ..alone(bug, promise) }
 }
 
-/// What the simulation of `gateway/src/simulation.rs` does not find, and three that it does.
-const CASES: [Case; 9] = [
+/// What the simulation of `gateway/src/simulation.rs` does not find, and some that it does.
+const CASES: [Case; 13] = [
     alone("skipped-entry", "gaps-named"),
     alone("stored-refusal", "nothing-invented"),
     alone("kept-member", "removed-members"),
     alone("shown-deletion", "deleted-bodies"),
     alone("short-page", "same-log"),
     alone("unseen-user", "presence"),
+    alone("counted-deletion", "unread-counts"),
+    alone("dropped-mention", "stays-new"),
+    alone("late-counts", "first-counts"),
+    Case { minutes: "0.3", fault: "pause", ..alone("untold-mark", "marks-announced") },
     together("ignored-fence", "one-order", "pause"),
     // An owner notices at its next append that it was replaced, so this needs quiet rooms.
     Case { rate: "6", minutes: "0.7", ..together("stale-answer", "read-your-writes", "isolate") },

@@ -5,11 +5,11 @@
 //! * [`invariant`]: the promises, and which finding breaks which;
 //! * [`room`]: a room's stored log, its epochs, and who was a member when;
 //! * [`receiver`]: what one client received, event by event;
-//! * [`unread`]: whether clients show the right number of unread messages;
 //! * [`presence`]: whether all clients saw at last who is online;
 //! * [`story`]: shows a violation with its surroundings.
 //!
-//! The rules of logs, acks and streams are those of [`client::check`]. Clients are read one after another, and each event once.
+//! The rules of logs, acks and streams are those of [`client::check`], and those of unread counts are in [`attention`].
+//! Clients are read one after another, and each event once.
 //! Memory holds the logs and the messages that were sent, but not what was delivered.
 
 pub mod invariant;
@@ -17,7 +17,6 @@ mod presence;
 mod receiver;
 mod room;
 pub mod story;
-mod unread;
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -26,6 +25,8 @@ use client::{
     Record,
     check::{Phase, RoomStreams, Violation},
 };
+
+use rookery_test_support::attention;
 
 use crate::history::{At, ClientEvent, Folder, Operation, Run, StoredEntry, lines};
 
@@ -157,10 +158,11 @@ pub fn check(history: History<'_>) -> Result<Outcome> {
 
     let mut streams: Vec<_> = rooms.iter().map(|room| RoomStreams::new(room.id, room.log())).collect();
     let mut presence = PresenceCheck::default();
+    let times = times(&run, &operations);
     // For each room, what its senders have sent and were answered.
     let mut senders: Vec<Vec<Record>> = rooms.iter().map(|_| Vec::new()).collect();
     for (info, events) in run.clients.iter().zip(clients) {
-        let mut receiver = ReceiverCheck::new(info, &run, &rooms);
+        let mut receiver = ReceiverCheck::new(info, &run, &rooms, &times);
         for event in events.with_context(|| format!("client {}", info.name))? {
             let At(at, event) = event.with_context(|| format!("client {}", info.name))?;
             receiver.step(at, &event, &mut streams, &mut findings);
@@ -215,6 +217,24 @@ pub fn check(history: History<'_>) -> Result<Outcome> {
         })
         .collect();
     Ok(outcome)
+}
+
+fn times(run: &Run, operations: &[At<Operation>]) -> attention::Times {
+    let mut faults = BTreeMap::new();
+    for At(at, operation) in operations {
+        match operation {
+            Operation::FaultBegan { number, .. } => _ = faults.insert(*number, (*at, run.calm_from)),
+            Operation::FaultEnded { number, .. } => {
+                _ = faults.entry(*number).and_modify(|(_, ended)| *ended = *at)
+            }
+            _ => {}
+        }
+    }
+    attention::Times {
+        faults: faults.into_values().collect(),
+        calm_from: run.calm_from,
+        quiet_from: run.quiet_from,
+    }
 }
 
 /// When each message was sent or answered last, in microseconds.

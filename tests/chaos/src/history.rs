@@ -22,6 +22,7 @@ use anyhow::{Context, Result};
 use protocol::{
     Entry, ErrorCode, Incarnation, Millis, RoomId, Seq, UserId, WriterId, entry::Mask, server::Ack,
 };
+use rookery_test_support::attention;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use client::record::{Fingerprint, Line, Outcome};
@@ -48,6 +49,9 @@ pub struct Run {
     pub clients: Vec<ClientInfo>,
     /// The faults were over at this time, in microseconds: from here on every message has to be answered soon.
     pub calm_from: u64,
+    /// Nobody wrote or read after this time, in microseconds.
+    #[serde(default)]
+    pub quiet_from: u64,
     /// The end of the run, in microseconds.
     pub ended_at: u64,
     /// Most memory that a server may use, in KiB.
@@ -110,10 +114,8 @@ pub enum ClientEvent {
     Message(SentMessage),
     /// The server reports the user's read mark.
     ReadMark { room: usize, seq: Seq },
-    /// The client, which has the room not open, is told of its newest entry and of what is unread.
-    Unread { room: usize, head: Seq, unread: u64 },
-    /// The client asks to move its read mark.
-    Reads { room: usize, seq: Seq },
+    /// What a client with no open room is told, or its user does.
+    Attention(attention::Event),
     /// The server reports another user's status.
     Presence { user: UserId, online: bool },
     /// The user, who was removed from a room, is about to join it again.

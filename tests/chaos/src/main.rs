@@ -262,7 +262,7 @@ fn target(options: TargetOptions) -> Result<TargetPlan> {
             selector: selector.to_owned(),
         }),
     };
-    let (time, size) = (Duration::from_secs_f64(minutes * 60.0), Size { users, watchers: 0, rooms: 8, rate });
+    let (time, size) = (Duration::from_secs_f64(minutes * 60.0), Size { users, watchers: 2, rooms: 8, rate });
     Ok(TargetPlan { seed, time, size, folder, server, pods })
 }
 

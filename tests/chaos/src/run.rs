@@ -89,9 +89,10 @@ impl Recording {
 
     /// Everything has arrived, and the stored logs were written: checks the history.
     pub(crate) fn finish(self, workload: Workload) -> Result<Report> {
+        let quiet_from = workload.quiet_from;
         workload.finish()?;
         self.operations.flush()?;
-        self.folder.write_run(&Run { ended_at: self.operations.now(), ..self.run })?;
+        self.folder.write_run(&Run { quiet_from, ended_at: self.operations.now(), ..self.run })?;
         say("checking the history");
         report(&self.folder)
     }
@@ -165,6 +166,7 @@ pub async fn run(plan: Plan) -> Result<Report> {
         }
     }
     recording.run.calm_from = operations.now();
+    workload.calm();
     calm().await;
     is_over.send_replace(true);
     workload.settle().await?;

@@ -52,8 +52,7 @@ pub struct Pods {
 }
 
 /// Promises that can't be checked without access to the servers' processes and database, or that release `d61934f` did not make.
-const UNCHECKED: [Invariant; 4] =
-    [Invariant::OneWriter, Invariant::Bounded, Invariant::SameLog, Invariant::Unread];
+const UNCHECKED: [Invariant; 3] = [Invariant::OneWriter, Invariant::Bounded, Invariant::SameLog];
 
 /// Runs users against the servers, and checks what they saw.
 ///
@@ -89,6 +88,7 @@ pub async fn run_target(plan: TargetPlan) -> Result<Report> {
         }
     }
     recording.run.calm_from = recording.operations.now();
+    workload.calm();
     calm().await;
     workload.settle().await?;
     workload.write_logs(&recording.folder.stored()).await?;

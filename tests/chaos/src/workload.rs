@@ -80,7 +80,10 @@ pub struct Workload {
     rooms: Arc<Rooms>,
     recorders: Vec<(ClientInfo, Recorder)>,
     reader: Recorder,
+    is_calm: watch::Sender<bool>,
     is_over: watch::Sender<bool>,
+    /// When the last message had its answer, in microseconds.
+    pub(crate) quiet_from: u64,
     tasks: JoinSet<()>,
 }
 
@@ -138,14 +141,17 @@ impl Workload {
             let (mut random, rooms, prefix) = (random.fork(), &rooms, &prefix);
             async move {
                 let account = Account::register(access, &format!("{prefix}-w{number}")).await?;
-                let (info, recorder) = history_of(format!("watcher-{number}"), &account)?;
-                let watcher = Watcher::start(&account, rooms, &recorder, access, &mut random, began).await?;
-                anyhow::Ok((Arc::new(watcher), (info, recorder)))
+                let histories =
+                    [0, 1].map(|device| history_of(format!("watcher-{number}-{device}"), &account));
+                let histories = histories.into_iter().collect::<Result<Vec<_>>>()?;
+                let recorders = histories.iter().map(|(_, recorder)| recorder.clone()).collect();
+                let watcher = Watcher::start(account, rooms, recorders, access, &mut random, began).await?;
+                anyhow::Ok((Arc::new(watcher), histories))
             }
         });
         let watchers: Vec<_> = stream::iter(watchers).buffered(PREPARED_AT_ONCE).try_collect().await?;
         let (watching, watching_recorders): (Vec<_>, Vec<_>) = watchers.into_iter().unzip();
-        recorders.extend(watching_recorders);
+        recorders.extend(watching_recorders.into_iter().flatten());
         let participants = Arc::new(participants);
         let everybody = async {
             for participant in participants.iter() {
@@ -156,11 +162,12 @@ impl Workload {
         tokio::time::timeout(PREPARATION, everybody)
             .await
             .context("not all clients could open their rooms")??;
-        let (is_over, over) = watch::channel(false);
+        let ((is_calm, calm), (is_over, over)) = (watch::channel(false), watch::channel(false));
         let mut tasks = JoinSet::new();
         tasks.spawn(messages::send(
             Arc::clone(&participants),
             Arc::clone(&rooms),
+            watching.iter().map(|watcher| watcher.account.user()).collect(),
             size.rate,
             random.fork(),
             over.clone(),
@@ -173,12 +180,12 @@ impl Workload {
         ));
         tasks.spawn(poster.run(over.clone()));
         for watcher in &watching {
-            tasks.spawn(Arc::clone(watcher).run(random.fork(), over.clone()));
+            tasks.spawn(Arc::clone(watcher).run(random.fork(), calm.clone()));
         }
         for number in 0..participants.len() {
             tasks.spawn(participant::live(Arc::clone(&participants), number, random.fork(), over.clone()));
         }
-        Ok(Self { participants, watching, rooms, recorders, reader, is_over, tasks })
+        Ok(Self { participants, watching, rooms, recorders, reader, is_calm, is_over, quiet_from: 0, tasks })
     }
 
     /// The rooms, in the order of their indexes.
@@ -197,14 +204,25 @@ impl Workload {
         (self.rooms.acked(), waiting)
     }
 
+    /// The faults are over.
+    pub fn calm(&self) {
+        self.is_calm.send_replace(true);
+    }
+
     /// Ends the sending, waits until everything has arrived, and reads all logs through REST.
     ///
     /// # Errors
     /// When a log can't be read. Messages without an answer are no error here: the check finds them.
     pub async fn settle(&mut self) -> Result<()> {
+        self.calm();
         self.is_over.send_replace(true);
         while self.tasks.join_next().await.is_some() {}
-        settle::settle(&self.participants, &self.rooms).await;
+        settle::arrive(&self.participants, &self.rooms).await;
+        self.quiet_from = self.reader.now();
+        settle::see_each_other(&self.participants).await;
+        for watcher in &self.watching {
+            watcher.look_at_lists().await?;
+        }
         settle::read_marks(&self.participants, &self.rooms).await?;
         settle::read_logs(&self.participants, &self.reader, &self.rooms).await
     }

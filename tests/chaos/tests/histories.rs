@@ -14,21 +14,25 @@ use rookery_chaos::{
         StoredEntry,
     },
 };
+use rookery_test_support::attention::Event;
 use serde_json::json;
 
 const ALICE: UserId = UserId::from_u128(1);
 const BOB: UserId = UserId::from_u128(2);
+const CAROL: UserId = UserId::from_u128(4);
 const WRITER: WriterId = WriterId::from_u128(3);
 const LIFE: Incarnation = Incarnation(1);
 const SECOND: u64 = 1_000_000;
 
-/// A run in one room. Alice sends and receives; Bob is removed before the deletion and joins again after it, and reads the log.
+/// In the first room, Alice sends and receives; Bob is removed before the deletion and joins again after it, and reads the log. Carol
+/// keeps the second room closed.
 struct Sample {
     run: Run,
     operations: Vec<At<Operation>>,
     stored: Vec<StoredEntry>,
     alice: Vec<At<ClientEvent>>,
     bob: Vec<At<ClientEvent>>,
+    carol: Vec<At<ClientEvent>>,
 }
 
 fn at_of(seq: Seq) -> Millis {
@@ -65,7 +69,37 @@ fn sent(entry: &Entry) -> SentMessage {
     }
 }
 
+/// Carol is mentioned twice, and one of these messages is deleted. Her read mark then skips the other.
+fn closed_room() -> (Vec<StoredEntry>, Vec<ClientEvent>) {
+    let mention = || json!({ "text": "Carol?", "mentions": { "users": [CAROL] } });
+    let entries = [
+        stored(1, 1, Kind::Membership, None, None, json!({ "user": CAROL, "change": "joined" })),
+        stored(2, 1, Kind::Message, None, None, mention()),
+        stored(3, 1, Kind::Message, None, None, mention()),
+        stored(4, 1, Kind::Deletion, Some(3), None, json!({})),
+        stored(5, 1, Kind::Message, None, None, mention()),
+    ];
+    let room = 1;
+    let events = [
+        Event::Connected,
+        Event::Count { room, head: 3, unread: 2, mentions: 2 },
+        Event::Kept { room, after: 1, upto: 2 },
+        Event::Reads { room, seq: 2 },
+        Event::Mark { room, seq: 2, unread: 1, mentions: 1 },
+        Event::Preview { room, entries: vec![(5, Some("Carol?".into()))] },
+        Event::Count { room, head: 5, unread: 1, mentions: 1 },
+        Event::Listed { room, head: 5, mark: 2, unread: 1, mentions: 1, last: Some(5) },
+        Event::Inbox { room, new: vec![2] },
+    ];
+    (entries.map(|entry| StoredEntry { room, ..entry }).into(), events.map(ClientEvent::Attention).into())
+}
+
 impl Sample {
+    /// Replaces one of Carol's events.
+    fn carols(&mut self, place: usize, event: Event) {
+        self.carol[place].1 = ClientEvent::Attention(event);
+    }
+
     fn sound() -> Self {
         let text = |seq: Seq| json!({ "text": format!("message {seq}") });
         let change = |change: &str| json!({ "user": BOB, "change": change });
@@ -92,12 +126,8 @@ impl Sample {
             opened(None, 0, 0),
             presence(BOB),
             entries(&[1, 2]),
-            ClientEvent::Unread { room: 0, head: 2, unread: 2 },
-            ClientEvent::Reads { room: 0, seq: 1 },
-            ClientEvent::Unread { room: 0, head: 4, unread: 1 },
             ClientEvent::ReadMark { room: 0, seq: 1 },
             ClientEvent::ReadMark { room: 0, seq: 2 },
-            ClientEvent::Unread { room: 0, head: 6, unread: 1 },
             entries(&[3, 4, 5, 6]),
         ];
         for StoredEntry { entry, .. } in stored.iter().filter(|stored| stored.entry.n.is_some()) {
@@ -122,13 +152,18 @@ impl Sample {
             ClientEvent::Page { room: 0, head: 6, fills: false, entries: vec![masked, got(2)] },
             ClientEvent::ReadAll { room: 0, head: 6, entries: 6 },
         ];
+        let (closed_room, carol) = closed_room();
+        let stored = [stored, closed_room].concat();
         let timed = |events: Vec<ClientEvent>| {
             events.into_iter().zip(1..).map(|(event, at)| At(at * SECOND, event)).collect()
         };
         let client = |name: &str, user| ClientInfo { name: name.into(), user };
         let run = Run {
-            rooms: vec![RoomInfo { id: RoomId::from_u128(9), name: "the room".into() }],
-            clients: vec![client("alice", ALICE), client("bob", BOB)],
+            rooms: vec![
+                RoomInfo { id: RoomId::from_u128(9), name: "the room".into() },
+                RoomInfo { id: RoomId::from_u128(10), name: "the closed room".into() },
+            ],
+            clients: vec![client("alice", ALICE), client("bob", BOB), client("carol", CAROL)],
             calm_from: 5 * SECOND,
             ended_at: 100 * SECOND,
             memory_limit_kib: 1_000,
@@ -144,12 +179,12 @@ impl Sample {
             At(4 * SECOND, claimed("two", 2)),
             At(5 * SECOND, Operation::Usage { process: "two".into(), memory_kib: 900, cpu_ms: 5 }),
         ];
-        Self { run, operations, stored, alice: timed(alice), bob: timed(bob) }
+        Self { run, operations, stored, alice: timed(alice), bob: timed(bob), carol: timed(carol) }
     }
 
     fn check(self) -> Outcome {
-        let clients =
-            [self.alice, self.bob].map(|events| Ok(Box::new(events.into_iter().map(Ok)) as ClientEvents<'_>));
+        let clients = [self.alice, self.bob, self.carol]
+            .map(|events| Ok(Box::new(events.into_iter().map(Ok)) as ClientEvents<'_>));
         check(History {
             run: self.run,
             operations: self.operations,
@@ -201,7 +236,7 @@ fn a_sound_history_exercises_every_promise_and_breaks_none() {
     let stories: Vec<_> = outcome.verdicts.iter().flat_map(|verdict| &verdict.stories).collect();
     assert!(stories.is_empty(), "{stories:?}");
     assert_eq!(outcome.not_exercised().collect::<Vec<_>>(), []);
-    assert_eq!((outcome.stored, outcome.acks, outcome.resumed), (6, 4, 1));
+    assert_eq!((outcome.stored, outcome.acks, outcome.resumed), (11, 4, 1));
 }
 
 #[test]
@@ -209,7 +244,7 @@ fn a_history_that_breaks_a_promise_is_rejected_for_it() {
     type Change = fn(&mut Sample);
     let cases: &[(Invariant, Change)] = &[
         // An acknowledged message is not in the log; the ack names another place; the log has other content.
-        (Invariant::NotLost, |run| _ = run.stored.pop()),
+        (Invariant::NotLost, |run| _ = run.stored.remove(5)),
         (Invariant::NotLost, |run| {
             *run.alices(|event| matches!(event, ClientEvent::Acked { .. })) =
                 ClientEvent::Acked { room: 0, writer: WRITER, n: 1, seq: 2, at: at_of(2) };
@@ -219,7 +254,7 @@ fn a_history_that_breaks_a_promise_is_rejected_for_it() {
         (Invariant::NoDuplicate, |run| {
             let mut again = run.stored[5].clone();
             again.entry.seq = 7;
-            run.stored.push(again);
+            run.stored.insert(6, again);
         }),
         (Invariant::NoDuplicate, |run| {
             let first = run.delivered()[1];
@@ -275,23 +310,18 @@ fn a_history_that_breaks_a_promise_is_rejected_for_it() {
             *run.alices(|event| matches!(event, ClientEvent::ReadMark { .. })) =
                 ClientEvent::ReadMark { room: 0, seq: 3 };
         }),
-        // A deletion is counted; a mark that nobody has sent is believed.
+        // A mark that nobody has sent is believed; a preview is invented; a message counts for good after its deletion.
+        (Invariant::Unread, |run| run.carols(1, Event::Count { room: 1, head: 2, unread: 0, mentions: 0 })),
         (Invariant::Unread, |run| {
-            *run.alices(|event| matches!(event, ClientEvent::Unread { head: 4, .. })) =
-                ClientEvent::Unread { room: 0, head: 4, unread: 3 };
+            run.carols(5, Event::Preview { room: 1, entries: vec![(5, Some("Dave?".into()))] })
         }),
-        (Invariant::Unread, |run| {
-            *run.alices(|event| matches!(event, ClientEvent::Unread { head: 2, .. })) =
-                ClientEvent::Unread { room: 0, head: 2, unread: 0 };
-        }),
-        // A message still counts long after its deletion.
-        (Invariant::Unread, |run| {
-            run.alice.retain(|At(_, event)| {
-                !matches!(event, ClientEvent::Reads { .. } | ClientEvent::ReadMark { .. })
-            });
-            *run.alices(|event| matches!(event, ClientEvent::Unread { head: 6, .. })) =
-                ClientEvent::Unread { room: 0, head: 6, unread: 3 };
-        }),
+        (Invariant::Unread, |run| run.carols(6, Event::Count { room: 1, head: 5, unread: 2, mentions: 2 })),
+        // A mention is not counted; a skipped one is done; the mark moves by itself.
+        (Invariant::StaysNew, |run| run.carols(6, Event::Count { room: 1, head: 5, unread: 1, mentions: 0 })),
+        (Invariant::StaysNew, |run| run.carols(8, Event::Inbox { room: 1, new: Vec::new() })),
+        (Invariant::StaysNew, |run| _ = run.carol.remove(3)),
+        (Invariant::FirstCounts, |run| run.carol[1..].iter_mut().for_each(|At(at, _)| *at += 12 * SECOND)),
+        (Invariant::MarksAnnounced, |run| _ = run.carol.remove(4)),
         (Invariant::Removed, |run| {
             run.bob.retain(|At(_, event)| !matches!(event, ClientEvent::Rejoins { .. }))
         }),
@@ -332,23 +362,15 @@ fn a_violation_is_told_with_the_entries_and_faults_around_it() {
 }
 
 #[test]
-fn during_faults_a_released_server_may_count_a_deleted_message() {
-    let found = broken(|sample| {
-        sample.run.calm_from = 50 * SECOND;
-        sample.alice.retain(|At(_, event)| {
-            !matches!(event, ClientEvent::Reads { .. } | ClientEvent::ReadMark { .. })
-        });
-        *sample.alices(|event| matches!(event, ClientEvent::Unread { head: 6, .. })) =
-            ClientEvent::Unread { room: 0, head: 6, unread: 3 };
-    });
-    assert_eq!(found, BTreeSet::new());
+fn a_deleted_message_may_count_for_a_while() {
+    let late = Event::Count { room: 1, head: 5, unread: 2, mentions: 2 };
+    assert_eq!(broken(|sample| sample.carols(5, late)), BTreeSet::new());
 }
 
 #[test]
 fn a_promise_that_the_run_can_not_check_is_neither_broken_nor_exercised() {
     let mut sample = Sample::sound();
-    *sample.alices(|event| matches!(event, ClientEvent::Unread { head: 4, .. })) =
-        ClientEvent::Unread { room: 0, head: 4, unread: 3 };
+    sample.carols(1, Event::Count { room: 1, head: 2, unread: 0, mentions: 0 });
     sample.run.unchecked = vec![Invariant::Unread.name().to_owned()];
     let outcome = sample.check();
     assert!(outcome.is_sound());

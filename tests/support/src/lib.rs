@@ -1,6 +1,7 @@
 //! Test support that several crates share. Only tests, benchmarks and test programs may depend on this crate.
 //!
 //! * [`Random`]: random numbers that a seed repeats;
+//! * [`attention`]: checks counts, previews, read marks and inbox items against the logs;
 //! * [`relay`]: a TCP relay that holds, delays or cuts connections;
 //! * [`switch`]: a network between nodes that can be partitioned;
 //! * [`mail`]: an SMTP server that collects mails;
@@ -10,6 +11,7 @@
 //! Of Rookery's crates, it depends only on `protocol`, so that the unit tests of all others can use it. Support that needs more
 //! belongs in `rookery-test-fakes`.
 
+pub mod attention;
 pub mod https;
 pub mod mail;
 mod random;

@@ -2,6 +2,7 @@
 
 use client::check::Violation;
 use protocol::{Seq, WriterId};
+use rookery_test_support::attention::Promise;
 
 /// A promise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -24,13 +25,16 @@ pub enum Invariant {
     SameLog,
     ReadMarks,
     Unread,
+    StaysNew,
+    FirstCounts,
+    MarksAnnounced,
     Removed,
     Deleted,
 }
 
 impl Invariant {
     /// All of them.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 22] = [
         Self::NotLost,
         Self::NoDuplicate,
         Self::Dense,
@@ -48,6 +52,9 @@ impl Invariant {
         Self::SameLog,
         Self::ReadMarks,
         Self::Unread,
+        Self::StaysNew,
+        Self::FirstCounts,
+        Self::MarksAnnounced,
         Self::Removed,
         Self::Deleted,
     ];
@@ -72,6 +79,9 @@ impl Invariant {
             Self::SameLog => "same-log",
             Self::ReadMarks => "read-marks",
             Self::Unread => "unread-counts",
+            Self::StaysNew => "stays-new",
+            Self::FirstCounts => "first-counts",
+            Self::MarksAnnounced => "marks-announced",
             Self::Removed => "removed-members",
             Self::Deleted => "deleted-bodies",
         }
@@ -107,8 +117,15 @@ impl Invariant {
             Self::SameLog => "The API shows the same log as the database has.",
             Self::ReadMarks => "Read marks never move back, and none that the server has confirmed is lost.",
             Self::Unread => {
-                "Whoever is told of new entries is told how many messages behind their read mark there are. Without faults, deleted ones count for 5 s at most."
+                "Every count and preview follows from a head, a read mark and deletions that each existed, and is current 15 s after the last fault."
             }
+            Self::StaysNew => {
+                "A mention or direct message stays new until its recipient has done something about it."
+            }
+            Self::FirstCounts => {
+                "A connection has its first counts within 10 s, not counting the time of faults."
+            }
+            Self::MarksAnnounced => "Every connected device learns of its user's new read mark.",
             Self::Removed => "Who was removed from a room receives nothing that happened after that.",
             Self::Deleted => {
                 "The content of a deleted message is not shown to clients that may know of the deletion, and nothing else is withheld."
@@ -144,6 +161,18 @@ impl Invariant {
             | Violation::Unmasked { .. }
             | Violation::Restored { .. }
             | Violation::RosterErased { .. } => Self::Deleted,
+        }
+    }
+}
+
+impl From<Promise> for Invariant {
+    fn from(promise: Promise) -> Self {
+        match promise {
+            Promise::Counts => Self::Unread,
+            Promise::StaysNew => Self::StaysNew,
+            Promise::FirstCounts => Self::FirstCounts,
+            Promise::MarksAnnounced => Self::MarksAnnounced,
+            Promise::Removed => Self::Removed,
         }
     }
 }

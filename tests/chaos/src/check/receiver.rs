@@ -9,6 +9,7 @@ use client::{
     record::Seen,
 };
 use protocol::Seq;
+use rookery_test_support::attention;
 
 use super::{
     CALM_ANSWER, Findings, invariant,
@@ -16,7 +17,6 @@ use super::{
     presence::{PresenceCheck, PresenceView},
     room::RoomFacts,
     story::Finding,
-    unread::{DELETION_LAG, ReadUpto},
 };
 use crate::history::{ClientEvent, ClientInfo, Received, Run, SentMessage, ack};
 
@@ -31,6 +31,7 @@ pub(super) struct ReceiverCheck<'r> {
     rooms: Vec<RoomCheck>,
     sent: BTreeMap<usize, Record>,
     presence: PresenceView,
+    attention: attention::Check<'r>,
     /// When the harness disturbed the client's own connection.
     disturbed: Vec<(u64, u64)>,
 }
@@ -47,19 +48,22 @@ struct RoomCheck {
     /// How often the user joined again after a removal.
     rejoins: usize,
     read_mark: Seq,
-    read: ReadUpto,
 }
 
 impl<'r> ReceiverCheck<'r> {
-    pub(super) fn new(info: &'r ClientInfo, run: &'r Run, facts: &'r [RoomFacts]) -> Self {
-        let room = |room: &RoomFacts| RoomCheck {
+    pub(super) fn new(
+        info: &'r ClientInfo,
+        run: &'r Run,
+        facts: &'r [RoomFacts],
+        times: &'r attention::Times,
+    ) -> Self {
+        let room = |_| RoomCheck {
             stream: StreamCheck::new(info.user),
             known: 0,
             asked_to_open: 0,
             asked_for_pages: Vec::new(),
             rejoins: 0,
             read_mark: 0,
-            read: ReadUpto::joined(room.joined(info.user)),
         };
         let rooms = facts.iter().map(room).collect();
         Self {
@@ -69,6 +73,11 @@ impl<'r> ReceiverCheck<'r> {
             rooms,
             sent: BTreeMap::new(),
             presence: PresenceView::default(),
+            attention: attention::Check::new(
+                info.user,
+                facts.iter().map(|room| &room.messages).collect(),
+                times,
+            ),
             disturbed: Vec::new(),
         }
     }
@@ -161,18 +170,8 @@ impl<'r> ReceiverCheck<'r> {
                 self.knows(*room, *seq);
             }
             ClientEvent::Message(message) => self.message(message, findings),
-            ClientEvent::Reads { room, seq } => self.rooms[*room].read.asked(*seq),
-            ClientEvent::Unread { room, head, unread } => {
-                findings.checked(Invariant::Unread, 1);
-                let (facts, read) = (&self.facts[*room], &self.rooms[*room].read);
-                let is_calm = at >= self.run.calm_from + DELETION_LAG * 1_000;
-                if !read.allows(&facts.messages, *head, *unread, is_calm) {
-                    let text = format!("{unread} messages are unread up to {head}, with {read:?}");
-                    findings.add(Invariant::Unread, self.finding(at, *room, *head, text));
-                }
-            }
+            ClientEvent::Attention(event) => self.attention.step(at, Seq::MAX, event),
             ClientEvent::ReadMark { room, seq } => {
-                self.rooms[*room].read.told(*seq);
                 findings.checked(Invariant::ReadMarks, 1);
                 let before = std::mem::replace(&mut self.rooms[*room].read_mark, *seq);
                 if *seq < before {
@@ -198,6 +197,13 @@ impl<'r> ReceiverCheck<'r> {
             self.compare(self.run.ended_at, room, streams, findings, StreamCheck::finish);
         }
         findings.checked(Invariant::Progress, self.rooms.len());
+        for (promise, count) in &self.attention.checked {
+            findings.checked((*promise).into(), *count);
+        }
+        for attention::Violation { promise, at, room, text } in std::mem::take(&mut self.attention.violations)
+        {
+            findings.add(promise.into(), Finding { seq: None, ..self.finding(at, room, 0, text) });
+        }
         presence.add(self.info, self.presence);
         self.sent
     }

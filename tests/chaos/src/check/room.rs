@@ -9,7 +9,9 @@ use protocol::{
     entry::{Membership, MembershipChange},
 };
 
-use super::{Findings, invariant::Invariant, story::Finding, unread::UnreadMessages};
+use rookery_test_support::attention;
+
+use super::{Findings, invariant::Invariant, story::Finding};
 use crate::history::{At, Operation, Run, StoredEntry};
 
 /// Entries during which a user was no member: from the removal to the entry of the next join, if there was one.
@@ -24,9 +26,7 @@ pub(super) struct RoomFacts {
     /// Where each epoch begins, in the order of the log.
     epochs: Vec<(Seq, u64)>,
     absences: HashMap<UserId, Vec<Absence>>,
-    /// The entries with which users have joined last.
-    joined: HashMap<UserId, Seq>,
-    pub(super) messages: UnreadMessages,
+    pub(super) messages: attention::Log,
 }
 
 impl RoomFacts {
@@ -42,8 +42,7 @@ impl RoomFacts {
                 logs: BTreeMap::new(),
                 epochs: Vec::new(),
                 absences: HashMap::new(),
-                joined: HashMap::new(),
-                messages: UnreadMessages::default(),
+                messages: attention::Log::default(),
             })
             .collect();
         let mut stored = stored.peekable();
@@ -54,14 +53,12 @@ impl RoomFacts {
             let is_own = |next: &Result<StoredEntry>| next.as_ref().is_ok_and(|next| next.room == index);
             let own = std::iter::from_fn(|| stored.next_if(is_own)?.ok());
             let (epochs, absences) = (&mut room.epochs, &mut room.absences);
-            let (joined, messages) = (&mut room.joined, &mut room.messages);
+            let messages = &mut room.messages;
             let entries = own.map(|StoredEntry { epoch, entry, .. }| {
                 if epochs.last().is_none_or(|(_, last)| *last != epoch) {
                     epochs.push((entry.seq, epoch));
                 }
-                if let Some((user, Membership::Joined)) = note_membership(absences, &entry) {
-                    joined.insert(user, entry.seq);
-                }
+                note_membership(absences, &entry);
                 messages.add(&entry);
                 entry
             });
@@ -83,11 +80,6 @@ impl RoomFacts {
 
     pub(super) fn into_parts(self) -> (RoomId, BTreeMap<RoomId, Log>) {
         (self.id, self.logs)
-    }
-
-    /// The entry with which a user has joined last; 0 if none.
-    pub(super) fn joined(&self, user: UserId) -> Seq {
-        self.joined.get(&user).copied().unwrap_or(0)
     }
 
     /// The absence of a user that an entry falls into: its number from 0.
@@ -122,15 +114,10 @@ impl RoomFacts {
     }
 }
 
-/// Notes when a user is no member; gives the change that the entry tells of.
-fn note_membership(
-    absences: &mut HashMap<UserId, Vec<Absence>>,
-    entry: &Entry,
-) -> Option<(UserId, Membership)> {
-    if entry.kind != Kind::Membership {
-        return None;
-    }
-    let change = entry.body.as_ref()?.parse::<MembershipChange>().ok()?;
+/// Notes when a user is no member.
+fn note_membership(absences: &mut HashMap<UserId, Vec<Absence>>, entry: &Entry) {
+    let body = entry.body.as_ref().filter(|_| entry.kind == Kind::Membership);
+    let Some(change) = body.and_then(|body| body.parse::<MembershipChange>().ok()) else { return };
     let absences = absences.entry(change.user).or_default();
     let is_absent = absences.last().is_some_and(|(_, until)| until.is_none());
     match change.change {
@@ -144,5 +131,4 @@ fn note_membership(
         }
         _ => {}
     }
-    Some((change.user, change.change))
 }

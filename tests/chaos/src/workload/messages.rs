@@ -4,8 +4,9 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use client::record::Outcome;
-use protocol::{Body, Kind, Seq};
+use protocol::{Body, Kind, Seq, UserId};
 use rookery_test_support::Random;
+use serde_json::json;
 use tokio::{
     sync::watch,
     time::{Instant, sleep_until},
@@ -15,6 +16,8 @@ use super::{participant::Participant, recording::Rooms};
 
 /// Own earlier messages that a client may still reply to, edit or delete.
 const REMEMBERED: usize = 20;
+/// Of the older ones, so many remain to be deleted, by then far back in the history.
+const OLD: usize = 200;
 /// Size of the text of every fiftieth message: enough of these fill the buffer of a client that reads slowly.
 const LARGE: usize = 8_000;
 
@@ -22,6 +25,7 @@ const LARGE: usize = 8_000;
 pub(super) async fn send(
     participants: Arc<Vec<Participant>>,
     rooms: Arc<Rooms>,
+    watchers: Vec<UserId>,
     rate: f64,
     mut random: Random,
     mut over: watch::Receiver<bool>,
@@ -30,7 +34,7 @@ pub(super) async fn send(
     let began = Instant::now();
     let offset = first.recorder.now();
     let mut said: Vec<VecDeque<(usize, usize)>> = participants.iter().map(|_| VecDeque::new()).collect();
-    let mut due = Duration::ZERO;
+    let (mut old, mut due) = (said.clone(), Duration::ZERO);
     loop {
         // Exponential intervals: arrivals do not know of each other.
         due += Duration::from_secs_f64(-(1.0 - random.fraction()).ln() / rate);
@@ -45,22 +49,40 @@ pub(super) async fn send(
             continue;
         }
         let number = *random.pick(&members);
-        let (participant, said) = (&participants[number], &mut said[number]);
+        let (participant, said, old) = (&participants[number], &mut said[number], &mut old[number]);
         let (kind, target) = match random.below(20) {
-            0 => about(participant, said, room, Kind::Deletion, &mut random),
+            0 => about(
+                participant,
+                if random.once_in(3) { old } else { said },
+                room,
+                Kind::Deletion,
+                &mut random,
+            ),
             1 | 2 => about(participant, said, room, Kind::Reply, &mut random),
             3 => about(participant, said, room, Kind::Edit, &mut random),
             _ => (Kind::Message, None),
         };
         let padding = if random.once_in(50) { "x".repeat(LARGE) } else { String::new() };
-        let body =
-            Body::text(&format!("{:016x}{padding}", random.draw())).expect("a short text is a valid body");
+        let mut body = json!({ "text": format!("{:016x}{padding}", random.draw()) });
+        match (&kind, random.below(20)) {
+            (Kind::Message | Kind::Reply, 0 | 1) => {
+                let users =
+                    watchers.iter().copied().chain([participants[*random.pick(&members)].account.user()]);
+                body["mentions"] = json!({ "users": [random.pick(&Vec::from_iter(users))] });
+            }
+            // The first user owns all rooms.
+            (Kind::Message, 2 | 3) if participant.user == 0 => body["mentions"] = json!({ "room": true }),
+            (Kind::Reply, 4..12) => body["thread"] = true.into(),
+            (Kind::Deletion, _) => rooms.deleted(room, target),
+            _ => {}
+        }
+        let body = Body::new(&body).expect("a short object is a valid body");
         let is_message = kind == Kind::Message;
         let message = participant.send(rooms.id(room), kind, target, body, offset + due.as_micros() as u64);
         if let Some(message) = message.filter(|_| is_message) {
             said.push_back((room, message));
             if said.len() > REMEMBERED {
-                said.pop_front();
+                old.extend(said.pop_front().filter(|_| old.len() < OLD));
             }
         }
     }

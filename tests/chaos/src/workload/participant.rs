@@ -215,7 +215,13 @@ pub(super) async fn live(
             0..12 => _ = client.request(ClientFrame::Read(Read { room, seq: position })),
             12..18 => _ = client.request(ClientFrame::Typing(Typing { room })),
             18..26 => {
-                let from = Some(HistoryFrom::Before(random.between(1, position + 2)));
+                // Half of the pages have a message that was just deleted, while the tables may still lack its deletion.
+                let before = if random.once_in(2) {
+                    this.rooms.last_deleted(room) + 1
+                } else {
+                    random.between(1, position + 2)
+                };
+                let from = Some(HistoryFrom::Before(before));
                 let limit = Some(random.between(1, 50) as u32);
                 client.request(ClientFrame::History(History { id: requests, room, from, limit }));
             }

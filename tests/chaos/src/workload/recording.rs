@@ -12,7 +12,7 @@ use client::{
     observe::{Observed, Observer},
     record::Seen,
 };
-use protocol::{ClientFrame, RoomId, ServerFrame, client::PresenceStatus};
+use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::PresenceStatus};
 
 use super::participant::OWN_REQUESTS;
 use crate::history::{ClientEvent, Received, Recorder, RoomInfo};
@@ -22,12 +22,15 @@ pub(super) struct Rooms {
     rooms: Vec<(RoomInfo, Vec<usize>)>,
     indexes: HashMap<RoomId, usize>,
     acked: AtomicU64,
+    /// The message of each room whose deletion was sent last; 0 if none.
+    deleted: Vec<AtomicU64>,
 }
 
 impl Rooms {
     pub(super) fn new(rooms: Vec<(RoomInfo, Vec<usize>)>) -> Self {
         let indexes = rooms.iter().enumerate().map(|(index, (room, _))| (room.id, index)).collect();
-        Self { rooms, indexes, acked: AtomicU64::new(0) }
+        let deleted = rooms.iter().map(|_| AtomicU64::new(0)).collect();
+        Self { rooms, indexes, acked: AtomicU64::new(0), deleted }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -55,6 +58,14 @@ impl Rooms {
 
     pub(super) fn infos(&self) -> Vec<RoomInfo> {
         self.rooms.iter().map(|(room, _)| room.clone()).collect()
+    }
+
+    pub(super) fn deleted(&self, room: usize, message: Option<Seq>) {
+        self.deleted[room].store(message.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    pub(super) fn last_deleted(&self, room: RoomId) -> Seq {
+        self.deleted[self.index(room)].load(Ordering::Relaxed)
     }
 
     /// Received acknowledgements.

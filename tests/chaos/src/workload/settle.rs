@@ -27,8 +27,8 @@ const PRESENCE: Duration = Duration::from_secs(26);
 /// Users who leave for good, so that somebody is offline in the end. They have one client each.
 const LEAVE: [usize; 2] = [2, 3];
 
-/// Waits until every message has its answer, every client has all entries, and everybody may have seen who is offline.
-pub(super) async fn settle(participants: &[Participant], rooms: &Rooms) {
+/// Waits until every message has its answer, and every client has all entries.
+pub(super) async fn arrive(participants: &[Participant], rooms: &Rooms) {
     let deadline = Instant::now() + PATIENCE;
     let mut heads = Vec::new();
     for room in 0..rooms.len() {
@@ -48,6 +48,10 @@ pub(super) async fn settle(participants: &[Participant], rooms: &Rooms) {
         // The check says what is missing.
         let _ = tokio::time::timeout_at(deadline, arrived).await;
     }
+}
+
+/// Some users leave. Waits until everybody may have seen that, which is longer than unread counts take to be current.
+pub(super) async fn see_each_other(participants: &[Participant]) {
     participants.iter().filter(|one| LEAVE.contains(&one.user)).for_each(Participant::leave);
     let until = Instant::now() + PRESENCE;
     let mut connections = vec![0; participants.len()];

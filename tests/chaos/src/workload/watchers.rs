@@ -1,4 +1,5 @@
-//! Users who have no room open and read now and then: their clients show what is unread.
+//! Users who have no room open, as in the room list of the web client. Each has two devices: one stays connected, and the other reads
+//! now and then, and reconnects. Their read marks skip messages, so they have the mentions among these kept new, and tick some off.
 
 use std::{
     collections::BTreeMap,
@@ -10,9 +11,11 @@ use anyhow::Result;
 use client::{
     Client,
     observe::{Observed, Observer},
+    rest::HttpMethod,
 };
-use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::Read, server::Head};
-use rookery_test_support::Random;
+use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::Read};
+use rookery_test_support::{Random, attention::Event};
+use serde_json::{Value, json};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -27,24 +30,30 @@ use crate::{
 /// Between two things that such a user does.
 const PACE: Duration = Duration::from_secs(3);
 
-/// The newest entry of each room that the client was told of.
+/// The newest entry of each room that a device was told of.
 type Heads = Arc<Mutex<BTreeMap<RoomId, Seq>>>;
 
 /// A user who watches.
 pub(super) struct Watcher {
-    client: Client,
+    pub(super) account: Account,
+    /// The first one reads.
+    devices: Vec<Device>,
     heads: Heads,
     rooms: Arc<Rooms>,
+}
+
+struct Device {
+    client: Client,
     recorder: Recorder,
     _relay: Option<RoutedRelay>,
 }
 
 impl Watcher {
-    /// Joins all rooms that are open to everybody, and connects.
+    /// Joins all rooms that are open to everybody, and connects a device for each recorder.
     pub(super) async fn start(
-        account: &Account,
+        account: Account,
         rooms: &Arc<Rooms>,
-        recorder: &Recorder,
+        recorders: Vec<Recorder>,
         access: &Access,
         random: &mut Random,
         began: Instant,
@@ -52,35 +61,93 @@ impl Watcher {
         for room in (0..rooms.len()).filter(|room| !rooms.is_direct(*room)) {
             account.join(rooms.id(room)).await?;
         }
-        let (settings, relay, connected) = account.device(access, random).await?;
-        let heads = Heads::default();
-        let observer = observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&heads));
-        let client = Client::start_observed(settings, began, observer);
-        Ok(Self { client, heads, rooms: Arc::clone(rooms), recorder: recorder.clone(), _relay: relay })
+        let (heads, mut devices) = (Heads::default(), Vec::new());
+        for recorder in recorders {
+            let (settings, relay, connected) = account.device(access, random).await?;
+            let observer = observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&heads));
+            devices.push(Device {
+                client: Client::start_observed(settings, began, observer),
+                recorder,
+                _relay: relay,
+            });
+        }
+        Ok(Self { account, devices, heads, rooms: Arc::clone(rooms) })
     }
 
-    /// Reads rooms and reconnects until the run is over.
-    pub(super) async fn run(self: Arc<Self>, mut random: Random, mut over: watch::Receiver<bool>) {
-        loop {
-            let pause = PACE.mul_f64(0.5 + random.fraction());
-            if timeout(pause, over.wait_for(|over| *over)).await.is_ok() {
-                return;
-            }
-            if random.once_in(5) {
-                self.client.cut();
-                continue;
-            }
+    fn record(&self, event: &Event) {
+        self.devices.iter().for_each(|device| device.recorder.record(ClientEvent::Attention(event.clone())));
+    }
+
+    /// Reads rooms and reconnects until the faults are over. So the last read marks are set during faults, and no later one hides their loss.
+    pub(super) async fn run(self: Arc<Self>, mut random: Random, mut is_calm: watch::Receiver<bool>) {
+        let mut marks: BTreeMap<RoomId, Seq> = BTreeMap::new();
+        while timeout(PACE.mul_f64(0.5 + random.fraction()), is_calm.wait_for(|calm| *calm)).await.is_err() {
             let heads: Vec<_> = self.heads.lock().expect("no holder panics").clone().into_iter().collect();
-            if heads.is_empty() {
+            if random.once_in(5) || heads.is_empty() {
+                self.devices[0].client.cut();
                 continue;
             }
             let (room, head) = *random.pick(&heads);
             // Not always everything.
-            let seq = head - random.below(5).min(head);
-            self.recorder.record(ClientEvent::Reads { room: self.rooms.index(room), seq });
-            self.client.request(ClientFrame::Read(Read { room, seq }));
+            let (mark, seq) = (marks.entry(room).or_default(), head - random.below(5).min(head));
+            if seq > *mark {
+                self.keep(room, std::mem::replace(mark, seq), seq, &mut random).await;
+            }
+            self.record(&Event::Reads { room: self.rooms.index(room), seq });
+            self.devices[0].client.request(ClientFrame::Read(Read { room, seq }));
         }
     }
+
+    /// Has the mentions among skipped entries kept new, and ticks one off. Servers refuse that until an update is finalised.
+    async fn keep(&self, id: RoomId, after: Seq, upto: Seq, random: &mut Random) {
+        let (room, path) = (self.rooms.index(id), format!("/v1/rooms/{id}/inbox"));
+        let change = async |body| {
+            self.account.call(HttpMethod::PATCH, &path, Some(body)).await.ok().filter(|it| it.status == 200)
+        };
+        let Some(answer) = change(json!({ "keep": { "after": after, "upto": upto } })).await else { return };
+        self.record(&Event::Kept { room, after, upto });
+        let new = new_items(&answer.body, id);
+        if !new.is_empty() && random.once_in(2) {
+            let seq = *random.pick(&new);
+            self.record(&Event::Ticks { room, seq });
+            change(json!({ "done": [seq] })).await;
+        }
+    }
+
+    /// Reads the list of rooms and the inbox, when everything has to be current.
+    pub(super) async fn look_at_lists(&self) -> Result<()> {
+        let get = async |path: &str| self.account.call(HttpMethod::GET, path, None).await?.parse::<Value>();
+        let mut pages = vec![get("/v1/inbox/states").await?];
+        while let Some(next) = pages.last().and_then(|page| page["next"].as_str()) {
+            pages.push(get(&format!("/v1/inbox/states?cursor={next}")).await?);
+        }
+        for listed in get("/v1/rooms?limit=100").await?["items"].as_array().into_iter().flatten() {
+            let id = serde_json::from_value(listed["id"].clone())?;
+            let [head, mark, unread, mentions] =
+                ["head", "read_seq", "unread", "mentions"].map(|name| listed[name].as_u64().unwrap_or(0));
+            let room = self.rooms.index(id);
+            self.record(&Event::Listed {
+                room,
+                head,
+                mark,
+                unread,
+                mentions,
+                last: listed["last"]["seq"].as_u64(),
+            });
+            self.record(&Event::Inbox {
+                room,
+                new: pages.iter().flat_map(|page| new_items(page, id)).collect(),
+            });
+        }
+        Ok(())
+    }
+}
+
+/// The items of a room in a list of states that are new.
+fn new_items(list: &Value, room: RoomId) -> Vec<Seq> {
+    let items = list["items"].as_array().into_iter().flatten();
+    let new = items.filter(|item| item["unread"] == true && item["room"] == room.to_string());
+    new.filter_map(|item| item["entry"]["seq"].as_u64()).collect()
 }
 
 fn observer(
@@ -89,23 +156,29 @@ fn observer(
     connected_to: impl Fn() -> String + Send + Sync + 'static,
     heads: Heads,
 ) -> Observer {
-    Observer::new(move |observed| match observed {
-        Observed::Received(ServerFrame::Welcome(_)) => {
-            recorder.record(ClientEvent::Connected { server: connected_to() });
-        }
-        Observed::Received(ServerFrame::Heads(told)) => {
-            for Head { room, head, unread, .. } in &told.rooms {
-                heads.lock().expect("no holder panics").insert(*room, *head);
-                recorder.record(ClientEvent::Unread {
-                    room: rooms.index(*room),
-                    head: *head,
-                    unread: *unread,
-                });
+    let (previewed, previews) = (Arc::clone(&rooms), recorder.clone());
+    let observer = Observer::new(move |observed| match observed {
+        Observed::Received(frame) => {
+            match frame {
+                ServerFrame::Welcome(_) => recorder.record(ClientEvent::Connected { server: connected_to() }),
+                ServerFrame::Heads(told) => {
+                    heads
+                        .lock()
+                        .expect("no holder panics")
+                        .extend(told.rooms.iter().map(|it| (it.room, it.head)));
+                }
+                ServerFrame::ReadMark(mark) => {
+                    recorder.record(ClientEvent::ReadMark { room: rooms.index(mark.room), seq: mark.seq })
+                }
+                _ => {}
             }
+            let events = Event::in_frame(frame, |room| Some(rooms.index(room)));
+            events.into_iter().for_each(|event| recorder.record(ClientEvent::Attention(event)));
         }
-        Observed::Received(ServerFrame::ReadMark(mark)) => {
-            recorder.record(ClientEvent::ReadMark { room: rooms.index(mark.room), seq: mark.seq });
-        }
-        _ => {}
+        Observed::Lost => recorder.record(ClientEvent::Attention(Event::Lost)),
+        Observed::Sent(_) | Observed::Seen(..) => {}
+    });
+    observer.with_previews(move |latest| {
+        previews.record(ClientEvent::Attention(Event::preview(previewed.index(latest.room), latest)))
     })
 }
