@@ -275,12 +275,29 @@ impl World {
         self.watchers[0].client.cut();
         self.join_all().await;
         self.arrive().await;
+        self.leave_news().await;
         self.check_watchers(calm_from).await;
         self.see_each_other().await;
         let happened = self.check().await;
         self.servers.all().iter().for_each(|server| server.end());
         self.servers.network.clear();
         (self.wrong, happened)
+    }
+
+    /// Gives the second user a new read mark in the first room, and after it a mention and a deleted message. Few runs end so by
+    /// chance. The other room stays as the faults have left it.
+    async fn leave_news(&mut self) {
+        let say = |kind, extra| Event::Say { who: PEOPLE - 1, room: 0, kind, which: 0, bytes: 0, extra };
+        for event in [
+            say(Kind::Message, Extra::None),
+            Event::Look { who: 2, room: 0, marks: true },
+            say(Kind::Message, Extra::Mention(2)),
+            say(Kind::Message, Extra::None),
+            say(Kind::Deletion, Extra::None),
+        ] {
+            self.step(&Step { after: Duration::ZERO, event }).await;
+            self.arrive().await;
+        }
     }
 
     /// Waits until every message is answered, and every client has everything.
