@@ -343,9 +343,11 @@ test-scylla:
 		ROOKERY_TEST_SCYLLA="$$scylla" ROOKERY_TEST_TABLETS=$$tablets $(MAKE) database-suites || exit; \
 	done
 
-# The tests that depend on the kind of CQL database. Requests are counted by a proxy that works only with Cassandra.
+# The tests that depend on the kind of CQL database. Requests are counted by a proxy that works only with Cassandra, and
+# ScyllaDB refuses a timestamp in the rows of the release with 12 additions.
 database-suites: test-update faults
-	cargo test --workspace --locked --test store -- contract::scylla:: formats::cql _of_scylladb scylla_faults::access scylla_faults::risks
+	cargo test --workspace --locked --test store -- contract::scylla:: formats::cql _of_scylladb scylla_faults::access scylla_faults::risks \
+		--skip rows_with_12_additions
 	cargo test --workspace --locked --no-fail-fast --test cluster --test installation -- --skip costs::
 	$(BUILD_CHAOS)
 	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --minutes 0.5 --rate 10 --database-nodes 3 \

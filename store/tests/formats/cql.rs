@@ -1,4 +1,4 @@
-//! The CQL store on a real Cassandra. Each release's `cql/schema.cql` contains the statements that created its tables,
+//! The CQL store on a real database. Each release's `cql/schema.cql` contains the statements that created its tables,
 //! and `cql/rows.cql` rows of every table, with the timestamps that decide which state is newer.
 
 use std::{
@@ -72,6 +72,16 @@ async fn load(release: Release, session: &Session, keyspace: &str) {
     let replication = format!("{{'class': 'NetworkTopologyStrategy', '{DATA_CENTRE}': 1}}");
     run(session, &format!("CREATE KEYSPACE {keyspace} WITH replication = {replication}")).await;
     for statement in statements(release, "schema.cql") {
+        // The fixtures come from Cassandra, and ScyllaDB lacks its unified strategy.
+        let statement = statement
+            .replace(
+                "'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'",
+                "'SizeTieredCompactionStrategy'",
+            )
+            .replace(
+                "'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'",
+                "'LeveledCompactionStrategy'",
+            );
         run(session, &statement.replacen(" TABLE ", &format!(" TABLE {keyspace}."), 1)).await;
     }
     for row in statements(release, "rows.cql") {
