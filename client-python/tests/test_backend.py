@@ -203,7 +203,8 @@ def test_a_question_stays_unread_after_an_automatic_reply_and_for_a_later_member
     chat.send("item", "Is it available?", from_="buyer")
     chat.send("item", "I am away", from_="seller", mark_read=False)
     chat.put_member("item", "agent", unread=True)
-    assert chat.unread("seller") == chat.unread("agent") == [Unread(room="item", unread=2, mentions=0)]
+    assert chat.unread("seller") == [Unread(room="item", unread=1, mentions=0)]
+    assert chat.unread("agent") == [Unread(room="item", unread=2, mentions=0)]
     assert ([room.id for room in chat.rooms()], {user.id for user in chat.users()}) == (["item"], {"buyer", "seller", "agent"})
 
 

@@ -178,7 +178,7 @@ test("a webhook's requests pass `verifyWebhook`, and report an unread message", 
   await backend.deleteWebhook();
 });
 
-test("a client counts a waiting question and its own automatic reply as the server does", async () => {
+test("a client counts a waiting question, but not its own automatic reply, as the server does", async () => {
   await backend.putRoom("waiting", { members: ["asker"] });
   const question = await backend.send("waiting", "Anybody there?", { from: "asker" });
   const rookery = await page(() => backend.token("late"));
@@ -189,10 +189,9 @@ test("a client counts a waiting question and its own automatic reply as the serv
   await counts(1);
   const { id: room } = await rookery.openExternal("waiting");
   await until(() => texts(rookery, room).length === 1, "the question");
-  const reply = await backend.send("waiting", "I am away", { from: "late", markRead: false });
-  await counts(2);
-  rookery.markRead(room, question);
+  await backend.send("waiting", "I am away", { from: "late", markRead: false });
+  await until(() => texts(rookery, room).length === 2, "the reply");
   await counts(1);
-  rookery.markRead(room, reply);
+  rookery.markRead(room, question);
   await counts(0);
 });

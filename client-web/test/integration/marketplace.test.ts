@@ -40,7 +40,7 @@ test("a message hook replaces and rejects until it is deleted", async () => {
   expect((await chat.messages("item")).items.map(({ body }) => body?.text)).toEqual(["buyer in item", "reject"]);
 });
 
-test("an automatic answer has a file and stays unread, and the handler hears of its report, a block and an erasure", async () => {
+test("an automatic answer has a file and leaves the question unread, and the handler hears of its report, a block and an erasure", async () => {
   const { chat, buyer, room } = await market("heard");
   const [content, heard, stop] = [new Uint8Array([0, 255, 128]), [] as BackendEvent[], new AbortController()];
   const running = chat.listen((event) => {
@@ -53,10 +53,10 @@ test("an automatic answer has a file and stays unread, and the handler hears of 
   const [file] = filesOf(answer);
   expect([file!.name, await chat.download("item", answer.seq, file!)]).toEqual(["größe & co.bin", content]);
   await expect(chat.download("item", answer.target!, file!)).rejects.toMatchObject({ code: "not_found" });
-  expect(await chat.unread("seller")).toMatchObject([{ unread: 2 }]);
+  expect(await chat.unread("seller")).toMatchObject([{ unread: 1 }]);
   await chat.send("item", (async function* () { yield "Still away"; })(), { from: "seller", markRead: false, files: [{ name: "b.txt", content: "b" }] });
   expect(filesOf((await chat.entries("item")).at(-1)!)).toMatchObject([{ name: "b.txt" }]);
-  expect(await chat.unread("seller")).toMatchObject([{ unread: 3 }]);
+  expect(await chat.unread("seller")).toMatchObject([{ unread: 1 }]);
 
   await buyer.rest.report(room, answer.seq, "Spam");
   await buyer.rest.block(answer.from_id);
