@@ -1,11 +1,14 @@
 //! The task behind a [`crate::Client`]: keeps one connection, and makes the next one when it ends.
 
+mod liveness;
+
 use std::{sync::Arc, time::Duration};
 
 use anyhow::{Result, anyhow};
 use protocol::{ClientFrame, CloseCode, Millis, ServerFrame, client::Ping, close::ComeBack};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
+use self::liveness::Liveness;
 use crate::{
     backoff::ReconnectBackoff,
     error::ConnectError,
@@ -23,8 +26,6 @@ const WELCOME: Duration = Duration::from_secs(10);
 const ADVICE: Duration = Duration::from_secs(3);
 /// Longest `Retry-After` of a refused handshake that is followed.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
-/// Longest silence after a message before the client pings, and after that ping before it reconnects.
-const RESPONSE: Duration = Duration::from_secs(8);
 /// An access token is refreshed after this share of its lifetime.
 const REFRESH_AT: f64 = 0.8;
 
@@ -56,11 +57,12 @@ pub(crate) async fn run(settings: Settings, shared: Arc<ClientShared>) {
     let mut backoff = ReconnectBackoff::new(settings.backoff, settings.seed);
     // An advised server that did not work is not advised again at once: the configured one is tried first.
     let mut advice_failed = false;
+    let mut liveness = Liveness::default();
     loop {
         let advised = if settings.asks && !advice_failed { advised(&settings.rest).await } else { None };
         let server = advised.clone().unwrap_or_else(|| settings.rest.server().clone());
         let mut token = settings.rest.current_session().access_token;
-        let end = run_connection(&server, &settings, &mut token, &shared).await;
+        let end = run_connection(&server, &settings, &mut token, &mut liveness, &shared).await;
         advice_failed = advised.is_some() && end.welcomed_at.is_none();
         shared.state().lost(shared.now());
         shared.notify_changed();
@@ -106,8 +108,10 @@ async fn run_connection(
     server: &Server,
     settings: &Settings,
     token: &mut String,
+    liveness: &mut Liveness,
     shared: &ClientShared,
 ) -> Disconnected {
+    let dialled_at = Instant::now();
     let mut socket = match Socket::connect(server, settings.encoding, "").await {
         Ok(socket) => socket,
         Err(error) => {
@@ -117,6 +121,7 @@ async fn run_connection(
             return Disconnected { not_before: wait.min(RETRY_AFTER), ..Disconnected::NETWORK };
         }
     };
+    liveness.connected(dialled_at.elapsed());
     if shared.state().has_encryption() {
         socket.watch_keys();
     }
@@ -130,7 +135,7 @@ async fn run_connection(
         shared,
         heartbeat: None,
         deadline: Instant::now() + WELCOME,
-        ping_at: None,
+        liveness,
         clock: (0, Instant::now()),
         refresh: None,
         end: Disconnected::NETWORK,
@@ -175,8 +180,7 @@ struct Connection<'a> {
     heartbeat: Option<Duration>,
     /// The connection counts as dead if nothing arrives before this.
     deadline: Instant,
-    /// When to ping, if nothing has arrived since a message was sent.
-    ping_at: Option<Instant>,
+    liveness: &'a mut Liveness,
     /// The server's clock at `welcome`, and ours at the same moment: tokens end by the server's clock.
     clock: (Millis, Instant),
     /// When to refresh the access token.
@@ -201,9 +205,9 @@ impl Connection<'_> {
                 received = timeout_at(self.deadline, self.socket.receive_or_unblock()) => match received {
                     Ok(Some(received)) => if !self.received(received) { return },
                     Ok(None) => {}
-                    Err(_) => return,
+                    Err(_) => return self.liveness.gave_up(Instant::now()),
                 },
-                () = at(self.ping_at) => self.ping(),
+                () = at(self.liveness.ping_at()) => self.ping(),
                 () = self.shared.wake.notified() => {}
                 () = at(due) => {}
             }
@@ -218,11 +222,9 @@ impl Connection<'_> {
             // be set.
             let (mut state, now) = (shared.state(), shared.now());
             let frame = state.next_frame(now);
-            match frame {
+            match &frame {
                 None => due = state.due(now),
-                Some(ClientFrame::Send(_)) => {
-                    _ = self.ping_at.get_or_insert_with(|| Instant::now() + RESPONSE)
-                }
+                Some(ClientFrame::Send(send)) => self.liveness.sent(send, Instant::now()),
                 Some(_) => {}
             }
             frame
@@ -230,16 +232,17 @@ impl Connection<'_> {
         Ok(due)
     }
 
-    /// Tells a slow room from a server that has lost its power or network.
     fn ping(&mut self) {
-        self.ping_at = None;
+        let deadline = self.liveness.ping(Instant::now());
         if self.shared.state().request(ClientFrame::Ping(Ping { id: None })) {
-            self.deadline = self.deadline.min(Instant::now() + RESPONSE);
+            self.deadline = self.deadline.min(deadline);
         }
     }
 
     /// Handles what arrived; returns whether the connection goes on.
     fn received(&mut self, received: Received) -> bool {
+        let frame = if let Received::Frame(frame) = &received { Some(&**frame) } else { None };
+        self.liveness.received(frame, Instant::now());
         match received {
             Received::Frame(frame) => self.frame(*frame),
             Received::Alive if self.socket.take_key_change() => {
@@ -267,7 +270,6 @@ impl Connection<'_> {
                 return false;
             }
         }
-        self.ping_at = None;
         if let Some(heartbeat) = self.heartbeat {
             self.deadline = Instant::now() + heartbeat;
         }

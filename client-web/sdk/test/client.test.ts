@@ -548,14 +548,42 @@ describe("staying connected", () => {
     await until(() => world.server.of("identify").length > identified, "the reconnect");
   });
 
-  test("a message into a dead connection is sent again after 16 s, however many follow it", async () => {
+  test.each([0, 26_000])("a message into a connection that died %i ms ago is stored within 5 s, however many follow it", async (ago) => {
     const alice = await opened();
     world.server.sockets.forEach((socket) => (socket.send = () => {}));
-    for (let second = 1; second <= 19; second++) {
-      await world.clock.advance(1_000);
+    await world.clock.advance(ago);
+    for (let second = 1; second <= 5; second++) {
       alice.send(room.id, "anybody there?");
+      await world.clock.advance(1_000);
     }
     expect(room.head).toBeGreaterThan(0);
+  });
+
+  test("a slow acknowledgement ends no connection, and causes pings only while it is missing", async () => {
+    const alice = await opened();
+    const [socket] = world.server.sockets;
+    const send = socket!.send.bind(socket);
+    socket!.send = (text) => void world.clock.setTimeout(() => send(text), text.includes('"ping"') ? 0 : 12_000);
+    alice.send(room.id, "slow");
+    await world.clock.advance(13_000);
+    const pings = world.server.of("ping").length;
+    await world.clock.advance(20_000);
+    expect([room.head, world.server.of("identify").length, world.server.of("ping").length]).toEqual([1, 1, pings]);
+  });
+
+  test("a network that delays each frame by 8 s ends two connections, and no more", async () => {
+    const alice = await opened();
+    const slowDown = () => world.server.sockets.forEach((socket) => {
+      const send = socket.send.bind(socket);
+      socket.send = (text) => void world.clock.setTimeout(() => socket.readyState === 1 && send(text), 8_000);
+    });
+    slowDown();
+    alice.connection.on("state", ({ state }) => state === "ready" && slowDown());
+    for (let message = 1; message <= 5; message++) {
+      alice.send(room.id, "slow");
+      await world.clock.advance(20_000);
+    }
+    expect([room.head, world.server.of("identify").length]).toEqual([5, 3]);
   });
 
   test("reconnect delays grow, and start over after a good connection", async () => {

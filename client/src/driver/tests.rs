@@ -95,23 +95,51 @@ async fn after_welcome_the_server_may_be_silent_for_two_heartbeats() {
     assert_eq!(began.elapsed().as_secs(), 50);
 }
 
-#[tokio::test(start_paused = true)]
-async fn an_unanswered_message_ends_the_connection_early_unless_the_server_answers_a_ping() {
-    for (answers_pings, seconds) in [(false, 16), (true, 58)] {
-        let (client, mut streams) = client();
-        let mut socket = welcomed(streams.recv().await.unwrap()).await;
-        client.wait_connected().await.unwrap();
-        let send = serde_json::json!({
-            "type": "send", "room": "1".repeat(32), "writer": "2".repeat(32), "n": 1, "kind": "message", "body": { "text": "Hi" },
-        });
-        assert!(client.request(serde_json::from_str(&send.to_string()).unwrap()));
-        let began = Instant::now();
-        while let Some(Ok(frame)) = socket.next().await {
-            if answers_pings && frame.to_string().contains("ping") {
-                socket.send(Message::text(r#"{"type":"pong","server_time":1}"#)).await.unwrap();
-            }
+/// Sends a message on the next connection. The server responds with `response`, and to so many pings. Returns the milliseconds until
+/// the client gives the connection up.
+async fn lifetime(
+    (client, streams): &mut (Client, mpsc::Receiver<DuplexStream>),
+    response: Option<serde_json::Value>,
+    mut pongs: usize,
+) -> u128 {
+    let mut socket = welcomed(streams.recv().await.unwrap()).await;
+    client.wait_connected().await.unwrap();
+    let send = serde_json::json!({
+        "type": "send", "room": "1".repeat(32), "writer": "2".repeat(32), "n": 1, "kind": "message", "body": { "text": "Hi" },
+    });
+    assert!(client.request(serde_json::from_str(&send.to_string()).unwrap()));
+    let began = Instant::now();
+    while let Some(Ok(frame)) = socket.next().await {
+        if frame.to_string().contains("ping") && pongs > 0 {
+            pongs -= 1;
+            socket.send(Message::text(r#"{"type":"pong","server_time":1}"#)).await.unwrap();
+        } else if let Some(response) = &response {
+            socket.send(Message::text(response.to_string())).await.unwrap();
         }
-        assert_eq!(began.elapsed().as_secs(), seconds);
+    }
+    began.elapsed().as_millis()
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unanswered_message_ends_the_connection_early_unless_the_server_answers_pings() {
+    assert_eq!(lifetime(&mut client(), None, 0).await, 3_500);
+    assert_eq!(lifetime(&mut client(), None, 2).await, 5_500);
+    assert_eq!(lifetime(&mut client(), None, usize::MAX).await, 80_000, "two heartbeats after the last ping");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_acknowledged_message_causes_no_ping() {
+    let ack = serde_json::json!({
+        "type": "ack", "room": "1".repeat(32), "writer": "2".repeat(32), "n": 1, "seq": 1, "at": 1,
+    });
+    assert_eq!(lifetime(&mut client(), Some(ack), usize::MAX).await, 50_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_waits_longer_after_each_connection_that_it_has_given_up() {
+    let mut client = client();
+    for millis in [3_500, 6_000, 11_000, 16_000, 16_000] {
+        assert_eq!(lifetime(&mut client, None, 0).await, millis);
     }
 }
 

@@ -15,8 +15,16 @@ import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type
 const CONNECT_MS = 15_000;
 /** Longest wait for the advice where to connect. */
 const ASK_MS = 3_000;
-/** Longest silence after a message before the client pings, and after a ping before it reconnects. */
+/** Longest silence after a ping before an idle client reconnects. */
 const PONG_MS = 8_000;
+/** While a message has no response, the client pings after this much silence, for at most `WATCHED_MS`. */
+const PING_MS = 1_000;
+const WATCHED_MS = 30_000;
+/** Shortest and longest wait for any frame after such a ping. */
+const MIN_PONG_MS = 2_500;
+const MAX_PONG_MS = 15_000;
+/** How long that wait stays doubled after a connection was given up. Otherwise a slow network would end each connection in the same way. */
+const RAISED_MS = 600_000;
 /** After a connection of at least this length, the wait before the next one is short again, unless the server is overloaded. */
 const STOOD_MS = 5_000;
 /** Shortest time between two refreshes of the token, so that failures don't cause a busy loop. */
@@ -95,6 +103,11 @@ export class Connection extends Emitter<ConnectionEvents> {
   /** A ping has not been answered yet. */
   #probing = false;
   #probedAt = 0;
+  /** The last message, until it has a response. */
+  #awaited: { room: Id; n: number; until: number } | null = null;
+  /** How long this connection's handshake took: a few round trips. */
+  #handshakeMs = 0;
+  #raised = { ms: 0, until: 0 };
   /** `awake` is emitted with the next frame. */
   #isWaking = false;
   #identified = "";
@@ -143,7 +156,11 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   /** Sends the frame as soon as the server's rates allow it, unless the connection ends first. False without a connection, or if thousands wait. */
   send(frame: ClientFrame): boolean {
-    if (frame.type === "send" && this.#pacer && this.#heardAt >= this.#probedAt) this.#expect(() => this.#probe());
+    if (frame.type === "send" && this.#pacer) {
+      const isFirst = !this.#awaited;
+      this.#awaited = { room: frame.room, n: frame.n, until: this.platform.clock.now() + WATCHED_MS };
+      if (isFirst) this.#listen(PING_MS);
+    }
     return this.#pacer?.send(frame) ?? false;
   }
 
@@ -205,6 +222,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     this.#dialledAt = this.platform.clock.now();
     this.#after(CONNECT_MS, () => this.#drop(SILENT));
     socket.onopen = () => {
+      this.#handshakeMs = this.platform.clock.now() - this.#dialledAt;
       this.#identified = token;
       const resume = this.options.resume();
       const { client, latest, totals, previews } = this.options;
@@ -228,6 +246,9 @@ export class Connection extends Emitter<ConnectionEvents> {
       return this.emit("unreadable", { error });
     }
     if (frame.type === "goodbye") this.#goodbye = frame;
+    const awaited = this.#awaited;
+    const isResponse = (frame.type === "ack" || frame.type === "refused") && frame.room === awaited?.room && frame.n === awaited.n;
+    if (isResponse || (awaited && this.#heardAt >= awaited.until)) this.#awaited = null;
     const socket = this.#socket;
     const pass = (frame: ServerFrame) => socket === this.#socket && this.emit("frame", frame);
     if (frame.type === "welcome") this.#stands(frame);
@@ -253,22 +274,24 @@ export class Connection extends Emitter<ConnectionEvents> {
   }
 
   /** Scripts can't see the server's pings, so the client sends its own when nothing has arrived for a while. */
-  #listen(): void {
+  #listen(leastMs = 1): void {
     this.#probing = false;
-    const rest = () => this.#heardAt + this.#welcome!.heartbeat_ms - this.platform.clock.now();
-    this.#after(Math.max(rest(), 1), () => (rest() > 0 ? this.#listen() : this.#probe()));
+    const rest = () => this.#heardAt + (this.#awaited ? PING_MS : this.#welcome!.heartbeat_ms) - this.platform.clock.now();
+    this.#after(Math.max(rest(), leastMs), () => (rest() > 0 ? this.#listen() : this.#probe()));
   }
 
+  /** Pings, and gives the connection up unless any frame arrives in time. */
   #probe(): void {
+    const now = (this.#probedAt = this.platform.clock.now());
+    const raised = now < this.#raised.until ? this.#raised.ms : 0;
+    const wait = Math.min(Math.max(this.#awaited ? MIN_PONG_MS : PONG_MS, 2 * this.#handshakeMs, raised), MAX_PONG_MS);
     this.#probing = true;
-    this.#expect(() => this.#drop(SILENT));
+    this.#after(wait, () => {
+      if (this.#heardAt >= now) return this.#listen();
+      if (this.#awaited) this.#raised = { ms: 2 * wait, until: now + RAISED_MS };
+      this.#drop(SILENT);
+    });
     this.send({ type: "ping", id: this.nextId() });
-  }
-
-  /** Calls `onSilence` unless any frame arrives in time. */
-  #expect(onSilence: () => void): void {
-    this.#probedAt = this.platform.clock.now();
-    this.#after(PONG_MS, () => (this.#heardAt >= this.#probedAt ? this.#listen() : onSilence()));
   }
 
   /** Sends the server a token that is newer than the one it knows, and schedules the next refresh. */
@@ -343,7 +366,7 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   #release(): void {
     this.#pacer?.stop();
-    this.#socket = this.#welcome = this.#pacer = null;
+    this.#socket = this.#welcome = this.#pacer = this.#awaited = null;
     this.#isWaking = false;
     this.platform.clock.clearTimeout(this.#timer);
   }
