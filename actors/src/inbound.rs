@@ -3,14 +3,16 @@
 //! * [`dispatch`]: what each message leads to;
 //! * [`owner`]: as the owner of rooms;
 //! * [`subscriber`]: as a node whose sessions use rooms on other nodes;
-//! * [`renewal`]: renews subscriptions, and repairs those that were lost.
+//! * [`renewal`]: renews subscriptions, and repairs those that were lost;
+//! * [`reclaim`]: takes rooms back that another node has served.
 
 mod dispatch;
 mod owner;
+mod reclaim;
 mod renewal;
 mod subscriber;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use protocol::{Millis, RoomId, UserId, client::PresenceStatus};
 use telemetry::TraceContext;
@@ -106,12 +108,14 @@ impl ClusterHandler for Inbound {
     }
 
     fn placement_changed(&self) {
-        self.check_routes(Instant::now(), true);
-        self.rooms.hand_over_misplaced();
-        self.rooms.all_may_have_changed();
-        self.renew_subscriptions(|_| true);
-        self.claim_received_rooms();
+        self.follow_rooms();
         self.users.placement_changed();
+    }
+
+    fn silence_changed(&self, silent: &BTreeSet<PeerId>) {
+        self.remote().silence.set(silent, Instant::now());
+        self.follow_rooms();
+        self.users.unread.placement_changed();
     }
 
     /// Rooms that are placed elsewhere end without waiting for the database, so that sessions use their next owners.
@@ -144,12 +148,22 @@ impl Inbound {
                 let now = Instant::now();
                 inbound.check_routes(now, false);
                 inbound.repair_subscriptions(now);
+                inbound.reclaim_rooms(now);
                 if now >= renewed_at + RENEW_EVERY {
                     renewed_at = now;
                     inbound.renew(now);
                 }
             }
         })))
+    }
+
+    /// Rooms may be placed on other nodes now.
+    fn follow_rooms(&self) {
+        self.check_routes(Instant::now(), true);
+        self.rooms.hand_over_misplaced();
+        self.rooms.all_may_have_changed();
+        self.renew_subscriptions(|_| true);
+        self.claim_received_rooms();
     }
 
     /// Locates rooms whose routes wait.
@@ -187,7 +201,7 @@ impl Inbound {
             return self.redirect(room, now);
         }
         let next = next.filter(|next| remote.peers().is_some_and(|peers| peers.me() != *next));
-        if let Some(next) = next.filter(|_| may_follow) {
+        if let Some(next) = next.filter(|next| may_follow && !remote.silence.is_silent(*next)) {
             let listening = self.rooms.context.audiences.epoch(room);
             remote.forwarder.redirect(remote, room, next, listening, now);
         }
@@ -212,6 +226,7 @@ impl Inbound {
             self.cast_to_room(room, RoomMessage::Unsubscribe(peer));
         }
         remote.received_rooms.retain(|room| self.rooms.context.has_audience(*room));
+        remote.silence.sweep(now, |room| self.rooms.context.has_audience(room));
         self.renew_subscriptions(|_| true);
         self.users.renew();
     }

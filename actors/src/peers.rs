@@ -1,6 +1,6 @@
 //! The contract between the actors and the cluster: the actors call [`Peers`], and the cluster calls [`ClusterHandler`].
 
-use std::{fmt, sync::Arc};
+use std::{collections::BTreeSet, fmt, sync::Arc};
 
 use bytes::Bytes;
 use protocol::{Millis, UserId, client::PresenceStatus};
@@ -20,7 +20,17 @@ impl PeerId {
         hasher.update(name.as_bytes());
         let mut id = [0; 8];
         id.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
-        Self(u64::from_le_bytes(id))
+        Self::from_bytes(id)
+    }
+
+    /// The inverse of [`Self::to_bytes`].
+    pub fn from_bytes(bytes: [u8; 8]) -> Self {
+        Self(u64::from_le_bytes(bytes))
+    }
+
+    /// The id for messages that are not encoded with serde.
+    pub fn to_bytes(self) -> [u8; 8] {
+        self.0.to_le_bytes()
     }
 }
 
@@ -64,6 +74,11 @@ pub trait Peers: Send + Sync + 'static {
 
     /// The node on which the key is placed; `None` while this node can't know it.
     fn home(&self, key: u128) -> Option<PeerId>;
+
+    /// While the key's home is silent, but still a member: the node that serves a durable room with this key.
+    fn substitute(&self, _key: u128) -> Option<PeerId> {
+        None
+    }
 
     /// The node on which the key was placed until some seconds ago, if it can be reached and may still own it.
     fn last_home(&self, _key: u128) -> Option<PeerId> {
@@ -109,6 +124,8 @@ pub trait ClusterHandler: Send + Sync + 'static {
     fn rejoined(&self);
     /// Rooms and users may be placed on other nodes now.
     fn placement_changed(&self);
+    /// These members are silent now, and their durable rooms have a [`Peers::substitute`].
+    fn silence_changed(&self, _silent: &BTreeSet<PeerId>) {}
     /// This node is cut off from the database, and its rooms are placed on other nodes by now: they can't finish what
     /// they have begun.
     fn database_lost(&self) {}

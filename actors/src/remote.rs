@@ -7,6 +7,7 @@
 //! * [`forwarder`]: sends and open requests of local sessions to rooms on other nodes, until they are answered;
 //! * [`rpc`]: requests to other nodes that a caller waits for;
 //! * [`subscriptions`]: which nodes receive which rooms of this node; [`retries`]: those that are to be repaired;
+//! * [`silence`]: nodes that don't respond, and who serves their rooms meanwhile;
 //! * [`receipts`]: how long entries take to reach other nodes;
 //! * [`servers`]: what servers tell each other for their administrators; [`feeds`]: for backends;
 //! * [`proxy`]: a session of another node, as rooms and users of this node hold it.
@@ -30,6 +31,7 @@ pub(crate) mod receipts;
 mod retries;
 pub(crate) mod rpc;
 pub(crate) mod servers;
+mod silence;
 pub(crate) mod subscriptions;
 pub(crate) mod wire;
 
@@ -37,7 +39,7 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use dashmap::DashSet;
-use protocol::{RoomId, UserId};
+use protocol::{RoomId, Seq, UserId};
 use telemetry::TraceContext;
 
 use self::{
@@ -49,6 +51,7 @@ use self::{
     retries::Retries,
     rpc::PendingCalls,
     servers::ServerExchange,
+    silence::Silence,
     subscriptions::Subscriptions,
     wire::{PeerMessage, RawId},
 };
@@ -79,12 +82,15 @@ pub(crate) struct RemoteNodes {
     pub(crate) interrupted_streams: Retries<(RoomId, PeerId)>,
     /// Rooms that this node may have to subscribe to again.
     pub(crate) lost_subscriptions: Retries<RoomId>,
+    /// Rooms of this node that another node may have written to, each with an entry that its audience here has to reach, or 0.
+    pub(crate) outdated_streams: Retries<(RoomId, Seq)>,
     /// Rooms whose audience here gets its stream from another node.
     pub(crate) received_rooms: DashSet<RoomId>,
     pub(crate) receipt_sampler: ReceiptSampler,
     pub(crate) servers: ServerExchange,
     pub(crate) feeds: FeedExchange,
     pub(crate) losses: Losses,
+    pub(crate) silence: Silence,
     outgoing: Mutex<Outgoing>,
 }
 
@@ -98,11 +104,13 @@ impl RemoteNodes {
             subscriptions: Subscriptions::default(),
             interrupted_streams: Retries::default(),
             lost_subscriptions: Retries::default(),
+            outdated_streams: Retries::default(),
             received_rooms: DashSet::new(),
             receipt_sampler: ReceiptSampler::default(),
             servers: ServerExchange::default(),
             feeds: FeedExchange::default(),
             losses: Losses::default(),
+            silence: Silence::default(),
             outgoing: Mutex::default(),
         })
     }
@@ -114,7 +122,12 @@ impl RemoteNodes {
 
     /// Where a room is placed. A room that this node still owns stays until it was handed over.
     pub(crate) fn room_location(&self, room: RoomId) -> Location {
-        self.locate(room.as_u128())
+        self.locate(|peers| {
+            let home = peers.home(room.as_u128())?;
+            Some(
+                peers.substitute(room.as_u128()).filter(|_| !self.silence.is_ephemeral(room)).unwrap_or(home),
+            )
+        })
     }
 
     /// The node on which a room is placed, if it is another one.
@@ -136,12 +149,12 @@ impl RemoteNodes {
 
     /// Where a user's home is: the node that knows all their sessions.
     pub(crate) fn home_location(&self, user: UserId) -> Location {
-        self.locate(user.as_u128())
+        self.locate(|peers| peers.home(user.as_u128()))
     }
 
-    fn locate(&self, key: u128) -> Location {
+    fn locate(&self, node: impl FnOnce(&dyn Peers) -> Option<PeerId>) -> Location {
         let Some(peers) = &self.peers else { return Location::Local };
-        match peers.home(key) {
+        match node(&**peers) {
             Some(peer) if peer == peers.me() => Location::Local,
             Some(peer) => Location::Remote(peer),
             None => Location::Unknown,

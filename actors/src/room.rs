@@ -150,6 +150,8 @@ pub(crate) enum RoomMessage {
     Unsubscribe(PeerId),
     /// Sessions of this node receive the room, which is placed here now.
     Claim,
+    /// Sessions of this node receive the room, which another node may have claimed since.
+    Reclaim,
     /// The last owner hands the room to this node.
     TakeOver(HandOver),
     /// The last owner does not have the room any more, or does not answer: claim it.
@@ -368,6 +370,7 @@ impl Actor for RoomActor {
             RoomMessage::Resume(peer) => self.resume_stream(actor, peer),
             RoomMessage::Receipt(seq) => self.receipt(actor, seq),
             RoomMessage::Claim => self.claim_for_subscribers(&myself, actor),
+            RoomMessage::Reclaim => self.reclaim(&myself, actor),
             RoomMessage::Abandon => self.abandon(&myself, actor),
             RoomMessage::Unsubscribe(peer) => actor.remote_subscribers.unsubscribe(peer),
             RoomMessage::TakeOver(from) => self.take_over(&myself, actor, from),

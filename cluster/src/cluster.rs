@@ -35,6 +35,7 @@ use crate::{
     link::{LinkSettings, Links, LinksStats, NodeTls},
     presence::Directory,
     readiness::ReadinessPolicy,
+    silence::{SilenceDetector, SilenceStats},
     suspects::SuspectedPeers,
 };
 
@@ -141,6 +142,7 @@ impl Cluster {
             directory,
             values: HashMap::new(),
             suspects: SuspectedPeers::default(),
+            silence: SilenceDetector::default(),
             early_states: EarlyStates::default(),
             told_state: NodeState::Joining,
             counters: Arc::clone(&counters),
@@ -194,6 +196,16 @@ impl Cluster {
     /// Counters and gauges of presence.
     pub fn presence(&self) -> PresenceStats {
         *self.counters.presence.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins to look for [silent](crate::silence) nodes. Nodes of release 0.3.0 don't know the signals for that.
+    pub fn detect_silence(&self) {
+        self.counters.detects_silence.store(true, Ordering::Relaxed);
+    }
+
+    /// How often nodes were found to be silent.
+    pub fn silence(&self) -> SilenceStats {
+        *self.counters.silence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether this node may serve clients: it is linked to enough other nodes, has the presence of their users, is not

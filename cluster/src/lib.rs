@@ -6,6 +6,7 @@
 //! * [`node_name`]: names of nodes and their generations;
 //! * [`gossip`]: membership and failure detection over encrypted UDP;
 //! * [`placement`]: which node a room or user is placed on;
+//! * [`silence`]: finds a failed machine before gossip does;
 //! * [`presence`]: the users who are online, replicated to every node;
 //! * [`advice`]: which node a new client should connect to; [`rebalancing`]: how many clients should reconnect;
 //! * [`link`]: messages between two nodes;
@@ -24,6 +25,7 @@ pub mod placement;
 pub mod presence;
 mod readiness;
 pub mod rebalancing;
+pub mod silence;
 mod suspects;
 #[cfg(test)]
 mod test_support;

@@ -2,7 +2,7 @@
 //! without using gossip.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     sync::{
         Arc, Mutex, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
@@ -82,6 +82,17 @@ impl ClusterPeers {
         has_changed || was_isolated != view.isolated
     }
 
+    /// The other nodes that rooms are placed on.
+    pub(crate) fn other_owners(&self) -> Vec<PeerId> {
+        let view = self.view();
+        view.placement.current().peers().filter(|peer| *peer != view.me).collect()
+    }
+
+    /// Returns whether the silent nodes have changed.
+    pub(crate) fn set_silent(&self, silent: &BTreeSet<PeerId>) -> bool {
+        self.view.write().unwrap_or_else(PoisonError::into_inner).placement.set_silent(silent)
+    }
+
     /// Sets the links that messages are sent over.
     pub(crate) fn set_links(&self, links: Option<Links>) {
         *self.links.write().unwrap_or_else(PoisonError::into_inner) = links;
@@ -118,6 +129,10 @@ impl Peers for ClusterPeers {
         }
         let placement = Arc::clone(self.view().placement.current());
         placement.home(key)
+    }
+
+    fn substitute(&self, key: u128) -> Option<PeerId> {
+        self.view().placement.substitute(key)
     }
 
     fn last_home(&self, key: u128) -> Option<PeerId> {

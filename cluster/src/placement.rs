@@ -6,7 +6,7 @@
 //!
 //! The score depends on the node's *id*, not on its generation: a restarted node gets its keys back.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use actors::PeerId;
 use tokio::time::Instant;
@@ -53,6 +53,7 @@ pub struct PlacementHistory {
     current: Arc<Placement>,
     last: Arc<Placement>,
     changed_at: Instant,
+    silent: BTreeSet<PeerId>,
 }
 
 impl PlacementHistory {
@@ -71,6 +72,19 @@ impl PlacementHistory {
         &self.current
     }
 
+    /// Sets the nodes that are [silent](crate::silence). Returns whether they differ from those before.
+    pub fn set_silent(&mut self, silent: &BTreeSet<PeerId>) -> bool {
+        std::mem::replace(&mut self.silent, silent.clone()) != *silent
+    }
+
+    /// While the key's home is silent: the node that will be its home once gossip has removed all silent nodes.
+    pub fn substitute(&self, key: u128) -> Option<PeerId> {
+        if self.silent.is_empty() || !self.silent.contains(&self.current.home(key)?) {
+            return None;
+        }
+        self.current.home_among(key, |peer| !self.silent.contains(&peer))
+    }
+
     /// Where the key was placed until some seconds ago.
     pub fn last_home(&self, key: u128) -> Option<PeerId> {
         self.last.home(key).filter(|_| self.changed_at.elapsed() < HANDOVER_PERIOD)
@@ -79,7 +93,12 @@ impl PlacementHistory {
 
 impl Default for PlacementHistory {
     fn default() -> Self {
-        Self { current: Arc::default(), last: Arc::default(), changed_at: Instant::now() }
+        Self {
+            current: Arc::default(),
+            last: Arc::default(),
+            changed_at: Instant::now(),
+            silent: BTreeSet::new(),
+        }
     }
 }
 
@@ -105,22 +124,31 @@ impl Placement {
 
     /// The node that the key of a room or a user is placed on; `None` if there are no nodes.
     pub fn home(&self, key: u128) -> Option<PeerId> {
-        let key = halves(key);
+        self.home_among(key, |_| true)
+    }
+
+    /// The nodes that keys are placed on.
+    pub fn peers(&self) -> impl Iterator<Item = PeerId> {
+        self.nodes.iter().map(|node| node.peer)
+    }
+
+    fn home_among(&self, key: u128, is_usable: impl Fn(PeerId) -> bool) -> Option<PeerId> {
+        let (key, nodes) = (halves(key), self.nodes.iter().filter(|node| is_usable(node.peer)));
         let home = if self.weighted {
-            highest_score(&self.nodes, |node| node.weighted_score(key))
+            highest_score(nodes, |node| node.weighted_score(key))
         } else {
-            highest_score(&self.nodes, |node| node.score(key))
+            highest_score(nodes, |node| node.score(key))
         };
         home.map(|node| node.peer)
     }
 }
 
 /// The first node with the highest score.
-fn highest_score<D: PartialOrd>(
-    nodes: &[ScoredNode],
+fn highest_score<'a, D: PartialOrd>(
+    nodes: impl Iterator<Item = &'a ScoredNode>,
     score: impl Fn(&ScoredNode) -> D,
-) -> Option<&ScoredNode> {
-    let mut scored = nodes.iter().map(|node| (score(node), node));
+) -> Option<&'a ScoredNode> {
+    let mut scored = nodes.map(|node| (score(node), node));
     let first = scored.next()?;
     Some(scored.fold(first, |best, next| if next.0 > best.0 { next } else { best }).1)
 }

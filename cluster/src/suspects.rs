@@ -3,7 +3,7 @@
 //! When a process ends, its operating system closes its connections at once and refuses new ones, while gossip needs
 //! seconds to declare the node dead. So when a link breaks, this node connects once more: if the connection is refused,
 //! nothing listens there any more, and the rooms and users of that node can be placed elsewhere at once. A connection
-//! that gets no answer is no refusal, and is left to gossip's failure detector.
+//! that gets no answer is no refusal, and is left to [`crate::silence`].
 //!
 //! A suspicion is wrong if a firewall refused the connection. Then gossip still receives the node's heartbeats, which
 //! ends the suspicion after 2 s. Until then rooms move needlessly, but their logs stay intact, because the store fences

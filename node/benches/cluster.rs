@@ -2,7 +2,8 @@
 //! on this machine.
 //!
 //! * what a room elsewhere adds to a send's way to its ack;
-//! * how long nobody is answered in a room whose owner is killed, falls silent, or is told to stop.
+//! * how long nobody is answered in a room whose owner is killed, falls silent, or is told to stop;
+//! * how long a client waits that is connected to the silent node itself.
 //!
 //! `cargo bench --package rookery --bench cluster -- [--trials 30] [--sends 2000] [--only killed]`. `ROOKERY_BIN` names
 //! another build of the server.
@@ -24,11 +25,20 @@ mod support;
 #[allow(dead_code, reason = "tests use the rest")]
 mod workload;
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::{Duration, Instant},
+};
 
+use client::{
+    Client, Rest, Settings,
+    net::{Connecting, Server, Stream},
+    record::Outcome,
+};
 use nodes::{Nodes, name};
-use support::PATIENCE;
-use tokio::time::sleep;
+use protocol::{Body, Kind, RoomId, WriterId};
+use support::{PATIENCE, within};
+use tokio::{net::TcpStream, time::sleep};
 use workload::Workload;
 
 /// Between two checks whether a restarted node has its room again.
@@ -42,14 +52,17 @@ const WARM_UP: usize = 200;
 enum Fault {
     Killed,
     Silent,
+    /// The client is connected to the silent node.
+    SilentGateway,
     Drained,
     /// To compare with: nothing happens, for as long as a drain takes.
     Spared,
 }
 
-const FAULTS: [(&str, Fault); 4] = [
+const FAULTS: [(&str, Fault); 5] = [
     ("killed", Fault::Killed),
     ("silent", Fault::Silent),
+    ("silent, and the client's own", Fault::SilentGateway),
     ("drained", Fault::Drained),
     ("spared", Fault::Spared),
 ];
@@ -123,11 +136,11 @@ async fn trial_of(fault: Fault, nodes: &mut Nodes, workload: &Workload, victim: 
             nodes.restart(victim);
             time
         }
-        Fault::Silent => {
-            nodes.servers[victim].signal("STOP");
-            let time = workload.time_to_ack(client, victim).await;
-            nodes.servers[victim].signal("CONT");
-            time
+        Fault::Silent => while_silent(nodes, victim, workload.send(client, victim)).await,
+        Fault::SilentGateway => {
+            let (client, room) = client_of(nodes, victim, &workload.users[client]).await;
+            send(&client, room).await;
+            while_silent(nodes, victim, send(&client, room)).await
         }
         Fault::Drained => {
             nodes.servers[victim].signal("TERM");
@@ -139,6 +152,46 @@ async fn trial_of(fault: Fault, nodes: &mut Nodes, workload: &Workload, victim: 
     };
     returned(nodes, workload, victim).await;
     time
+}
+
+/// How long `work` takes from the moment at which a node falls silent. The node is then replaced: if it continued, the others would
+/// count a false alarm, and wait longer in the next trial.
+async fn while_silent<T>(nodes: &mut Nodes, victim: usize, work: impl Future<Output = T>) -> Duration {
+    nodes.servers[victim].signal("STOP");
+    let begun = Instant::now();
+    work.await;
+    let time = begun.elapsed();
+    nodes.servers[victim].kill();
+    nodes.restart(victim);
+    time
+}
+
+/// A client with the default settings, which has opened a new room of this node. Only its first connection goes to that node.
+async fn client_of(nodes: &Nodes, place: usize, user: &Rest) -> (Client, RoomId) {
+    let room = loop {
+        let room = user.create_room("own node").await.unwrap();
+        if Nodes::owner(room, 3) == place {
+            break room;
+        }
+    };
+    let addresses = [place, (place + 1) % 3].map(|place| nodes.servers[place].url().replace("http://", ""));
+    let has_connected = AtomicBool::new(false);
+    let server = Server::through(move || -> Connecting {
+        let address = addresses[usize::from(has_connected.swap(true, Ordering::Relaxed))].clone();
+        Box::pin(async { Ok(Box::new(TcpStream::connect(address).await?) as Box<dyn Stream>) })
+    });
+    let rest = Rest::new(server).signed_in(user.session().clone());
+    let client =
+        Client::start(Settings::new(rest, WriterId::from_u128(room.as_u128())), Instant::now().into());
+    client.open(room);
+    within("the stream of a room", client.wait_live(room)).await.unwrap();
+    (client, room)
+}
+
+async fn send(client: &Client, room: RoomId) {
+    let message = client.try_send(room, Kind::Message, None, Body::text("Hello").unwrap()).unwrap();
+    let outcome = within("an answer", client.wait_answered(message)).await.unwrap();
+    assert!(matches!(outcome, Outcome::Acked(_) | Outcome::Stored(_)), "{outcome:?}");
 }
 
 /// The longest answer to a client in a room until something has happened.

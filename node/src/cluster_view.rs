@@ -8,6 +8,7 @@ use cluster::{
     cluster::PresenceStats,
     gossip::{ClusterMember, GossipMetrics, MembershipView, NodeLoad, NodeState},
     link::{LinkPhase, LinkStats, LinksStats},
+    silence::SilenceStats,
 };
 use gateway::session::reports::SocketReports;
 use serde_json::{Value, json};
@@ -45,6 +46,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) links: LinksStats,
     pub(crate) gossip: Arc<GossipMetrics>,
     pub(crate) presence: PresenceStats,
+    pub(crate) silence: SilenceStats,
     pub(crate) has_lost_database: bool,
 }
 
@@ -89,10 +91,10 @@ pub(crate) fn own_load(rooms: &Rooms, users: &Users) -> NodeLoad {
 
 impl ClusterStatus {
     fn of(cluster: &Cluster) -> Self {
-        let presence = cluster.presence();
+        let (presence, silence) = (cluster.presence(), cluster.silence());
         let links = cluster.links().unwrap_or_default();
         let has_lost_database = cluster.has_lost_database();
-        Self { view: cluster.view(), links, gossip: cluster.gossip(), presence, has_lost_database }
+        Self { view: cluster.view(), links, gossip: cluster.gossip(), presence, silence, has_lost_database }
     }
 
     /// The links by the name of the other node. Of two generations of a node, the later one counts.
@@ -227,6 +229,7 @@ pub(crate) mod tests {
             links,
             gossip: Arc::default(),
             presence,
+            silence: SilenceStats::default(),
             has_lost_database: false,
         };
         ClusterSnapshot { others: Some(others), ..alone() }

@@ -11,7 +11,7 @@ use super::Inbound;
 use crate::{
     messages::LatestRequest,
     peers::PeerId,
-    remote::wire::{PeerMessage, summaries::WireUpdate},
+    remote::wire::{Announcements, PeerMessage, summaries::WireUpdate},
     room::RoomMessage,
     room_counts::Deletions,
     session::Refusal,
@@ -142,14 +142,14 @@ impl Inbound {
                 }
                 Ok(inner) => self.dispatch(peer, inner, trace),
             },
+            PeerMessage::Announcements(Announcements::SubstituteFailed) => self.substitute_failed(),
             PeerMessage::Progress(progress) => remote.progress_received(peer, progress),
             PeerMessage::RequestAnnouncements { from } => remote.repeat_announcements(peer, from),
             PeerMessage::Updates { updates, entries } => {
-                users.unread.updates_received(
-                    peer,
-                    updates.into_iter().map(WireUpdate::into_update),
-                    &entries,
-                );
+                let updates = updates.into_iter().map(WireUpdate::into_update);
+                let updates =
+                    updates.inspect(|(room, update)| self.written_elsewhere(*room, update.head.seq));
+                users.unread.updates_received(peer, updates, &entries);
             }
             PeerMessage::RequestSummaries { call, rooms } => {
                 users.unread.summaries_requested(peer, call, rooms)

@@ -1,6 +1,6 @@
 //! What the owners of rooms on other nodes tell this one, whose sessions use them.
 
-use protocol::{ErrorCode, Incarnation, RoomId, Seq, SessionId, server::Ack};
+use protocol::{ErrorCode, Incarnation, RoomId, Seq, SessionId, entry::Durability, server::Ack};
 use telemetry::TraceContext;
 use tokio::time::Instant;
 
@@ -72,6 +72,9 @@ impl Inbound {
     pub(super) fn session_admitted(&self, peer: PeerId, admitted: &WireAdmission, first: Seq) {
         let (room, remote) = (admitted.room.0, self.remote());
         remote.forwarder.owner_responded(room, peer);
+        if admitted.durability == Durability::Ephemeral {
+            remote.silence.note_ephemeral(room);
+        }
         let is_answered = |open: &OpenRequest| {
             let continues = open.after.is_none_or(|after| after == admitted.after);
             open.id == admitted.id && (continues || admitted.reset.is_some())

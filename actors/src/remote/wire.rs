@@ -236,6 +236,8 @@ pub(crate) enum Announcements {
     Incomplete,
     /// It stops, and has sent all.
     Ended,
+    /// A third node has failed, which may have served the receiver's rooms while that was silent. Only sent after finalisation.
+    SubstituteFailed,
 }
 
 /// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/previous_release.rs` converts it.

@@ -160,6 +160,7 @@ impl RoomActor {
         if ownership.is_some() {
             tracing::info!(room.id = %self.id, "another owner has the room");
             self.retire(myself, actor);
+            self.context.remote.outdated_streams.add((self.id, 0));
             return self.announce_end(actor);
         }
         // The append under way may have been in time. Its outcome decides what its senders are told, and ends the room.

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use protocol::{ErrorCode, RoomId, Seq};
+use protocol::{ErrorCode, RoomId, Seq, entry::Durability};
 use ractor::ActorRef;
 use store::{
     Store, StoreError,
@@ -53,6 +53,8 @@ pub(crate) enum ClaimFailure {
     NotFound,
     /// Another node is claiming the room, too.
     Contended,
+    /// The room is ephemeral and has its home on another node, so a claim would lose its messages.
+    Ephemeral,
     /// The store failed.
     Unavailable(String),
 }
@@ -79,6 +81,15 @@ impl RoomActor {
         if matches!(actor.phase, Phase::Unclaimed) {
             self.request_room(myself, actor, Claim::new(false));
             actor.phase = Phase::Claiming(Vec::new());
+        }
+    }
+
+    /// An actor that finds that it was replaced ends, and has the next one claim the room.
+    pub(super) fn reclaim(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState) {
+        if matches!(actor.phase, Phase::Serving { .. }) {
+            self.read_epoch(myself, actor);
+        } else {
+            self.claim_for_subscribers(myself, actor);
         }
     }
 
@@ -145,6 +156,11 @@ impl RoomActor {
             Err(failure) => {
                 let refusal = match failure {
                     ClaimFailure::NotFound => Refusal::new(ErrorCode::NotFound, "no such room"),
+                    ClaimFailure::Ephemeral => {
+                        self.context.remote.silence.note_ephemeral(self.id);
+                        self.retire(myself, actor);
+                        return self.reroute(waiting);
+                    }
                     ClaimFailure::Contended => {
                         tracing::warn!(room.id = %self.id, "room not claimed: another node is claiming it");
                         Refusal::new(ErrorCode::Unavailable, "the room is moving to another node")
@@ -186,6 +202,8 @@ impl RoomActor {
         } else if matches!(actor.phase, Phase::Unclaimed) {
             self.claim(myself, Claim::handed_over(from));
             actor.phase = Phase::Claiming(Vec::new());
+        } else if matches!(&actor.phase, Phase::Serving { state, .. } if state.epoch() < from.epoch) {
+            self.read_epoch(myself, actor);
         }
     }
 
@@ -328,9 +346,13 @@ impl Claim {
 
     async fn claim(self, environment: &Environment, id: RoomId) -> Result<RecoveredRoom, ClaimFailure> {
         let store: &dyn Store = &*environment.store;
+        let record = store.room(id).await.map_err(unavailable)?;
+        let is_ephemeral = record.as_ref().is_some_and(|record| record.durability == Durability::Ephemeral);
+        if is_ephemeral && self.from.is_none() && has_other_home(environment, id) {
+            return Err(ClaimFailure::Ephemeral);
+        }
         // Claiming writes to the store. Without this check, anybody could fill it by asking for ids that don't exist.
-        let known = store.room(id).await.map_err(unavailable)?.is_some()
-            || store.bucket_header(id, 0).await.map_err(unavailable)?.is_some();
+        let known = record.is_some() || store.bucket_header(id, 0).await.map_err(unavailable)?.is_some();
         if !known && !self.creates {
             return Err(ClaimFailure::NotFound);
         }
@@ -389,6 +411,10 @@ impl RoomTables {
         )?;
         Ok(Self { roster, first_kept })
     }
+}
+
+fn has_other_home(environment: &Environment, id: RoomId) -> bool {
+    environment.peers.iter().any(|peers| peers.home(id.as_u128()).is_some_and(|home| home != peers.me()))
 }
 
 fn unavailable(error: StoreError) -> ClaimFailure {

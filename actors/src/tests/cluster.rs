@@ -6,6 +6,7 @@ mod fixtures;
 mod net;
 mod pauses;
 mod rooms;
+mod silence;
 mod storm;
 mod streamed;
 mod subscriptions;

@@ -305,6 +305,9 @@ impl UnreadActor {
             self.sources.owners.summaries.outdate(loss);
             self.remote.feeds.cluster_changed(true);
             state.repair(loss, now);
+            if let Loss::Of(failed, _) = loss {
+                self.remote.report_failed_substitute(failed);
+            }
         }
         state.plan_repairs(now);
         state.tidy();

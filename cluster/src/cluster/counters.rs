@@ -1,8 +1,8 @@
-//! What the event loop tells the handles about this node.
+//! What the event loop and the handles tell each other about this node.
 
 use std::sync::{Mutex, atomic::AtomicBool};
 
-use crate::presence::SyncCounters;
+use crate::{presence::SyncCounters, silence::SilenceStats};
 
 /// How complete this node's knowledge of online users is.
 #[derive(Debug, Clone, Copy, Default)]
@@ -18,6 +18,9 @@ pub struct PresenceStats {
 #[derive(Default)]
 pub(super) struct NodeCounters {
     pub(super) presence: Mutex<PresenceStats>,
+    pub(super) silence: Mutex<SilenceStats>,
+    /// Whether this node looks for silent nodes.
+    pub(super) detects_silence: AtomicBool,
     /// Whether this node has announced itself as ready.
     pub(super) is_ready: AtomicBool,
     /// Whether this node is not ready because it was cut off from the database.

@@ -1,6 +1,8 @@
 //! The cluster's event loop: one task that applies membership changes, presence updates and link events, and reports
 //! them to the actors.
 
+mod failures;
+
 use std::{
     collections::HashMap,
     sync::{Arc, PoisonError, atomic::Ordering},
@@ -24,7 +26,8 @@ use crate::{
     link::{LinkHandler, LinkSettings, Links},
     presence::{Directory, DirectoryOutput},
     readiness::{PeerReadiness, ReadinessChange, ReadinessPolicy},
-    suspects::{SuspectedPeers, is_refused},
+    silence::{self, SilenceDetector},
+    suspects::SuspectedPeers,
 };
 
 /// Link events that wait for the event loop. When it is full, further events are dropped: presence requests and
@@ -47,6 +50,8 @@ const STATE: u8 = 2;
 const DATABASE_CHECK: u8 = 3;
 /// The answer if it does, with the same bytes. Otherwise there is none.
 const DATABASE_RESPONDS: u8 = 4;
+/// A [`silence::Signal`].
+const SILENCE: u8 = 5;
 
 /// Measures the current load of this node.
 pub type LoadSource = Box<dyn Fn() -> NodeLoad + Send + Sync>;
@@ -117,6 +122,7 @@ pub(super) struct EventLoop {
     /// The latest presence values of each node by key. Kept, because they may arrive before the node becomes a member.
     pub(super) values: HashMap<NodeName, HashMap<Box<str>, Box<str>>>,
     pub(super) suspects: SuspectedPeers,
+    pub(super) silence: SilenceDetector,
     pub(super) early_states: EarlyStates,
     /// The state that this node has told the others over their links.
     pub(super) told_state: NodeState,
@@ -140,6 +146,8 @@ impl EventLoop {
         let mut views = self.gossip.views();
         let mut flushes = interval(gossip_interval / FLUSHES_PER_INTERVAL);
         flushes.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut silence_checks = interval(silence::TICK);
+        silence_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut load_reports = interval(LOAD_REPORT_INTERVAL);
         self.apply_view();
         loop {
@@ -155,6 +163,7 @@ impl EventLoop {
                 Some(event) = link_events.recv() => self.handle_link_event(event),
                 () = self.database_responses.notified() => self.database.responded(self.started_at.elapsed()),
                 _ = flushes.tick() => self.tick(),
+                _ = silence_checks.tick() => self.check_silence(),
                 _ = load_reports.tick() => self.gossip.set_load((self.load)()),
             }
             self.poll_directory();
@@ -211,18 +220,6 @@ impl EventLoop {
                 self.update_placement(&self.gossip.view());
             }
         }
-    }
-
-    /// Checks whether a peer whose link was lost still accepts connections.
-    fn probe(&self, peer: PeerId) {
-        let view = self.gossip.view();
-        let Some(member) = view.members.iter().find(|member| member.name.peer() == peer) else { return };
-        let (address, forwarder) = (member.meta.link, Arc::clone(&self.forwarder));
-        tokio::spawn(async move {
-            if is_refused(address).await {
-                forwarder.forward(LinkEvent::ConnectionRefused(peer));
-            }
-        });
     }
 
     async fn handle_gossip_event(&mut self, event: GossipEvent) {
@@ -369,7 +366,7 @@ impl EventLoop {
         self.clock.uptime().as_millis() as u64
     }
 
-    /// Handles a message that is not for the actors: about the users, the state or the database of a node.
+    /// Handles a message that is not for the actors: about the users, the state, the database or the silence of a node.
     fn handle_presence_message(&mut self, peer: PeerId, kind: u8, bytes: &[u8]) {
         match kind {
             REQUEST => self.send_snapshot(peer, bytes),
@@ -395,6 +392,7 @@ impl EventLoop {
                     self.database.confirmed(peer, asked_at);
                 }
             }
+            SILENCE => self.handle_signal(peer, bytes),
             _ => tracing::warn!(%peer, kind, "ignoring a presence message of unknown kind"),
         }
     }

@@ -9,6 +9,7 @@ use std::{
 
 use actors::{PeerId, peers::LinkUnavailable};
 use bytes::Bytes;
+use cluster::silence::Signal;
 use rookery_test_support::Random;
 use telemetry::TraceContext;
 use tokio::{
@@ -38,6 +39,8 @@ pub(super) enum Payload {
     PresenceRequest(Vec<u8>),
     /// A part of the answer.
     PresencePage(Vec<u8>),
+    /// A signal of the detector of silent servers.
+    Silence(Signal),
 }
 
 /// A message that was sent while the link had lived through so many breaks.

@@ -1,5 +1,5 @@
-//! A server as the others see it, and what it knows of them: who is alive, where rooms are placed, and who is online. Placement
-//! and presence are those of the product; gossip and membership are a small model.
+//! A server as the others see it, and what it knows of them: who is alive, where rooms are placed, and who is online. Placement,
+//! presence and the detector of silent servers are those of the product; gossip and membership are a small model.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,14 +16,18 @@ use cluster::{
     NodeName,
     placement::{Candidate, Placement, PlacementHistory},
     presence::{Directory, DirectoryOutput, PresencePublisher},
+    silence::{self, SilenceDetector},
 };
 use protocol::{Millis, UserId, client::PresenceStatus};
 use telemetry::TraceContext;
-use tokio::{sync::mpsc, time::Instant};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
 
 use super::{
     network::{Network, Payload},
-    process::Process,
+    process::{Activity, Process},
     random::WallClock,
 };
 
@@ -95,6 +99,7 @@ struct PeerState {
     heard: BTreeMap<NodeName, Heard>,
     alive: BTreeSet<NodeName>,
     suspects: BTreeMap<PeerId, Instant>,
+    silence: SilenceDetector,
     placement: PlacementHistory,
     others: Arc<[PeerId]>,
     /// Since when it misses most others.
@@ -133,6 +138,7 @@ impl Peer {
             heard: BTreeMap::new(),
             alive: BTreeSet::new(),
             suspects: BTreeMap::new(),
+            silence: SilenceDetector::default(),
             placement: PlacementHistory::default(),
             others: Arc::new([]),
             isolated_since: None,
@@ -163,6 +169,7 @@ impl Peer {
                 }
             }
         });
+        tokio::spawn(Self::detect_silence(Arc::downgrade(&peer)));
         peer
     }
 
@@ -224,6 +231,12 @@ impl Peer {
             Payload::PresencePage(page) => {
                 self.state().directory.receive_page(&from.name, &page, self.clock.now());
             }
+            Payload::Silence(signal) => {
+                let now = self.state().started_at.elapsed();
+                let response = self.state().silence.receive(now, from.id, signal);
+                response.into_iter().for_each(|signal| self.send_payload(from.id, Payload::Silence(signal)));
+                self.apply_silence();
+            }
         }
     }
 
@@ -231,6 +244,44 @@ impl Peer {
         if let Some(network) = self.network.upgrade() {
             let _ = network.send(self, to, payload); // whoever needs it asks again
         }
+    }
+}
+
+/// Silent servers.
+impl Peer {
+    async fn detect_silence(peer: Weak<Self>) {
+        loop {
+            sleep(silence::TICK).await;
+            let Some(peer) = peer.upgrade() else { return };
+            match peer.process.activity() {
+                Activity::Runs => peer.check_silence(),
+                Activity::StandsStill => {}
+                Activity::HasEnded => return,
+            }
+        }
+    }
+
+    fn check_silence(&self) {
+        let signals = {
+            let PeerState { silence, heard, placement, others, started_at, .. } = &mut *self.state();
+            let owners = heard.values().filter(|heard| placement.current().peers().any(|it| it == heard.id));
+            let heartbeats = owners.map(|heard| (heard.id, (heard.at - *started_at).as_millis() as u64));
+            silence.tick(started_at.elapsed(), &heartbeats.collect(), others)
+        };
+        signals.into_iter().for_each(|(to, signal)| self.send_payload(to, Payload::Silence(signal)));
+        self.apply_silence();
+    }
+
+    fn apply_silence(&self) {
+        let silent = self.state().silence.silent();
+        let has_changed = self.state().placement.set_silent(&silent);
+        if let Some(inbound) = self.inbound().filter(|_| has_changed) {
+            inbound.silence_changed(&silent);
+        }
+    }
+
+    pub(super) fn false_alarms(&self) -> usize {
+        self.state().silence.stats().false_alarms as usize
     }
 }
 
@@ -377,6 +428,10 @@ impl Peers for Peer {
     fn home(&self, key: u128) -> Option<PeerId> {
         let state = self.state();
         if state.isolated_since.is_some() { None } else { state.placement.current().home(key) }
+    }
+
+    fn substitute(&self, key: u128) -> Option<PeerId> {
+        self.state().placement.substitute(key)
     }
 
     fn last_home(&self, key: u128) -> Option<PeerId> {

@@ -1,5 +1,7 @@
 //! Servers, clients and what happens to them; and in the end, whether the promises were kept.
 
+mod failover;
+
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use actors::rooms::{ListedRoom, NewRoom, ReadPosition, RoomCommand};
@@ -437,6 +439,7 @@ impl World {
             ("named gaps", report.gaps),
             ("slow readers", self.servers.catch_ups() as usize),
             ("broken links", self.servers.network.broken_links()),
+            ("false alarms", self.servers.all().iter().map(|server| server.peer.false_alarms()).sum()),
             ("claims", database.claims),
             ("late writes", database.late + database.twice),
             ("lost writes", database.never),

@@ -28,7 +28,7 @@ pub(super) fn read(snapshot: &ClusterSnapshot) -> Vec<Family> {
     families
 }
 
-fn members(others: &ClusterStatus) -> [Family; 3] {
+fn members(others: &ClusterStatus) -> [Family; 5] {
     let view = &others.view;
     let states =
         [NodeState::Joining, NodeState::Ready, NodeState::Draining, NodeState::Leaving].map(|state| {
@@ -45,6 +45,16 @@ fn members(others: &ClusterStatus) -> [Family; 3] {
             "rookery_cluster_database_lost",
             "1 while this server has given up its rooms because the database responded only to others",
             u64::from(others.has_lost_database),
+        ),
+        Family::total(
+            "rookery_cluster_silence_alarms",
+            "Times that another server was silent, and its durable rooms moved before gossip reported it",
+            others.silence.alarms,
+        ),
+        Family::total(
+            "rookery_cluster_false_alarms",
+            "Times that a silent server responded again before gossip reported it",
+            others.silence.false_alarms,
         ),
         Family::gauges(
             "rookery_cluster_members",

@@ -50,6 +50,7 @@ async fn a_suspended_owner_is_fenced_when_it_resumes() {
     let away = workload.time_to_ack(1, 0).await;
     println!("{} suspended: its room was unavailable for {away:?}", name(0));
     assert!(away < MAX_UNAVAILABLE);
+    assert!(nodes.servers[1].metric("rookery_cluster_silence_alarms_total").await > 0);
     tokio::time::sleep(SUSPENDED.saturating_sub(begun.elapsed())).await;
     nodes.servers[0].signal("CONT");
     let fenced = || nodes.logged(0, &["another owner has the room"]);

@@ -56,6 +56,8 @@ pub(super) struct Net {
     views: RwLock<HashMap<PeerId, Vec<PeerId>>>,
     /// Where they were placed before.
     last_views: RwLock<HashMap<PeerId, Vec<PeerId>>>,
+    /// The nodes that regard the home of all rooms as silent, each with the substitute.
+    substitutes: RwLock<HashMap<PeerId, PeerId>>,
     pub(super) shown: Mutex<HashMap<(PeerId, UserId), PresenceStatus>>,
     /// Nodes that are paused: messages to and from them wait, and so do their requests to the store and its answers.
     paused: watch::Sender<HashSet<PeerId>>,
@@ -96,6 +98,7 @@ impl Net {
             lost: AtomicUsize::new(0),
             views: RwLock::default(),
             last_views: RwLock::default(),
+            substitutes: RwLock::default(),
             shown: Mutex::default(),
             paused: watch::Sender::default(),
             without_database: watch::Sender::default(),
@@ -213,6 +216,15 @@ impl Net {
         }
     }
 
+    /// Has `me` use a substitute for all nodes of its view, or no longer.
+    pub(super) fn substitute(&self, me: PeerId, substitute: Option<PeerId>) {
+        self.substitutes.write().unwrap().remove(&me);
+        self.substitutes.write().unwrap().extend(substitute.map(|substitute| (me, substitute)));
+        let silent =
+            self.views.read().unwrap()[&me].iter().copied().filter(|_| substitute.is_some()).collect();
+        self.inbound(me).unwrap().silence_changed(&silent);
+    }
+
     /// Stops a node without notice.
     pub(super) fn kill(&self, peer: PeerId) {
         self.inbounds.write().unwrap().remove(&peer);
@@ -313,6 +325,10 @@ impl Peers for NodeView {
 
     fn home(&self, key: u128) -> Option<PeerId> {
         home_among(self.net.views.read().unwrap().get(&self.me)?, key)
+    }
+
+    fn substitute(&self, _: u128) -> Option<PeerId> {
+        self.net.substitutes.read().unwrap().get(&self.me).copied()
     }
 
     fn last_home(&self, key: u128) -> Option<PeerId> {

@@ -104,7 +104,7 @@ impl PreviousRelease {
     pub(crate) fn announcements_received(&self, peer: PeerId, announcements: Announcements) {
         match announcements {
             Announcements::NoneYet => {}
-            Announcements::Incomplete => self.remote.losses.assume_any(),
+            Announcements::Incomplete | Announcements::SubstituteFailed => self.remote.losses.assume_any(),
             Announcements::Ended => self.remote.losses.ended(peer),
         }
     }
