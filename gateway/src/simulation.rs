@@ -49,6 +49,7 @@ use rookery_test_support::Random;
 use self::{
     event::{Event, Extra, Step},
     run::{Outcome, run},
+    servers::PLACES,
 };
 
 /// How long a failing run is made shorter.
@@ -161,15 +162,38 @@ fn promises_hold_while_clients_servers_network_and_database_fail() {
         }
     };
     std::thread::scope(|scope| (0..2).for_each(|_| _ = scope.spawn(work)));
-    let (happened, failed) = total.into_inner().unwrap();
+    let (mut happened, failed) = total.into_inner().unwrap();
     println!("{happened:?}");
     if let Some((seed, wrong)) = failed.first() {
         let seeds: Vec<u64> = failed.iter().map(|(seed, _)| *seed).collect();
         panic!("seeds {seeds:?} fail. {}", describe(*seed, length, wrong));
     }
     if first.is_none() || count > 1 {
+        happened.remove("false alarms"); // the next test causes them
         assert!(happened.values().all(|count| *count > 0), "something never happens: {happened:?}");
     }
+}
+
+/// The faults of ordinary runs overlap so much that the other servers seldom agree on a silent one.
+#[test]
+fn promises_hold_while_a_silent_server_returns() {
+    let (first, mut false_alarms) = (option("ROOKERY_SEED").unwrap_or(0), 0);
+    for seed in first..first + option("ROOKERY_SEEDS").unwrap_or(6) {
+        let (mut random, mut steps) = (Random(seed), steps(seed, 200));
+        steps.retain(|step| !step.event.affects_servers());
+        let (place, time) = (random.index(PLACES), Duration::from_millis(1_200 + random.below(1_200)));
+        steps[20].event =
+            if seed % 2 == 0 { Event::Pause { place, time } } else { Event::Isolate { place, time } };
+        if seed % 3 == 2 {
+            let event =
+                Event::Kill { place: (place + 1) % PLACES, with_machine: random.percent(50), away: time };
+            steps.push(Step { after: Duration::ZERO, event });
+        }
+        let Outcome { wrong, happened } = run(seed, &steps, None);
+        assert!(wrong.is_empty(), "seed {seed}: {wrong:?}");
+        false_alarms += happened["false alarms"];
+    }
+    assert!(false_alarms > 0);
 }
 
 /// Those that are missing here are found by `make chaos-bugs`.

@@ -83,6 +83,19 @@ impl Step {
 }
 
 impl Event {
+    /// Whether it is a fault of a server, or of the network between servers.
+    pub(super) fn affects_servers(&self) -> bool {
+        matches!(
+            self,
+            Self::Kill { .. }
+                | Self::Pause { .. }
+                | Self::Restart { .. }
+                | Self::Block { .. }
+                | Self::Isolate { .. }
+                | Self::SlowNetwork { .. }
+        )
+    }
+
     fn draw(random: &mut Random) -> Self {
         let (who, room) = (random.index(PEOPLE), random.index(ROOMS));
         let place = random.index(PLACES);
