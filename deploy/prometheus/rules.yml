@@ -281,14 +281,14 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has given up push notifications"
-          action: "Its log has the reason. If push services are the limit, raise `outbound.requests_per_host_per_second`."
+          action: "Its log has the reason. Check outgoing port 443 and the CA certificates, or raise `outbound.requests_per_host_per_second`."
       # Single browsers fail all the time.
       - alert: RookeryNotificationsFail
         expr: instance:rookery_notifications_failed:excess15m > 10
         labels: { severity: ticket }
         annotations:
           summary: "Most push notifications of {{ $labels.instance }} fail"
-          action: "Its log has the responses. Check outgoing port 443, the CA certificates and `push.contact`."
+          action: "Its log has the responses. Check `push.contact`."
       - alert: RookeryServersDisagree
         expr: job:rookery_cluster_ready:spread > 0
         for: 5m

@@ -9,9 +9,9 @@ pub enum PushOutcome {
     Sent,
     /// The subscription has ended, and was deleted.
     Gone,
-    /// The push service has refused it, or was not reached.
+    /// The push service has refused it.
     Failed,
-    /// It was given up before the push service was asked, for example because too many were waiting.
+    /// It was given up, for example because the push service was not available in time.
     Dropped,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! In reading order: [`Notifier`]; [`intake`]: reads what rooms have committed; [`candidates`]: whom a message concerns; [`broadcasts`]:
 //! works through the members for `@room`; [`store::rules::notifications::notify`]: who wants to know; [`delivery`]: what is sent, and to
-//! which browsers; [`unsent`]: keeps the work of a server that stops.
+//! which browsers; [`retries`]: outlasts the outage of a push service; [`unsent`]: keeps the work of a server that stops.
 //!
 //! A message concerns the other person of a direct room, the people whom it mentions, and those who want to know of all messages of
 //! the room. Each of them gets a task that first waits for some seconds, because they may be reading it just then. Further messages
@@ -12,6 +12,8 @@ mod broadcasts;
 mod candidates;
 mod delivery;
 mod intake;
+mod retries;
+mod turns;
 mod unsent;
 
 use std::{
@@ -30,7 +32,7 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use self::{broadcasts::Broadcasts, candidates::Candidate, intake::Intake};
+use self::{broadcasts::Broadcasts, candidates::Candidate, intake::Intake, retries::Retries};
 use crate::{
     counters::{PushCounters, PushOutcome},
     web_push::{MAX_WAIT, WebPush},
@@ -53,6 +55,8 @@ pub struct NotifierSettings {
     pub connected_delay: Duration,
     /// Before the second attempt when a push service or the database is not available. Default 5 s.
     pub retry: Duration,
+    /// Attempts at a push service that is not available, at least two. Default 12, which takes half an hour.
+    pub attempts: u32,
     /// Notifications that are being sent to one user, so that a slow browser's can't take the place of all others. Further ones are
     /// given up. Default 100.
     pub per_user: usize,
@@ -69,6 +73,7 @@ impl Default for NotifierSettings {
             delay: Duration::from_secs(3),
             connected_delay: Duration::from_secs(10),
             retry: Duration::from_secs(5),
+            attempts: 12,
             per_user: 100,
             under_way: 50_000,
             queue_bytes: 8 << 20,
@@ -106,6 +111,7 @@ pub struct Notifier {
     settings: NotifierSettings,
     queue: Arc<CommittedQueue>,
     broadcasts: Broadcasts,
+    retries: Retries,
     /// What people will be notified of, unless they read it.
     waiting: Mutex<HashMap<(UserId, RoomId), Candidate>>,
     under_way: Arc<Semaphore>,
@@ -137,6 +143,7 @@ impl Notifier {
             settings,
             queue: actors.rooms.committed_messages(settings.queue_bytes),
             broadcasts: Broadcasts::default(),
+            retries: Retries::default(),
             waiting: Mutex::default(),
             under_way: Arc::new(Semaphore::new(settings.under_way)),
             per_user: (0..PLACES).map(|_| Semaphore::new(settings.per_user)).collect(),
@@ -193,7 +200,7 @@ impl Notifier {
     }
 
     /// If the notifier stops first, the candidate stays among the waiting ones.
-    async fn notify(&self, key: (UserId, RoomId), since: Instant) {
+    async fn notify(self: &Arc<Self>, key: (UserId, RoomId), since: Instant) {
         let Some(is_attentive) = self.stop.run_until_cancelled(self.stays_attentive(key.0, since)).await
         else {
             return;

@@ -21,21 +21,20 @@ use tokio::{
 use super::{
     Notifier,
     candidates::{Candidate, MAX_CHOICES, NewMessage},
+    turns::Turns,
 };
 
 /// Members in one query. Rooms take turns page by page.
 const PAGE: usize = 200;
 /// Notifications of broadcasts that wait or are being sent. The next page is read when its members fit.
 const UNDER_WAY: usize = 1_000;
-/// Of these, so many are being sent. It is enough to use the permitted rate of a push service, and delays others by a third of a second.
-const CONCURRENT_SENDS: usize = 32;
 
 /// The broadcasts of a node: at most one for each room.
 pub(super) struct Broadcasts {
     rooms: Mutex<BTreeMap<RoomId, Broadcast>>,
     added: Notify,
     under_way: Arc<Semaphore>,
-    pub(super) sends: Semaphore,
+    pub(super) turns: Turns,
 }
 
 /// A pass over the members of a room. Its JSON is a stored format.
@@ -81,7 +80,7 @@ impl Default for Broadcasts {
             rooms: Mutex::default(),
             added: Notify::new(),
             under_way: Arc::new(Semaphore::new(UNDER_WAY)),
-            sends: Semaphore::new(CONCURRENT_SENDS),
+            turns: Turns::default(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! What is sent, and to which browsers.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use actors::{rooms::is_group, session::Refusal};
 use futures_util::future::join_all;
@@ -16,7 +16,7 @@ use store::{
         notifications::{MAX_BROWSERS, NotificationLevel, PushSubscription},
     },
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{
     LookupError, Notifier, PLACES,
@@ -28,8 +28,6 @@ use crate::{
     web_push::{PushError, Urgency},
 };
 
-/// Attempts to hand a notification to a push service.
-const ATTEMPTS: u32 = 3;
 /// A notification that has waited longer for its turn at a push service is prepared again.
 const FRESH_FOR: Duration = Duration::from_secs(1);
 /// Characters of a message that a notification shows.
@@ -63,7 +61,7 @@ struct Payload<'a> {
 
 /// A notification that is ready to be sent.
 #[derive(Clone)]
-struct Notification {
+pub(super) struct Notification {
     payload: Vec<u8>,
     urgency: Urgency,
     /// Whether it is for a direct room that a stranger has begun.
@@ -71,12 +69,26 @@ struct Notification {
     prepared_at: Instant,
 }
 
+/// A push service may take the notification later, `after` this time if it says so.
+pub(super) struct Unavailable {
+    pub(super) reason: String,
+    pub(super) after: Option<Duration>,
+}
+
 impl Notifier {
     /// Sends a notification to all browsers of the user.
-    pub(super) async fn send(&self, candidate: &Candidate) {
-        let _turn = if candidate.is_broadcast { Some(self.broadcasts.sends.acquire().await) } else { None };
-        let subscriptions = self.look_up(|| self.valid_subscriptions(candidate.user)).await;
-        let Some(subscriptions) = subscriptions.filter(|all| !all.is_empty()) else { return };
+    pub(super) async fn send(self: &Arc<Self>, candidate: &Candidate) {
+        let look_up = || self.look_up(|| self.valid_subscriptions(candidate.user));
+        let Some(mut subscriptions) = look_up().await.filter(|all| !all.is_empty()) else { return };
+        let read_at = Instant::now();
+        let _turn = if candidate.is_broadcast {
+            Some(self.broadcasts.turns.wait(&subscriptions).await)
+        } else {
+            None
+        };
+        if read_at.elapsed() >= FRESH_FOR {
+            subscriptions = look_up().await.unwrap_or_default();
+        }
         let Some(notification) = self.look_up(|| self.prepare(candidate)).await.flatten() else { return };
         if notification.is_from_stranger && !self.counts_for_strangers(candidate.user).await {
             return;
@@ -85,8 +97,10 @@ impl Notifier {
             return self.give_up(1, "too many notifications are being sent to one user");
         };
         let deliveries = subscriptions.iter().map(async |subscription| {
-            if let Some(outcome) = self.deliver_to(subscription, &notification, candidate).await {
-                self.counters.of(outcome).add(1);
+            let sent = self.deliver_to(subscription, Some(&notification), candidate).await;
+            if let Err(Unavailable { reason, after }) = sent {
+                tracing::warn!(user.id = %candidate.user, reason, "a push service is not available: trying again");
+                self.retry_later(subscription, candidate, after);
             }
         });
         join_all(deliveries).await;
@@ -188,38 +202,37 @@ impl Notifier {
         Ok(valid)
     }
 
-    /// `None` if the notification has become obsolete, or is given up.
-    async fn deliver_to(
+    /// Makes one attempt, and counts a final result.
+    pub(super) async fn deliver_to(
         &self,
         to: &PushSubscription,
-        notification: &Notification,
+        prepared: Option<&Notification>,
         candidate: &Candidate,
-    ) -> Option<PushOutcome> {
-        let mut attempt = 1;
-        loop {
-            match self.attempt(to, (attempt == 1).then_some(notification), candidate).await? {
-                Ok(()) => return Some(PushOutcome::Sent),
-                Err(PushError::Gone) => {
+    ) -> Result<(), Unavailable> {
+        match self.attempt(to, prepared, candidate).await {
+            None => {}
+            Some(Ok(())) => {
+                // An older notification of this room would replace the new one in the browser.
+                if prepared.is_some() {
+                    self.retries.take(to, candidate.room);
+                }
+                self.counters.of(PushOutcome::Sent).add(1);
+            }
+            Some(Err(PushError::Gone)) => {
+                self.delete(to).await;
+                self.counters.of(PushOutcome::Gone).add(1);
+            }
+            Some(Err(PushError::Later { reason, after })) => return Err(Unavailable { reason, after }),
+            Some(Err(error @ (PushError::Busy | PushError::Throttled(_)))) => self.give_up(1, error),
+            Some(Err(error)) => {
+                tracing::warn!(user.id = %to.user, %error, "a notification was not sent");
+                if matches!(error, PushError::InvalidKey) {
                     self.delete(to).await;
-                    return Some(PushOutcome::Gone);
                 }
-                Err(error @ PushError::Busy) => {
-                    self.give_up(1, error);
-                    return None;
-                }
-                Err(PushError::Later { after, .. }) if attempt < ATTEMPTS => {
-                    sleep(after.unwrap_or(self.settings.retry * attempt)).await;
-                    attempt += 1;
-                }
-                Err(error) => {
-                    tracing::warn!(user.id = %to.user, %error, "a notification was not sent");
-                    if matches!(error, PushError::InvalidKey) {
-                        self.delete(to).await;
-                    }
-                    return Some(PushOutcome::Failed);
-                }
+                self.counters.of(PushOutcome::Failed).add(1);
             }
         }
+        Ok(())
     }
 
     /// Waits for the turn at the push service, and sends what the user may have then; `None` if that is nothing.

@@ -59,6 +59,7 @@ impl Record for UnsentNotifications {
 impl Notifier {
     /// To be called when all tasks have ended.
     pub(super) async fn store_unsent(&self, intake: Intake) {
+        self.retries.take_all().into_iter().for_each(|candidate| _ = self.put_waiting(candidate));
         let waiting = std::mem::take(&mut *self.waiting());
         let batches = intake.batches.into_iter().chain(self.queue.take_batches());
         batches.for_each(|batch| self.queue.push_range(batch.into_range()));

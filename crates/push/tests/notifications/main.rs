@@ -194,7 +194,7 @@ async fn a_subscription_stays_when_its_host_resolves_to_a_forbidden_address() {
     scene.send(room, ann, "Hello", &[bob, cyd]).await;
     scene.received("/cyd", 1).await;
     scene.all_received().await;
-    assert_eq!(scene.notifier.counters().of(PushOutcome::Failed).get(), 1);
+    assert_eq!(scene.notifier.counters().of(PushOutcome::Dropped).get(), 1);
     assert_eq!(scene.store.push_subscriptions(bob).await.unwrap().len(), 1);
 }
 

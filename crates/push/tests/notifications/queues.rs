@@ -146,3 +146,20 @@ async fn a_slow_browser_does_not_take_the_place_of_everybody_elses_notifications
     scene.release();
     assert_eq!(scene.all_received().await.len(), 2);
 }
+
+#[tokio::test]
+async fn notifications_for_an_unavailable_service_hold_up_no_others_and_outlast_a_stop() {
+    let patient = NotifierSettings { retry: Duration::from_secs(3_600), ..settings() };
+    let mut scene = scene_with(patient, always()).await;
+    let ann = scene.sign_up(1, "/ann").await;
+    // More than a broadcast sends at a time.
+    let mut members = vec![ann];
+    for number in 100..140 {
+        members.push(scene.sign_up(number, &format!("/first/503/later/{number}")).await);
+    }
+    scene.post(scene.create_room(&members).await, ann, &to_all()).await;
+    until("all first attempts", || scene.requests().len() == 40).await;
+    scene.stop_notifier().await;
+    scene.start_notifier();
+    until("all second attempts", || scene.requests().len() == 80).await;
+}

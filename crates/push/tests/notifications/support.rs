@@ -171,6 +171,7 @@ pub(crate) fn settings() -> NotifierSettings {
         delay: Duration::from_millis(100),
         connected_delay: Duration::from_millis(150),
         retry: Duration::from_millis(20),
+        attempts: 3,
         ..NotifierSettings::default()
     }
 }
