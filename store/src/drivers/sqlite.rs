@@ -47,6 +47,7 @@ mod write_buffer;
 mod write_thread;
 
 use std::{
+    fs::File,
     path::{Path, PathBuf},
     sync::Arc,
     time::Instant,
@@ -121,6 +122,9 @@ pub struct SqliteStore {
     row_cache: Arc<RowCache>,
     incarnation_offset: u64,
     metrics: StoreMetrics,
+    /// For the checkpoint thread. It must outlive the connections: closing any descriptor of a file releases all POSIX
+    /// locks that the process has on that file, including SQLite's.
+    _database: Arc<File>,
     _lock: folder::FolderLock,
 }
 
@@ -147,6 +151,8 @@ impl SqliteStore {
         let lock = folder::FolderLock::acquire(folder)?;
         let file = folder.join(DATABASE);
         folder::create_private(&file)?;
+        let not_opened = |error| StoreError::Unavailable(format!("can't open {}: {error}", file.display()));
+        let database = Arc::new(File::options().write(true).open(&file).map_err(not_opened)?);
         let named = |fault: SqliteError| fault.at_open(&file);
         let mut db = open_for_writing(&file, &options).map_err(named)?;
         schema::migrate(&mut db, &file).map_err(named)?;
@@ -157,7 +163,9 @@ impl SqliteStore {
             |error: std::io::Error| StoreError::Unavailable(format!("can't start a thread: {error}"));
         let write_buffer = Arc::new(WriteBuffer::default());
         let beside = open_for_writing(&file, &options).map_err(named)?;
-        let checkpointer = Checkpointer::start(&mut db, beside).map_err(started)?;
+        let synced = Arc::clone(&database);
+        let checkpointer =
+            Checkpointer::start(&mut db, beside, move || synced.sync_data()).map_err(started)?;
         let row_cache = Arc::new(RowCache::default());
         let buffered_log =
             BufferedLog::new(db, Arc::clone(&write_buffer), Arc::clone(&row_cache)).map_err(named)?;
@@ -170,6 +178,7 @@ impl SqliteStore {
             row_cache,
             incarnation_offset,
             metrics: StoreMetrics::default(),
+            _database: database,
             _lock: lock,
         })
     }

@@ -32,11 +32,14 @@ use crate::{
 /// buffer writes fewer pages per row. Under full load, this size commits a fifth more messages than 8,192 rows. The
 /// rows take some 20 MB in the file and are all read when the store is opened.
 const MAX_BUFFERED_ROWS: usize = 65_536;
-/// Rows moved with one commit. This keeps the write thread busy for a few milliseconds.
+/// Most rows moved with one commit. This keeps the write thread busy for a few milliseconds.
 const FLUSH_ROWS: usize = 512;
-/// Moved rows deleted from the buffer with one commit. Rows of all rooms are interleaved, so most can only be deleted
-/// at once, when the last room of a round has moved. Without this limit, that would block the write thread for 50 ms.
-const DELETE_ROWS: usize = 4 * FLUSH_ROWS;
+/// Rows moved for each row that the same commit buffers. A lightly loaded server thus delays its messages only briefly,
+/// and a saturated one moves large parts, which write fewer pages per row.
+const FLUSHED_PER_BUFFERED: usize = 32;
+/// Moved rows deleted from the buffer for each row that a commit may move. Rows of all rooms are interleaved, so most can
+/// only be deleted at once, when the last room of a round has moved. That would block the write thread for 50 ms.
+const DELETED_PER_FLUSHED: usize = 4;
 /// Appends with at least this many bytes of bodies are not buffered, because they fill pages of their own.
 const LARGE_APPEND_BYTES: usize = 2048;
 
@@ -258,9 +261,11 @@ impl BufferedLog {
 
     /// Moves some of the oldest buffered rows, and deletes rows that were moved.
     pub(super) fn flush_oldest(&mut self) -> Result<(), SqliteError> {
-        let mut left = FLUSH_ROWS;
+        let buffered: usize = self.uncommitted.buffered.iter().map(|(_, rows)| rows.ids.len()).sum();
+        let most = if buffered == 0 { FLUSH_ROWS } else { FLUSH_ROWS.min(buffered * FLUSHED_PER_BUFFERED) };
+        let mut left = most;
         let oldest: Vec<(i64, RoomId)> =
-            self.rooms_by_first_id.iter().map(|(first, room)| (*first, *room)).take(FLUSH_ROWS).collect();
+            self.rooms_by_first_id.iter().map(|(first, room)| (*first, *room)).take(most).collect();
         let mut flushed_below = 0;
         for (first, room) in oldest {
             if left == 0 {
@@ -274,17 +279,17 @@ impl BufferedLog {
             }
             flushed_below = first + 1;
         }
-        self.clean_up(flushed_below)
+        self.clean_up(flushed_below, most * DELETED_PER_FLUSHED)
     }
 
-    /// Deletes some of the moved rows below the first buffered one. `moved_below`: all rows below this id were moved.
-    fn clean_up(&mut self, flushed_below: i64) -> Result<(), SqliteError> {
+    /// Deletes up to `most` moved rows below the first buffered one. `flushed_below`: all rows below this id were moved.
+    fn clean_up(&mut self, flushed_below: i64, most: usize) -> Result<(), SqliteError> {
         let buffered = self.uncommitted.buffered.first().and_then(|(_, buffered)| buffered.ids.first());
         let first = self.rooms_by_first_id.range(flushed_below..).next().map(|(first, _)| first).or(buffered);
         let first = first.copied().unwrap_or(self.next_id);
         if first > self.deleted_below {
             let sql = "SELECT id FROM arrival WHERE id >= ?1 ORDER BY id LIMIT 1 OFFSET ?2";
-            let beyond = [self.deleted_below, codec::rows(DELETE_ROWS)];
+            let beyond = [self.deleted_below, codec::rows(most)];
             let beyond: Option<i64> = self.db.first(sql, beyond, |row| row.value(0))?;
             let upto = beyond.map_or(first, |beyond| first.min(beyond));
             self.db.run("DELETE FROM arrival WHERE id < ?1", [upto])?;
@@ -409,6 +414,8 @@ mod tests {
 
     use super::*;
     use crate::drivers::sqlite::schema;
+
+    const DELETE_ROWS: usize = FLUSH_ROWS * DELETED_PER_FLUSHED;
 
     #[test]
     fn flushed_rows_are_deleted_in_parts_whatever_their_first_id() {

@@ -8,6 +8,9 @@
 //!
 //! SQLite can only restart the log when all of it is in the database. While the write thread is busy, there are always
 //! new pages, so it has to copy the last part itself.
+//!
+//! SQLite also syncs the database only after a copy that has reached the end of the log. The checkpoint thread therefore
+//! syncs the file itself. Otherwise the write thread would wait for all copied pages. Durability does not depend on it.
 
 use std::{
     io,
@@ -51,8 +54,13 @@ enum Stage {
 }
 
 impl Checkpointer {
-    /// `writer` is the committing connection, and `beside` a second one to the same file for the thread.
-    pub(super) fn start(writer: &mut Connection, beside: Connection) -> Result<Self, io::Error> {
+    /// `writer` is the committing connection, and `beside` a second one to the same file for the thread. `sync`
+    /// syncs that file.
+    pub(super) fn start(
+        writer: &mut Connection,
+        beside: Connection,
+        sync: impl Fn() -> io::Result<()> + Send + 'static,
+    ) -> Result<Self, io::Error> {
         let pages = Arc::new(AtomicUsize::new(0));
         let of_hook = Arc::clone(&pages);
         let count = move |_: &mut _, pages| {
@@ -63,7 +71,7 @@ impl Checkpointer {
         let (requests, requested) = sync_channel(1);
         let (tell, done) = sync_channel(1);
         let thread = thread::Builder::new().name("store-checkpoint".to_owned());
-        let thread = thread.spawn(move || serve(&beside, &requested, &tell))?;
+        let thread = thread.spawn(move || serve(&beside, sync, &requested, &tell))?;
         Ok(Self { pages, stage: Stage::Idle, requests, done, thread })
     }
 
@@ -112,10 +120,14 @@ impl Checkpointer {
     }
 }
 
-fn serve(db: &Connection, requests: &Receiver<()>, done: &SyncSender<()>) {
+fn serve(db: &Connection, sync: impl Fn() -> io::Result<()>, requests: &Receiver<()>, done: &SyncSender<()>) {
     while requests.recv().is_ok() {
         for _ in 0..COPIES {
             copy(db, CheckpointMode::PASSIVE);
+            // Linux reports a failed write to each descriptor, so SQLite's own sync still notices it.
+            if let Err(error) = sync() {
+                tracing::warn!(%error, "could not sync the database");
+            }
         }
         if done.send(()).is_err() {
             break;
@@ -153,7 +165,7 @@ mod tests {
     fn start(file: &Path) -> (Connection, Checkpointer) {
         let mut db = open(file);
         db.execute_batch("CREATE TABLE page (body BLOB)").unwrap();
-        let checkpointer = Checkpointer::start(&mut db, open(file)).unwrap();
+        let checkpointer = Checkpointer::start(&mut db, open(file), || Ok(())).unwrap();
         (db, checkpointer)
     }
 
@@ -186,6 +198,20 @@ mod tests {
         checkpointer.finish(&db);
         drop(db);
         assert_eq!(count(&open(&file)), written);
+    }
+
+    #[test]
+    fn the_thread_syncs_after_each_copy() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("db");
+        let (mut db, beside) = (open(&file), open(&file));
+        let (synced, sizes) = sync_channel(COPIES);
+        let sync = move || synced.try_send(file.metadata()?.len()).map_err(io::Error::other);
+        let mut checkpointer = Checkpointer::start(&mut db, beside, sync).unwrap();
+        db.execute_batch("CREATE TABLE page AS SELECT zeroblob(100000)").unwrap();
+        assert!(checkpointer.request());
+        checkpointer.finish(&db);
+        assert_eq!(sizes.iter().filter(|size| *size > 100_000).count(), COPIES);
     }
 
     #[test]

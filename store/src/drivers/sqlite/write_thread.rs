@@ -318,6 +318,28 @@ mod tests {
     }
 
     #[test]
+    fn a_commit_moves_buffered_rows_in_proportion_to_its_messages() {
+        let mut db = Connection::open_in_memory().unwrap();
+        schema::migrate(&mut db, Path::new("")).unwrap();
+        let mut rooms = (1..=2_000).map(RoomId::from_u128);
+        for room in rooms.clone() {
+            let bucket = "INSERT INTO room_bucket VALUES (?1, 0, 1, 0, zeroblob(16), zeroblob(16), 0, 0)";
+            db.run(bucket, [room.to_bytes()]).unwrap();
+        }
+        let mut log = BufferedLog::new(db, Arc::default(), Arc::default()).unwrap();
+        let mut in_log = 0;
+        // The first commit finds nothing to move, and the last is that of an idle server.
+        for (messages, moved) in [(1_200, 0), (2, 64), (100, 512), (0, 512)] {
+            for room in rooms.by_ref().take(messages) {
+                assert!(matches!(log.append(&message(room)), Ok(CasOutcome::Applied(_))));
+            }
+            commit(&mut log, &mut []).unwrap();
+            in_log += moved;
+            assert_eq!(log.db().query_row("SELECT count(*) FROM room_log", [], |row| row.get(0)), Ok(in_log));
+        }
+    }
+
+    #[test]
     fn a_message_takes_four_statements_and_changes_one_row() {
         let (mut db, room) = (Connection::open_in_memory().unwrap(), RoomId::from_u128(7));
         schema::migrate(&mut db, Path::new("")).unwrap();
