@@ -91,7 +91,7 @@ bench: rust web chromium cassandra
 	scripts/bench
 
 bench-peers: rust
-	scripts/bench peers
+	scripts/bench peers rivals
 
 # Built with the features of the whole workspace, like `make test`.
 surface: rust web

@@ -7,12 +7,13 @@
 //! | [`paired`] | `guard`, `telemetry` |
 //! | [`connections`] | `idle`, `reconnect` |
 //! | [`stopped_reader`] | `stopped` |
-//! | [`sends`], compared with the [`disk`] alone | `sends` |
+//! | [`sends`] and [`tail`], compared with the [`disk`] alone | `sends`, `tail` |
 //! | [`streamed`] | `streamed` |
 //! | [`reads`] | `history`, `many-rooms` |
 //! | [`interference`] | `sign-ins`, `pictures`, `indexing` |
 //! | [`growth`] and [`scale`], on several [`nodes`] | `growth`, `scale` |
 //! | [`peer_comparison`], as a [`comparison_table`] | `peers` |
+//! | [`rivals`], at their [`highest_rate`] | `rivals` |
 
 mod clients;
 mod community;
@@ -21,15 +22,18 @@ pub(crate) mod connections;
 pub(crate) mod deliveries;
 mod disk;
 pub(crate) mod growth;
+mod highest_rate;
 pub(crate) mod interference;
 mod nodes;
 pub(crate) mod paired;
 pub(crate) mod peer_comparison;
 pub(crate) mod reads;
+pub(crate) mod rivals;
 pub(crate) mod scale;
 pub(crate) mod sends;
 pub(crate) mod stopped_reader;
 pub(crate) mod streamed;
+pub(crate) mod tail;
 pub(crate) mod web_chat;
 
 use anyhow::Result;

@@ -3,7 +3,8 @@
 //! * [`crowd`]: many users, the commands to them, and the measurement of an interval;
 //! * [`virtual_user`]: one of them, who acts on a [`schedule`]; [`accounts`]: their REST requests;
 //! * [`web_page`]: the REST requests of a user who behaves like the web client;
-//! * [`session`]: the state of their client; [`dialect`]: its frames for servers other than Rookery; [`frame_socket`]: its connection;
+//! * [`session`]: the state of their client; [`dialect`]: its frames for servers other than Rookery;
+//! * [`connection`]: its [`frame_socket`], or a [`matrix_client`];
 //! * [`scan`]: finds entries in frames; [`stream`]: checks one room on one connection; [`order_checker`]: compares all of them;
 //! * [`run_stats`]: counts and latencies; [`resources`]: CPU and memory; [`progress`]: progress bars.
 //!
@@ -15,9 +16,11 @@
 //! ```
 
 pub(crate) mod accounts;
+mod connection;
 pub(crate) mod crowd;
 pub(crate) mod dialect;
 pub(crate) mod frame_socket;
+mod matrix_client;
 mod order_checker;
 pub(crate) mod progress;
 pub(crate) mod resources;

@@ -31,8 +31,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 use tokio::{runtime::Builder, task::LocalSet};
 
 use bench::{
-    connections, deliveries, growth, interference, paired, peer_comparison, reads, scale, sends,
-    stopped_reader, streamed, web_chat,
+    connections, deliveries, growth, interference, paired, peer_comparison, reads, rivals, scale, sends,
+    stopped_reader, streamed, tail, web_chat,
 };
 pub use engine::web_page::{ListedRoom, WebPage};
 
@@ -40,7 +40,7 @@ pub use engine::web_page::{ListedRoom, WebPage};
 #[derive(Debug, Parser)]
 #[command(name = "rookery-load", version)]
 struct Cli {
-    /// The server's binary. Default: builds target/release/rookery. Given twice, `reconnect`, `fanout`, `saturate` and `web-chat`
+    /// The server's binary. Default: builds target/release/rookery. Given twice, `reconnect`, `fanout`, `saturate`, `tail` and `web-chat`
     /// compare both builds.
     #[arg(long, global = true)]
     rookery: Vec<PathBuf>,
@@ -67,6 +67,8 @@ enum LoadCommand {
     Stopped(stopped_reader::StoppedReaderOptions),
     /// Durable messages a second and their latency, compared with SQLite alone.
     Sends(sends::SendsOptions),
+    /// The 99th percentile of durable deliveries in rooms of two, compared with a bare loop of synced writes.
+    Tail(tail::TailOptions),
     /// Storage, traffic and delay of streamed answers.
     Streamed(streamed::StreamedOptions),
     /// Pages of history a second and their latency, from memory and from a long log.
@@ -85,9 +87,12 @@ enum LoadCommand {
     Guard(paired::GuardOptions),
     /// Compares all of this with other chat servers, which it installs first: `make bench-peers`.
     Peers(peer_comparison::PeersOptions),
+    /// Compares stored messages with ejabberd and Synapse, which it installs first: `make bench-peers`.
+    Rivals(rivals::RivalsOptions),
     /// What a room costs its owner, one of three nodes, as the room gets more members.
     Growth(growth::GrowthOptions),
-    /// What the same web clients cost the busiest server, the links and the database, as servers are added.
+    /// What the same web clients cost the busiest server, the links and the database, as servers are added; with --share, how much
+    /// load the servers carry.
     Scale(scale::ScaleOptions),
     /// Load test: simulates users on any server, checks what they receive, and writes a report.
     Run(scenario::RunOptions),
@@ -130,6 +135,7 @@ async fn execute(cli: &Cli) -> Result<()> {
         LoadCommand::WebChat(options) => web_chat::run(&builds()?, options).await,
         LoadCommand::Stopped(options) => stopped_reader::run(&build()?, options).await,
         LoadCommand::Sends(options) => sends::run(&build()?, options).await,
+        LoadCommand::Tail(options) => tail::run(&builds()?, options).await,
         LoadCommand::Streamed(options) => streamed::run(&build()?, options).await,
         LoadCommand::History(options) => reads::history(&build()?, options).await,
         LoadCommand::ManyRooms(options) => reads::many_rooms(&build()?, options).await,
@@ -139,6 +145,7 @@ async fn execute(cli: &Cli) -> Result<()> {
         LoadCommand::Telemetry(options) => paired::telemetry(&build()?, options).await,
         LoadCommand::Guard(options) => paired::guard(&build()?, options).await,
         LoadCommand::Peers(options) => peer_comparison::run(&build()?, options).await,
+        LoadCommand::Rivals(options) => rivals::run(&build()?, options).await,
         LoadCommand::Growth(options) => growth::run(&build()?, options).await,
         LoadCommand::Scale(options) if options.names_servers() => scale::run(None, options).await,
         LoadCommand::Scale(options) => scale::run(Some(&build()?), options).await,

@@ -5,9 +5,13 @@
 
 pub(crate) mod baseline;
 mod centrifuge;
+pub(crate) mod ejabberd;
 mod nats;
 mod nchan;
+mod postgresql;
+pub(crate) mod rival;
 mod socketio;
+pub(crate) mod synapse;
 mod tinode;
 
 use std::{
@@ -67,7 +71,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::engine::{dialect::FrameKind, scan};
+    use crate::engine::dialect::FrameKind;
 
     /// The kind of a recorded frame.
     #[derive(Debug, PartialEq, serde::Deserialize)]
@@ -82,7 +86,7 @@ mod tests {
     }
 
     fn classify_recorded(dialect: &Dialect, payload: &[u8]) -> RecordedKind {
-        let count = scan::stamps(payload).filter(|stamp| stamp.message == 3).count();
+        let count = dialect.transport.stamps(payload).filter(|stamp| stamp.message == 3).count();
         match (dialect.classify)(payload) {
             _ if count > 0 => RecordedKind::Messages(count),
             _ if (dialect.pong)(payload).is_some() => RecordedKind::Ping,
@@ -95,11 +99,13 @@ mod tests {
 
     #[test]
     fn recorded_frames_of_each_peer_are_recognised() {
-        let dialects: [(&str, &Dialect); 5] = [
+        let dialects: [(&str, &Dialect); 7] = [
             ("centrifuge", &centrifuge::DIALECT),
+            ("ejabberd", &ejabberd::DIALECT),
             ("nats", &nats::DIALECT),
             ("nchan", &nchan::DIALECT),
             ("socketio", &socketio::DIALECT),
+            ("synapse", &synapse::DIALECT),
             ("tinode", &tinode::DIALECT),
         ];
         let frames: BTreeMap<String, Vec<(RecordedKind, String)>> =

@@ -11,7 +11,7 @@
 mod plan;
 mod population;
 mod report;
-mod search;
+pub(crate) mod search;
 mod trial;
 
 use std::{

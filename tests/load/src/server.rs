@@ -23,6 +23,9 @@ const START: Duration = Duration::from_secs(60);
 /// Longest time for a server to stop.
 const STOP: Duration = Duration::from_secs(20);
 
+/// The SQLite database in the folder of a [`Build`].
+const DATABASE: &str = "data/rookery.db";
+
 /// With tokens that outlast a measurement.
 const CONFIGURATION: &str = r#"
 [listen]
@@ -203,7 +206,13 @@ impl Build {
 
     /// The SQLite database, if the server has run and has one.
     pub(crate) fn database(&self) -> Option<PathBuf> {
-        Some(self.folder.path().join("data/rookery.db")).filter(|file| file.exists())
+        Some(self.folder.path().join(DATABASE)).filter(|file| file.exists())
+    }
+
+    /// The binary's name and version.
+    pub(crate) fn version(&self) -> Result<String> {
+        let output = Command::new(&self.binary).arg("--version").output()?;
+        Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }
 
     /// Runs another command of the binary, and returns its output.
@@ -272,6 +281,11 @@ impl ServerProcess {
     pub(crate) fn endpoint(&self) -> Server {
         let plain = || Server::at(&format!("http://{}", self.address));
         self.tls.clone().map_or_else(plain, Ok).expect("a socket address is a host and a port")
+    }
+
+    /// Rookery's SQLite database.
+    pub(crate) fn database_file(&self) -> Option<PathBuf> {
+        self.folder.as_ref().map(|folder| folder.path().join(DATABASE))
     }
 
     /// Measures its CPU time and memory.

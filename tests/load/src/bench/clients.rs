@@ -39,6 +39,8 @@ pub(super) enum Workload {
     OnCommand,
     /// So many messages a second, whether they are answered or not: in all rooms in turn, by the first client of each.
     OpenLoop { per_second: f64 },
+    /// All clients send in turn, one message a second together, for a [`RateSearch`](super::highest_rate::RateSearch).
+    InTurn,
     /// So many clients of each room keep so many messages on their way.
     ClosedLoop { senders: usize, window: usize },
 }
@@ -101,13 +103,21 @@ impl Clients {
                         (per_second / rooms.len() as f64, (room as f64 + 0.5) / rooms.len() as f64);
                     Pace::at_rate(rate, ArrivalPattern::Regular, phase, SEND_ONLY)
                 }
+                Workload::InTurn => {
+                    let count = self.logins.len() as f64;
+                    Pace::at_rate(1.0 / count, ArrivalPattern::Regular, number as f64 / count, SEND_ONLY)
+                }
                 Workload::ClosedLoop { senders, window } if place < senders => Pace::ClosedLoop { window },
                 _ => Pace::Silent,
             };
             self.user(number, room, pace)
         };
         let users = seats.into_iter().enumerate().map(user).collect();
-        let run = RunContext { grace: GRACE, reconnects: false, ..RunContext::new(rooms.len(), 0) };
+        let mut run = RunContext { reconnects: false, ..RunContext::new(rooms.len(), 0) };
+        // A latency limit also applies to the wait for sending.
+        if !matches!(workload, Workload::InTurn) {
+            run.grace = GRACE;
+        }
         Crowd::connect(run, users, self.per_second).await
     }
 

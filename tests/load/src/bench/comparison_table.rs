@@ -40,7 +40,11 @@ impl ComparisonTable {
         let cell = |(own, like): (&Vec<T>, usize)| {
             let ratio = median(own.iter().zip(&rounds[like]), |(own, like)| value(own) / value(like));
             let number = median_and_range(own, value);
-            if ratio.is_nan() { number } else { format!("**{} ×** {number}", format_number(ratio)) }
+            match ratio {
+                _ if !ratio.is_finite() => number,
+                0.000_05..0.01 => format!("**{ratio:.4} ×** {number}"),
+                _ => format!("**{} ×** {number}", format_number(ratio)),
+            }
         };
         self.row(title, rounds.iter().zip(self.baselines.clone()).map(cell));
     }
@@ -72,12 +76,12 @@ impl ComparisonTable {
         progress(self.rows.last().map_or("", String::as_str));
     }
 
-    /// The whole text. `others` are the cores that other processes used in each round.
-    pub(crate) fn to_markdown(&self, others: &[f64]) -> String {
+    /// The whole text. `rounds` describes them, and `others` are the cores that other processes used in each round.
+    pub(crate) fn to_markdown(&self, rounds: &str, others: &[f64]) -> String {
         let (low, high) = range(others, |cores| *cores);
         let failures: String = self.failures.iter().map(|failure| format!("\n* {failure}")).collect();
         format!(
-            "Medians (lowest to highest) of rounds in turn. Others used {:.1} cores ({low:.1} to {high:.1}). {}.\n\n{}{}{failures}",
+            "Medians (lowest to highest) of {rounds}. Others used {:.1} cores ({low:.1} to {high:.1}). {}.\n\n{}{}{failures}",
             median(others, |cores| *cores),
             self.versions.join("; "),
             self.rows.join("\n"),
@@ -138,7 +142,7 @@ mod tests {
             assert!(table.ok_or_note("they", "storm", failed).is_none());
         }
         table.ratios("ms", &[vec![2.0], vec![]], |value| *value);
-        let to_markdown = table.to_markdown(&[0.5]);
+        let to_markdown = table.to_markdown("rounds", &[0.5]);
         assert!(
             to_markdown.ends_with("| ms | **1.0 ×** 2.0 | – |\n\n* they, storm: no answer"),
             "{to_markdown}"

@@ -1,6 +1,8 @@
-//! A program that only commits messages to SQLite, as durably as the server does: it shows what the disk can do.
+//! A program that only commits messages to SQLite or to a plain file, as durably as the server does: it shows what the disk can do.
 
 use std::{
+    io::Write,
+    ops::Range,
     path::Path,
     thread,
     time::{Duration, Instant},
@@ -36,6 +38,35 @@ pub(crate) struct CommitStats {
 pub(crate) fn commit(folder: &Path, offer: CommitLoad, time: Duration) -> Result<CommitStats> {
     let folder = tempfile::tempdir_in(folder)?;
     let mut db = open(&folder.path().join("bare.db"))?;
+    measure(offer, time, |messages| {
+        let group = db.transaction()?;
+        {
+            let sql = "INSERT INTO log VALUES (?1, ?2, 1, ?3, ?2, ?3, ?2, 'message', NULL, ?4, 0)";
+            let mut insert = group.prepare_cached(sql)?;
+            for number in messages {
+                let room = ((number % 100) as u128).to_be_bytes();
+                insert.execute(params![room, number as i64 + 1, [7_u8; 16], BODY])?;
+            }
+        }
+        Ok(group.commit()?)
+    })
+}
+
+/// The same without a database: appends the messages to a file, and syncs it.
+pub(crate) fn append(folder: &Path, offer: CommitLoad, time: Duration) -> Result<CommitStats> {
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    measure(offer, time, |messages| {
+        file.write_all(BODY.repeat(messages.len()).as_bytes())?;
+        Ok(file.as_file().sync_all()?)
+    })
+}
+
+/// `store` makes the messages with these numbers durable.
+fn measure(
+    offer: CommitLoad,
+    time: Duration,
+    mut store: impl FnMut(Range<usize>) -> Result<()>,
+) -> Result<CommitStats> {
     let (began, mut seq, mut commits) = (Instant::now(), 0_usize, 0_usize);
     let mut latencies = Vec::new();
     while began.elapsed() < time {
@@ -43,17 +74,8 @@ pub(crate) fn commit(folder: &Path, offer: CommitLoad, time: Duration) -> Result
             CommitLoad::ClosedLoop(rows) => vec![began.elapsed(); rows],
             CommitLoad::OpenLoop(per_second) => wait_due(began, seq, per_second),
         };
-        let group = db.transaction()?;
-        {
-            let sql = "INSERT INTO log VALUES (?1, ?2, 1, ?3, ?2, ?3, ?2, 'message', NULL, ?4, 0)";
-            let mut insert = group.prepare_cached(sql)?;
-            for _ in &came {
-                let room = ((seq % 100) as u128).to_be_bytes();
-                seq += 1;
-                insert.execute(params![room, seq as i64, [7_u8; 16], BODY])?;
-            }
-        }
-        group.commit()?;
+        store(seq..seq + came.len())?;
+        seq += came.len();
         commits += 1;
         let done = began.elapsed();
         latencies.extend(came.into_iter().map(|came| done.saturating_sub(came)));

@@ -3,7 +3,7 @@
 //! Every measurement starts all servers anew, in short rounds in turn, so that none profits from an earlier one and other load on the
 //! machine affects all alike. Servers that can't take part, or fail, are listed with the reason.
 
-use std::{process::Command, time::Duration};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
@@ -55,10 +55,10 @@ const LATENCIES: &[fn(&Measurement) -> f64] = &[|round| round.latency.p50, |roun
 /// Runs all measurements and prints the table.
 pub(crate) async fn run(build: &Build, options: &PeersOptions) -> Result<()> {
     let build = Build { name: "Rookery".to_owned(), ..build.clone() };
-    let version = String::from_utf8(Command::new(&build.binary).arg("--version").output()?.stdout)?;
+    let version = build.version()?;
     let mut targets = baseline_and(&[build], options.people).await?;
     for rookery in &mut targets[1..] {
-        rookery.version = version.trim().to_owned();
+        rookery.version = version.clone();
         rookery.stop()?;
     }
     targets.rotate_left(1); // Rookery first: ratios are relative to it
@@ -76,7 +76,7 @@ pub(crate) async fn run(build: &Build, options: &PeersOptions) -> Result<()> {
     comparison.deliveries(options).await;
     comparison.connections(options).await;
     comparison.stopped_reader(options).await;
-    print(&comparison.table.to_markdown(&comparison.other_cores));
+    print(&comparison.table.to_markdown("rounds in turn", &comparison.other_cores));
     Ok(())
 }
 

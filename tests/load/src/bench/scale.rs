@@ -1,5 +1,9 @@
 //! The same load of web clients on clusters of several sizes. All figures of servers come from their metrics, so they may run anywhere.
+//!
+//! With `--share`, it measures the [`capacity`] of the clusters instead, each server with the same [`cpu_share`].
 
+mod capacity;
+mod cpu_share;
 mod picture;
 mod usage;
 
@@ -9,13 +13,25 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use client::net::Server;
 use futures_util::FutureExt;
-use tokio::time::{sleep, timeout};
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    time::{sleep, timeout},
+};
 
-use self::usage::{Monitor, Usage};
-use super::{community::Community, nodes, print_head};
+use self::{
+    capacity::Capacity,
+    cpu_share::CpuShare,
+    usage::{Monitor, Usage},
+};
+use super::{
+    community::Community,
+    highest_rate::{RateOptions, RateSearch},
+    nodes, print_head,
+};
 use crate::{
     engine::{
         accounts::{Account, all},
+        crowd::Crowd,
         resources::ResourceProbe,
     },
     print, progress,
@@ -26,6 +42,8 @@ use crate::{
 /// Seconds between two messages of a user in the busy rooms, and in the small ones.
 const BUSY_EVERY: f64 = 6.0;
 const SMALL_EVERY: f64 = 20.0;
+/// The same before a capacity is measured, so that most rooms are loaded by then.
+const WARM_UP_EVERY: f64 = 3.0;
 /// The wait for rooms to move, and for the work that follows new connections.
 const SETTLING: Duration = Duration::from_secs(8);
 /// The longest wait for the links of new servers.
@@ -57,6 +75,11 @@ pub(crate) struct ScaleOptions {
     /// Where to write the curve, as SVG.
     #[arg(long)]
     picture: Option<PathBuf>,
+    /// Limits each server to so many per cent of a core, and finds the highest rate within the latency limit. Needs root, for cgroups.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(10..=100), conflicts_with_all = ["url", "picture", "seconds"])]
+    share: Option<u32>,
+    #[command(flatten, next_help_heading = "With --share")]
+    search: RateOptions,
 }
 
 impl ScaleOptions {
@@ -73,6 +96,8 @@ struct Load {
     rate: f64,
     community: Community,
     points: Vec<Point>,
+    /// Instead of the points, with `--share`.
+    capacities: Vec<Capacity>,
 }
 
 /// A load on one cluster.
@@ -91,12 +116,17 @@ impl Point {
 /// Runs the measurement on new servers of this build, or else on the servers of the options, and prints the table.
 pub(crate) async fn run(build: Option<&Build>, options: &ScaleOptions) -> Result<()> {
     let loads = match build {
-        Some(build) => on_this_machine(build, options).await?,
+        Some(build) => until_signal(on_this_machine(build, options)).await?,
         None => on_given_servers(options).await?,
     };
+    if let Some(share) = options.share {
+        capacity::print_title(options.people, share, &options.search);
+        loads.iter().for_each(|load| capacity::print_rows(load.name, &load.capacities));
+        return Ok(());
+    }
     print_head(
         &format!(
-            "{} users of the web client, {} s; for each message, beyond the cost of idle connections",
+            "{} users of the web client, {} s; for each message, beyond the cost of idle connections, except for reads",
             options.people, options.seconds
         ),
         "| load | servers | µs CPU of the busiest | ratio | µs CPU of all | link messages | link bytes | reads | writes | conditional writes | p95 ms |",
@@ -106,6 +136,16 @@ pub(crate) async fn run(build: Option<&Build>, options: &ScaleOptions) -> Result
         .picture
         .iter()
         .try_for_each(|path| fs::write(path, picture::svg(&loads)).context("the picture can't be written"))
+}
+
+/// Drops the measurement when the program is interrupted, which removes its servers and cgroups.
+async fn until_signal<T>(measurement: impl Future<Output = Result<T>>) -> Result<T> {
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    tokio::select! {
+        result = measurement => result,
+        _ = interrupt.recv() => bail!("interrupted"),
+        _ = terminate.recv() => bail!("terminated"),
+    }
 }
 
 async fn on_given_servers(options: &ScaleOptions) -> Result<Vec<Load>> {
@@ -125,7 +165,7 @@ async fn on_given_servers(options: &ScaleOptions) -> Result<Vec<Load>> {
         "these are not all servers of one cluster, or some of their links are down"
     );
     let mut loads = Vec::new();
-    measure_all(&mut loads, &servers, &monitor, options).await.map(|()| loads)
+    measure_all(&mut loads, &servers, &monitor, &ResourceProbe(Vec::new()), options).await.map(|()| loads)
 }
 
 async fn on_this_machine(build: &Build, options: &ScaleOptions) -> Result<Vec<Load>> {
@@ -134,7 +174,13 @@ async fn on_this_machine(build: &Build, options: &ScaleOptions) -> Result<Vec<Lo
         sizes.is_sorted() && sizes.first() > Some(&0),
         "--servers needs numbers from 1 on, in rising order"
     );
-    let nodes = nodes::configure(build, database, &format!("scale_{}", now()), sizes[sizes.len() - 1])?;
+    let mut build = build.clone();
+    if let Some(share) = options.share {
+        CpuShare::create(share)?; // fails before the long preparation
+        // As in a server that starts with at most one core.
+        build = build.with_defaults(&["limits.threads=1"]);
+    }
+    let nodes = nodes::configure(&build, database, &format!("scale_{}", now()), sizes[sizes.len() - 1])?;
     nodes[0].run("migrate", &[])?;
     let (mut running, mut monitor, mut loads) = (Vec::new(), Monitor(Vec::new()), Vec::new());
     for size in sizes {
@@ -155,7 +201,8 @@ async fn on_this_machine(build: &Build, options: &ScaleOptions) -> Result<Vec<Lo
         timeout(JOINING, joined).await.context("the servers don't form a cluster")?;
         sleep(SETTLING).await;
         let servers: Vec<Server> = running.iter().map(|server| server.endpoint()).collect();
-        measure_all(&mut loads, &servers, &monitor, options).await?;
+        let probe = ResourceProbe(running.iter().flat_map(|server| server.probe().0).collect());
+        measure_all(&mut loads, &servers, &monitor, &probe, options).await?;
     }
     Ok(loads)
 }
@@ -165,6 +212,7 @@ async fn measure_all(
     loads: &mut Vec<Load>,
     servers: &[Server],
     monitor: &Monitor,
+    probe: &ResourceProbe,
     options: &ScaleOptions,
 ) -> Result<()> {
     let (run, count) = (now(), options.people as usize);
@@ -179,6 +227,7 @@ async fn measure_all(
         rate: count as f64 / every,
         community,
         points: Vec::new(),
+        capacities: Vec::new(),
     };
     if loads.is_empty() {
         loads.push(load("busy rooms", BUSY_EVERY, Community::in_busy_rooms(people("busy").await?).await?));
@@ -190,16 +239,44 @@ async fn measure_all(
     }
     for load in loads {
         progress(&format!("servers: {}; {}", servers.len(), load.name));
-        load.measure(servers, monitor, Duration::from_secs(options.seconds.into())).await?;
+        match options.share {
+            Some(share) => load.measure_capacity(servers, probe, share, &options.search).await?,
+            None => load.measure(servers, monitor, Duration::from_secs(options.seconds.into())).await?,
+        }
     }
     Ok(())
 }
 
 impl Load {
-    async fn measure(&mut self, servers: &[Server], monitor: &Monitor, time: Duration) -> Result<()> {
+    /// Spreads the users evenly over the servers.
+    async fn connect(&mut self, servers: &[Server], rate: f64) -> Result<Crowd> {
         let spread = self.community.people.iter().zip(servers.iter().cycle());
         self.community.people = spread.map(|(person, server)| person.moved_to(server)).collect();
-        let crowd = self.community.connect(0, self.rate).await?;
+        self.community.connect(0, rate).await
+    }
+
+    /// The servers are limited only after the users have connected and used their rooms.
+    async fn measure_capacity(
+        &mut self,
+        servers: &[Server],
+        probe: &ResourceProbe,
+        share: u32,
+        options: &RateOptions,
+    ) -> Result<()> {
+        let crowd = self.connect(servers, 1.0).await?;
+        let search = RateSearch { crowd: &crowd, probe, options };
+        search.step(self.community.people.len() as f64 / WARM_UP_EVERY, SETTLING).await?;
+        let limit = |pid: &u32| CpuShare::create(share)?.with_process(*pid);
+        let shares: Vec<CpuShare> = probe.0.iter().map(limit).collect::<Result<_>>()?;
+        let guess = self.capacities.last().and_then(|smaller| smaller.guess_for(servers.len()));
+        let rounds = search.rounds(guess.unwrap_or(self.rate)).await?;
+        drop(shares);
+        self.capacities.push(Capacity { servers: servers.len(), rounds });
+        search.finish().await
+    }
+
+    async fn measure(&mut self, servers: &[Server], monitor: &Monitor, time: Duration) -> Result<()> {
+        let crowd = self.connect(servers, self.rate).await?;
         sleep(SETTLING.min(time)).await;
         let (idle, ()) = monitor.per_second(sleep(time / 2)).await?;
         crowd.start();
@@ -213,7 +290,7 @@ impl Load {
         let chat = chat?;
         ensure!(chat.counts.sent > 0, "no message was sent: raise --people or --seconds");
         let rate = chat.counts.sent as f64 / chat.cpu.seconds;
-        let servers = busy.into_iter().zip(idle).map(|(busy, idle)| busy.beyond(idle, rate)).collect();
+        let servers = busy.into_iter().zip(idle).map(|(busy, idle)| busy.per_message(idle, rate)).collect();
         let point = Point { servers, p95_ms: chat.latency.p95 };
         ensure!(
             point.busiest() > 0.0,

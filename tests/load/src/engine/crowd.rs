@@ -1,6 +1,10 @@
 //! Many simulated users: connects them, commands them, and measures what they receive.
 
-use std::{cell::RefCell, rc::Rc, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+    time::Duration,
+};
 
 use anyhow::{Context, Result, ensure};
 use tokio::{
@@ -21,6 +25,8 @@ use super::{
 const CONNECTING: usize = 64;
 /// Longest wait for a user to connect, and for messages.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// Deliveries have ended when none has arrived for this time.
+const QUIET: Duration = Duration::from_millis(300);
 
 /// The simulated users, and what they share. Dropping the value disconnects them.
 pub(crate) struct Crowd {
@@ -129,6 +135,20 @@ impl Crowd {
     pub(crate) async fn wait_delivered(&self, count: u64) -> Result<()> {
         let waited = self.wait_for("messages", || self.counts().delivered >= count).await;
         waited.with_context(|| format!("{} of {count} deliveries", self.counts().delivered))
+    }
+
+    /// Pauses the load, and waits until all messages have come back to their senders and the deliveries have ended.
+    pub(crate) async fn drain(&self) -> Result<()> {
+        self.command(UserCommand::Pause);
+        let last_change = Cell::new((self.counts().delivered, Instant::now()));
+        let is_drained = || {
+            if last_change.get().0 != self.counts().delivered {
+                last_change.set((self.counts().delivered, Instant::now()));
+            }
+            last_change.get().1.elapsed() > QUIET
+                && self.sessions.iter().all(|session| session.borrow().on_their_way() == 0)
+        };
+        self.wait_for("messages", is_drained).await
     }
 
     /// Ends the load, waits for the last answers and entries, and counts those that don't arrive.

@@ -2,6 +2,7 @@
 
 use std::{
     fs,
+    path::Path,
     time::{Duration, Instant},
 };
 
@@ -82,12 +83,20 @@ fn cpu(pid: u32) -> Result<Duration> {
     // The process name, in parentheses, may contain anything.
     let fields = stat.rsplit_once(')').context("no stat")?.1.split_whitespace();
     // utime, stime, cutime, cstime
-    Ok(from_ticks(fields.skip(11).take(4).flat_map(str::parse::<u64>).sum()))
+    let [own, children] =
+        [11, 13].map(|at| from_ticks(fields.clone().skip(at).take(2).flat_map(str::parse::<u64>).sum()));
+    // Ticks are too coarse for a nearly idle process. The times of its threads are exact, but lack the threads that have exited.
+    let threads = fs::read_dir(format!("/proc/{pid}/task"))?.flatten();
+    Ok(own.max(threads.flat_map(|thread| thread_cpu(&thread.path())).sum()) + children)
 }
 
 /// CPU time of this thread, which runs all clients. Servers that this program has started are not included.
 fn own_cpu() -> Result<Duration> {
-    let stat = fs::read_to_string("/proc/thread-self/schedstat")?;
+    thread_cpu(Path::new("/proc/thread-self"))
+}
+
+fn thread_cpu(folder: &Path) -> Result<Duration> {
+    let stat = fs::read_to_string(folder.join("schedstat"))?;
     let nanos =
         stat.split_whitespace().next().context("the kernel does not count the CPU time of threads")?;
     Ok(Duration::from_nanos(nanos.parse()?))

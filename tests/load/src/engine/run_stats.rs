@@ -217,6 +217,11 @@ impl RunStats {
         latencies
     }
 
+    /// Forgets the latencies that were measured so far.
+    pub(crate) fn reset_latencies(&mut self) {
+        self.latencies.iter_mut().for_each(Histogram::reset);
+    }
+
     /// A latency of all measured time.
     pub(crate) fn latency(&self, span: LatencyKind) -> Latency {
         latency(&self.latencies[span as usize])

@@ -13,7 +13,7 @@ const LATEST: &[u8] = br#"{"type":"latest","room":""#;
 const ID_CHARS: usize = 32;
 
 static ENTRY: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#"{"seq":"#));
-static TEXT: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""text":""#));
+pub(super) static TEXT: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""text":""#));
 
 const TIME_CHARS: usize = 16;
 const ID_DIGITS: usize = 10;
@@ -90,7 +90,15 @@ pub(crate) fn each(rest: &[u8]) -> impl Iterator<Item = (Seq, &[u8])> {
 
 /// The stamps of all messages of this program in a payload, an entry or a body.
 pub(crate) fn stamps(bytes: &[u8]) -> impl Iterator<Item = MessageStamp> {
-    TEXT.find_iter(bytes).filter_map(|at| stamp(&bytes[at + TEXT.needle().len()..]))
+    stamps_after(&TEXT, bytes)
+}
+
+/// The same in a protocol whose texts follow this prefix.
+pub(super) fn stamps_after(
+    prefix: &'static Finder<'static>,
+    bytes: &[u8],
+) -> impl Iterator<Item = MessageStamp> {
+    prefix.find_iter(bytes).filter_map(|at| stamp(&bytes[at + prefix.needle().len()..]))
 }
 
 fn stamp(text: &[u8]) -> Option<MessageStamp> {

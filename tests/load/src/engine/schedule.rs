@@ -73,6 +73,8 @@ pub(crate) enum ArrivalPattern {
 #[derive(Debug)]
 pub(crate) struct Schedule {
     pattern: ArrivalPattern,
+    planned_every: Duration,
+    phase: f64,
     every: Duration,
     at: Duration,
 }
@@ -82,7 +84,13 @@ impl Schedule {
     pub(crate) fn new(pattern: ArrivalPattern, every: Duration, phase: f64) -> Self {
         // The first call of `next` returns this time itself.
         let at = if pattern == ArrivalPattern::Regular { every.mul_f64(phase) } else { Duration::ZERO };
-        Self { pattern, every, at }
+        Self { pattern, planned_every: every, phase, every, at }
+    }
+
+    /// Begins again, at this multiple of the planned rate.
+    pub(crate) fn restart(&mut self, speed: f64) {
+        let Self { pattern, planned_every, phase, .. } = *self;
+        *self = Self { planned_every, ..Self::new(pattern, planned_every.div_f64(speed), phase) };
     }
 
     pub(crate) fn is_overload(&self) -> bool {
@@ -136,6 +144,16 @@ mod tests {
     fn regular_times_have_equal_intervals_and_begin_within_the_first_one() {
         let times = times(ArrivalPattern::Regular, 0.25, 4 * SECOND);
         assert_eq!(times, [250, 1_250, 2_250, 3_250].map(Duration::from_millis));
+    }
+
+    #[test]
+    fn each_restart_is_relative_to_the_planned_rate() {
+        let mut random = SmallRng::seed_from_u64(7);
+        let mut schedule = Schedule::new(ArrivalPattern::Regular, SECOND, 0.5);
+        for (speed, times) in [(2.0, [250, 750]), (0.5, [1_000, 3_000])] {
+            schedule.restart(speed);
+            assert_eq!([(); 2].map(|()| schedule.next(&mut random).as_millis()), times);
+        }
     }
 
     #[test]

@@ -13,11 +13,11 @@ use tokio::{
 
 use super::{
     accounts::Account,
-    frame_socket::FrameSocket,
+    connection::Connection,
     order_checker::OrderChecker,
     run_stats::RunStats,
     schedule::{ActionMix, ArrivalPattern, Schedule, UserAction},
-    session::{Checks, ConnectionEnd, RunRecorder, UserSession},
+    session::{Checks, ConnectionEnd, PeerAdapter, RunRecorder, UserSession},
 };
 
 /// Timers fire up to so many microseconds late. That delay is not the server's, and not part of the latency.
@@ -80,6 +80,10 @@ pub(crate) enum UserCommand {
     Listen,
     /// Act at the planned pace, which begins at this time.
     Start { from: u64 },
+    /// Begin the schedule again at this time, at this multiple of the planned rate.
+    Restart { from: u64, speed: f64 },
+    /// Stop following the schedule, until the next `Restart`.
+    Pause,
     /// Send so many messages at once.
     Send { messages: usize },
     /// Drop the connection, and reconnect after this time.
@@ -190,16 +194,21 @@ impl VirtualUser {
             if let Some(end) = self.session.borrow().end {
                 return Ok(end);
             }
-            self.session.borrow_mut().outgoing(self.run.now()).iter().for_each(|text| socket.send(text));
+            self.session
+                .borrow_mut()
+                .outgoing(self.run.now())
+                .into_iter()
+                .try_for_each(|text| socket.send(text))?;
             self.wait(&mut socket).await?;
         }
     }
 
-    async fn connect(&self) -> Result<FrameSocket> {
+    async fn connect(&self) -> Result<Connection> {
         let (begun, path) = (self.run.now(), self.session.borrow().path());
         let token = self.account.token().await?;
         self.load_page().await?;
-        let socket = FrameSocket::connect(self.account.rest.server(), &path).await?;
+        let transport = self.session.borrow().peer.as_ref().map(PeerAdapter::transport);
+        let socket = Connection::open(transport, self.account.rest.server(), &path, &token).await?;
         self.session.borrow_mut().connect(token, begun);
         Ok(socket)
     }
@@ -214,7 +223,7 @@ impl VirtualUser {
     }
 
     /// Receives until there may be something to do.
-    async fn wait(&mut self, socket: &mut FrameSocket) -> Result<()> {
+    async fn wait(&mut self, socket: &mut Connection) -> Result<()> {
         let timer = self.next_timer().map(sleep_until);
         let Self { session, run, commands, request, .. } = self;
         let receive =
@@ -247,6 +256,14 @@ impl VirtualUser {
                 self.from = Some(from);
                 self.skip_missed();
             }
+            UserCommand::Restart { from, speed } => {
+                if let Pace::OpenLoop(schedule, _) = &mut self.pace {
+                    schedule.restart(speed);
+                }
+                self.from = Some(from);
+                self.next = self.next_time();
+            }
+            UserCommand::Pause => (self.from, self.next) = (None, None),
             UserCommand::Send { messages } => self.send_now(messages),
             UserCommand::Disconnect { away } => {
                 self.session.borrow_mut().end = Some(ConnectionEnd::Away(away))

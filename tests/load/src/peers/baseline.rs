@@ -27,7 +27,7 @@ use tokio_tungstenite::{
 
 use crate::{
     engine::{
-        dialect::{Dialect, FrameKind, RoomLogin},
+        dialect::{Dialect, FrameKind, RoomLogin, Transport},
         frame_socket::ROOKERY_PATH,
     },
     print,
@@ -37,6 +37,7 @@ use crate::{
 
 /// The server takes Rookery's frames, and passes each `send` on as it is.
 pub(crate) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |_| ROOKERY_PATH.to_owned(),
     handshake: |RoomLogin { token, room }| {
         vec![

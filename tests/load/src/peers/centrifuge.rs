@@ -6,7 +6,7 @@ use anyhow::Result;
 use memchr::memmem;
 
 use crate::{
-    engine::dialect::{Dialect, FrameKind, RoomLogin},
+    engine::dialect::{Dialect, FrameKind, RoomLogin, Transport},
     server::ServerProcess,
 };
 
@@ -16,6 +16,7 @@ pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
 
 /// JSON objects; several in one frame are separated by line breaks.
 pub(super) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |_| "/connection/websocket".to_owned(),
     handshake: |RoomLogin { token, room }| {
         vec![

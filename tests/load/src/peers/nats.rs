@@ -5,7 +5,7 @@ use std::{fs, path::Path, process::Command};
 use anyhow::Result;
 
 use crate::{
-    engine::dialect::{Dialect, FrameKind, RoomLogin},
+    engine::dialect::{Dialect, FrameKind, RoomLogin, Transport},
     server::{ServerProcess, free_address},
 };
 
@@ -21,6 +21,7 @@ pub(super) fn start(installed: &Path, run: &Path) -> Result<ServerProcess> {
 
 /// Text lines; messages follow their length. A frame may have several.
 pub(super) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |_| "/".to_owned(),
     handshake: |RoomLogin { token, room }| {
         let connect = format!(r#"CONNECT {{"verbose":false,"auth_token":"{token}","protocol":1}}"#);

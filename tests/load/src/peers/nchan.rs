@@ -5,7 +5,7 @@ use std::{fs, path::Path, process::Command};
 use anyhow::Result;
 
 use crate::{
-    engine::dialect::{Dialect, FrameKind},
+    engine::dialect::{Dialect, FrameKind, Transport},
     server::{ServerProcess, free_address},
 };
 
@@ -51,6 +51,7 @@ pub(super) fn start(installed: &Path, run: &Path) -> Result<ServerProcess> {
 
 /// Only messages, without any other frames.
 pub(super) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |room| format!("/room/{room}"),
     handshake: |_| Vec::new(),
     message: |_, _, body| body.to_owned(),

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use anyhow::Result;
 
 use crate::{
-    engine::dialect::{Dialect, FrameKind, RoomLogin},
+    engine::dialect::{Dialect, FrameKind, RoomLogin, Transport},
     server::ServerProcess,
 };
 
@@ -17,6 +17,7 @@ pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
 
 /// One digit for the type of the Engine.IO packet, one for that of Socket.IO, then JSON.
 pub(super) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |_| "/socket.io/?EIO=4&transport=websocket".to_owned(),
     handshake: |RoomLogin { token, room }| vec![format!(r#"40{{"token":"{token}","room":"{room}"}}"#)],
     message: |_, _, body| format!(r#"42["message",{body}]"#),

@@ -14,9 +14,10 @@ use data_encoding::BASE64;
 use memchr::memmem;
 use serde_json::{Value, json};
 
+use super::postgresql;
 use crate::{
     engine::{
-        dialect::{Dialect, FrameKind, RoomLogin},
+        dialect::{Dialect, FrameKind, RoomLogin, Transport},
         frame_socket::FrameSocket,
     },
     server::{ServerProcess, free_address},
@@ -53,23 +54,8 @@ pub(super) async fn prepare(installed: &Path, rooms: usize) -> Result<Target> {
 
 /// A new database, with Tinode's tables.
 fn database(installed: &Path, run: &Path) -> Result<ServerProcess> {
-    let (address, data) = (free_address()?, run.join("data"));
-    // PostgreSQL refuses to run as root, so it gets another user id in a namespace.
-    let as_other = |program: &str| {
-        let mut command = Command::new("unshare");
-        command
-            .args(["--user", "--map-user=1000"])
-            .arg(installed.join("postgresql/native/bin").join(program));
-        command.arg("-D").arg(&data);
-        command
-    };
-    let made =
-        as_other("initdb").args(["-U", "postgres", "-A", "trust", "--no-locale", "-E", "UTF8"]).output()?;
-    ensure!(made.status.success(), "no database: {}", String::from_utf8_lossy(&made.stderr));
-    let mut command = as_other("postgres");
-    command.args(["-p", &address.port().to_string()]);
-    command.args(["-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories="]);
-    let database = ServerProcess::start_at(command, address, &run.join("postgresql.log"))?;
+    let native = installed.join("postgresql/native");
+    let database = postgresql::start(&native.join("bin"), &native.join("lib"), run)?;
     let configuration = configure(run, &database, "")?;
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -179,6 +165,7 @@ impl TinodeUser {
 
 /// JSON objects with one field, which names the type.
 pub(super) const DIALECT: Dialect = Dialect {
+    transport: Transport::WebSocket,
     path: |_| PATH.to_owned(),
     handshake: |RoomLogin { token, room }| {
         vec![

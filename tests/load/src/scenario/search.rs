@@ -4,6 +4,8 @@
 const STEP: f64 = 1.5;
 /// The search ends when the lowest failed load is at most this multiple of the highest one that passed.
 const PRECISION: f64 = 1.1;
+/// A step that is within the precision.
+const SMALL_STEP: f64 = 1.09;
 /// Most steps of a search.
 const STEPS: usize = 20;
 
@@ -12,6 +14,8 @@ const STEPS: usize = 20;
 pub(crate) struct LoadSearch {
     level: f64,
     steps: usize,
+    /// Factor of the next step, until the limit is between two loads.
+    factor: f64,
     /// The highest load that passed.
     pub(crate) best: Option<f64>,
     /// The lowest load that failed.
@@ -20,7 +24,12 @@ pub(crate) struct LoadSearch {
 
 impl LoadSearch {
     pub(crate) fn new(first: f64) -> Self {
-        Self { level: first, steps: 0, best: None, worst: None }
+        Self { level: first, steps: 0, factor: STEP, best: None, worst: None }
+    }
+
+    /// For a limit that is probably near this load: begins with small steps.
+    pub(crate) fn near(first: f64) -> Self {
+        Self { factor: SMALL_STEP, ..Self::new(first) }
     }
 
     /// The next load to try; `None` when the search has ended.
@@ -35,9 +44,10 @@ impl LoadSearch {
         self.steps += 1;
         self.level = match (self.best, self.worst) {
             (Some(best), Some(worst)) => (best * worst).sqrt(),
-            (Some(best), None) => best * STEP,
-            (None, _) => self.level / STEP,
+            (Some(best), None) => best * self.factor,
+            (None, _) => self.level / self.factor,
         };
+        self.factor = self.factor.powi(2).min(STEP);
     }
 }
 
@@ -62,6 +72,18 @@ mod tests {
             let best = search.best.unwrap();
             assert!(best <= limit && limit < best * PRECISION, "{best} for {limit}");
             assert!(steps <= 15, "{steps} steps to {limit} from {first}");
+        }
+    }
+
+    #[test]
+    fn a_good_guess_takes_two_steps_and_a_bad_one_still_finds_the_limit() {
+        for (limit, most_steps) in [(105.0, 2), (95.0, 2), (1_000.0, 12), (10.0, 12)] {
+            let mut search = LoadSearch::near(100.0);
+            while let Some(level) = search.level() {
+                search.record(level <= limit);
+            }
+            let best = search.best.unwrap();
+            assert!(best <= limit && limit < best * PRECISION && search.steps <= most_steps, "{search:?}");
         }
     }
 

@@ -28,8 +28,13 @@ impl Usage {
         }
     }
 
+    /// The cost of a message at this rate. Reads include those of an idle server, which vary by more than messages add.
+    pub(super) fn per_message(self, idle: Self, rate: f64) -> Self {
+        self.beyond(Self { reads: 0.0, ..idle }, rate)
+    }
+
     /// The difference to `base`, divided by `count`.
-    pub(super) fn beyond(self, base: Self, count: f64) -> Self {
+    fn beyond(self, base: Self, count: f64) -> Self {
         Self {
             cpu_us: (self.cpu_us - base.cpu_us) / count,
             link_messages: (self.link_messages - base.link_messages) / count,
@@ -86,6 +91,16 @@ impl Monitor {
 
 #[cfg(test)]
 mod tests {
+    use super::Usage;
+
+    #[test]
+    fn a_server_that_read_more_while_idle_has_no_negative_reads() {
+        let idle = Usage::of("rookery_store_reads_total 30\nrookery_store_upserts_total 5");
+        let busy = Usage::of("rookery_store_reads_total 20\nrookery_store_upserts_total 45");
+        let each = busy.per_message(idle, 10.0);
+        assert_eq!((each.reads, each.writes), (2.0, 4.0));
+    }
+
     #[test]
     fn a_sum_has_all_labels_and_no_longer_name() {
         assert_eq!(super::sum("# up 9\nup{peer=\"a b\"} 1\nup{peer=\"c\"} 2.5\nuptime 7\n", "up"), 3.5);

@@ -8,9 +8,8 @@ use protocol::{ClientFrame, Incarnation};
 
 use super::{Checks, ConnectionEnd, RunRecorder, UserSession};
 use crate::engine::{
-    dialect::{Dialect, FrameKind, RoomLogin},
+    dialect::{Dialect, FrameKind, RoomLogin, Transport},
     run_stats::LatencyKind,
-    scan,
 };
 
 /// Wait before subscribing again to a room that was not ready.
@@ -30,6 +29,10 @@ pub(crate) struct PeerAdapter {
 impl PeerAdapter {
     pub(crate) fn new(dialect: &'static Dialect, login: RoomLogin) -> Self {
         Self { dialect, login, pong: None, newest: HashMap::new() }
+    }
+
+    pub(crate) fn transport(&self) -> Transport {
+        self.dialect.transport
     }
 
     pub(super) fn path(&self) -> String {
@@ -63,7 +66,7 @@ impl UserSession {
     pub(super) fn receive_from_peer(&mut self, payload: &[u8], now: u64, recorder: &mut RunRecorder) -> bool {
         let (Some(peer), [joined]) = (&mut self.peer, &mut self.rooms[..]) else { return false };
         let (mut delivered, mut has_own) = (0, false);
-        for stamp in scan::stamps(payload) {
+        for stamp in peer.dialect.transport.stamps(payload) {
             delivered += 1;
             has_own |= joined.came_back(stamp.message, 0, now, recorder);
             if self.checks == Checks::All {
