@@ -71,7 +71,7 @@ pub struct Environment {
 /// Limits and intervals of the actors, from the configuration.
 #[derive(Debug, Clone)]
 pub struct ActorSettings {
-    /// An idle room's actor ends after this many milliseconds. Default 60,000.
+    /// An idle room's actor ends after this many milliseconds, unless the room is large. Default 60,000.
     pub room_idle_ms: u64,
     /// An idle user's actor ends after this many milliseconds; a small record stays. Default 30,000.
     pub user_idle_ms: u64,

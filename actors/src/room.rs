@@ -4,7 +4,7 @@
 //! In reading order:
 //!
 //! * [`ownership`]: claims the room from the store, and hands it over;
-//! * [`state`]: what the room knows; with [`permissions`], [`dedup`], [`originals`], [`pending`] and [`unfinished`];
+//! * [`state`]: what the room knows; with [`roster`], [`permissions`], [`dedup`], [`originals`], [`pending`] and [`unfinished`];
 //! * [`storage`]: what the room asks of the store; [`hook`]: what it asks of its backend;
 //! * [`confirmation`]: makes sure that nobody else owns the room before it answers from memory;
 //! * [`fanout`]: passes committed groups to everybody who receives the room, here and on other nodes; with [`typists`];
@@ -19,13 +19,17 @@ mod ownership;
 pub(crate) mod pending;
 pub(crate) mod permissions;
 mod remote_subscribers;
+mod roster;
 mod spans;
 pub(crate) mod state;
 mod storage;
 mod typists;
 mod unfinished;
 
-use std::sync::{Arc, OnceLock, atomic::AtomicU64};
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicU64, AtomicUsize, Ordering},
+};
 
 use protocol::{RoomId, Seq, UserId, WriterId, entry::Durability};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef};
@@ -177,6 +181,8 @@ pub(crate) struct Mailbox {
     pub(crate) used_at: AtomicU64,
     /// Whether messages are stored; set once the store was asked.
     pub(crate) durability: OnceLock<Durability>,
+    /// See [`RoomState::memberships_to_keep`].
+    pub(crate) memberships: Arc<AtomicUsize>,
 }
 
 impl Mailbox {
@@ -240,6 +246,8 @@ impl RoomContext {
 pub(crate) struct RoomActor {
     pub(crate) id: RoomId,
     pub(crate) context: Arc<RoomContext>,
+    /// Shared with its [`Mailbox`].
+    pub(crate) memberships: Arc<AtomicUsize>,
 }
 
 /// What the actor keeps between messages.
@@ -379,6 +387,9 @@ impl Actor for RoomActor {
             RoomMessage::Retire => self.retire_if_idle(&myself, actor),
             #[cfg(test)]
             RoomMessage::Panic => panic!("asked to fail"),
+        }
+        if let Phase::Serving { state, .. } = &actor.phase {
+            self.memberships.store(state.memberships_to_keep(), Ordering::Relaxed);
         }
         Ok(())
     }

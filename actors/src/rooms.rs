@@ -3,6 +3,7 @@
 
 mod administration;
 mod current;
+mod idle;
 mod latest;
 mod listing;
 mod placement;
@@ -360,8 +361,14 @@ impl Rooms {
         let settings = &self.context.environment.settings;
         let child = self.context.rooms.get_or_spawn(room, &self.context.supervisor, || {
             let admission = Admission::new(settings.room_waiting, settings.room_waiting_bytes);
-            let mailbox = Mailbox { admission, used_at: AtomicU64::new(0), durability: OnceLock::new() };
-            (RoomActor { id: room, context: Arc::clone(&self.context) }, (), mailbox)
+            let mailbox = Mailbox {
+                admission,
+                used_at: AtomicU64::new(0),
+                durability: OnceLock::new(),
+                memberships: Arc::default(),
+            };
+            let memberships = Arc::clone(&mailbox.memberships);
+            (RoomActor { id: room, context: Arc::clone(&self.context), memberships }, (), mailbox)
         });
         let child = child.map_err(|CrashLoop| {
             Refusal::new(ErrorCode::Unavailable, "the room keeps failing").retry_after(30_000)
@@ -376,12 +383,7 @@ impl Rooms {
 
     /// Ends rooms that were not used for a while, and audiences without listeners.
     pub(crate) fn sweep(&self) {
-        let idle_since = self.now().saturating_sub(self.context.environment.settings.room_idle_ms);
-        for (_, room) in self.context.rooms.all() {
-            if room.extra.used_at.load(Ordering::Relaxed) < idle_since {
-                let _ = room.actor.cast(RoomMessage::Retire); // it has ended already
-            }
-        }
+        self.unload_idle();
         for (_, audience) in self.context.audiences.map.all() {
             let _ = audience.actor.cast(AudienceMessage::Retire); // it has ended already
         }

@@ -185,6 +185,7 @@ macro_rules! suite {
                 rooms_are_found_by_a_part_of_their_name,
                 rooms_are_found_in_every_script_and_by_their_topic,
                 listings_go_on_where_they_ended,
+                members_are_listed_after_any_user_id,
                 invalid_cursors_are_refused,
                 rooms_of_somebody_are_those_joined_or_invited_to,
                 sharing_a_room_needs_both_to_be_in_it,

@@ -52,7 +52,8 @@ use self::{
     retention::RetentionRun,
 };
 use super::{
-    dedup::Writers, originals::Originals, pending::PendingEntry, permissions, unfinished::Unfinished,
+    dedup::Writers, originals::Originals, pending::PendingEntry, permissions, roster::Roster,
+    unfinished::Unfinished,
 };
 use crate::{
     environment::Now,
@@ -95,7 +96,7 @@ pub(crate) struct RoomState {
     epoch: u64,
     /// `None` until the room is created.
     record: Option<RoomRecord>,
-    members: HashMap<UserId, MemberRecord>,
+    members: Roster,
     /// Has every user's bot that has joined or is invited.
     bot_owners: BotOwners,
     /// The newest entries that opened the room to more readers, in order.
@@ -154,10 +155,8 @@ struct ParkedSends {
 impl RoomState {
     pub(crate) fn new(id: RoomId, recovery: Recovery) -> Self {
         let (record, members, openings) = match recovery.roster {
-            Some(RoomMembers { room, members, openings }) => {
-                (Some(room), members.into_iter().map(|member| (member.user, member)).collect(), openings)
-            }
-            None => (None, HashMap::new(), Vec::new()),
+            Some(RoomMembers { room, members, openings }) => (Some(room), Roster::new(members), openings),
+            None => (None, Roster::default(), Vec::new()),
         };
         let durable = record.as_ref().is_none_or(|record| record.durability == Durability::Durable);
         let mut recent_entries = RecentEntries::new(RECENT_ENTRIES);
@@ -290,6 +289,12 @@ impl RoomState {
         self.record.as_ref().map_or(Durability::Durable, |record| record.durability)
     }
 
+    /// The memberships that are worth keeping in memory while the room is idle. An ephemeral room has to end, with its content.
+    pub(crate) fn memberships_to_keep(&self) -> usize {
+        let lasts = |record: &RoomRecord| !record.deleted && record.durability == Durability::Durable;
+        if self.record.as_ref().is_some_and(lasts) { self.members.len() } else { 0 }
+    }
+
     /// The newest entries, oldest first.
     pub(crate) fn recent(&self) -> impl Iterator<Item = &Entry> {
         self.recent_entries.iter()
@@ -323,14 +328,14 @@ impl RoomState {
     /// never existed.
     fn visible_record(&self, user: UserId) -> Result<&RoomRecord, Refusal> {
         let record = self.existing_record()?;
-        if record.visibility == Visibility::Public || self.members.contains_key(&user) {
+        if record.visibility == Visibility::Public || self.members.get(user).is_some() {
             return Ok(record);
         }
         Err(no_such_room())
     }
 
     fn member(&self, user: UserId) -> MemberRecord {
-        self.members.get(&user).copied().unwrap_or(MemberRecord::non_member(user))
+        self.members.get(user).copied().unwrap_or(MemberRecord::non_member(user))
     }
 }
 

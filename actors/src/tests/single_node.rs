@@ -9,7 +9,11 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
 use protocol::{CloseCode, ErrorCode, Kind, ServerFrame, UserId, client::PresenceStatus, entry::Durability};
-use store::{Marks, RoomLog, drivers::memory::MemoryStore};
+use store::{
+    Marks, RoomLog,
+    drivers::memory::MemoryStore,
+    traits::members::{DerivedUpdates, MemberRecord},
+};
 use telemetry::Tracer;
 
 use crate::{
@@ -126,6 +130,23 @@ async fn listeners_of_an_idle_room_get_new_entries_after_it_has_ended() {
 
     assert_eq!(node.post(1, "awake").await, Ok(3));
     until(|| ann.texts().len() == 1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_durable_room_stays_loaded_while_it_is_idle() {
+    for durability in [Durability::Durable, Durability::Ephemeral] {
+        let node = TestNode::room(ActorSettings::default(), durability).await;
+        let stays_loaded = async || {
+            tokio::time::sleep(Duration::from_secs(180)).await;
+            node.actors.rooms.is_active(ROOM)
+        };
+        assert!(!stays_loaded().await, "it is small");
+
+        let members = (10..5_010).map(|id| MemberRecord::non_member(UserId::from_u128(id))).collect();
+        node.store.put_derived(ROOM, &DerivedUpdates { members, ..DerivedUpdates::default() }).await.unwrap();
+        node.post(1, "awake").await.unwrap();
+        assert_eq!(stays_loaded().await, durability == Durability::Durable);
+    }
 }
 
 #[tokio::test]

@@ -148,7 +148,7 @@ pub trait Members: Send + Sync {
     /// A user's membership in a room.
     async fn member(&self, room: RoomId, user: UserId) -> Result<Option<MemberRecord>, StoreError>;
 
-    /// Memberships in one state, or in all if `None`, ordered by user id.
+    /// Memberships in one state, or in all if `None`, ordered by user id. Any user id is a valid cursor.
     async fn members(
         &self,
         room: RoomId,

@@ -150,6 +150,15 @@ pub(crate) async fn listings_go_on_where_they_ended(store: Arc<dyn Store>) {
     assert_eq!(store.members(ROOM, None, None, 0).await.unwrap().items.len(), 1, "a limit is at least one");
 }
 
+pub(crate) async fn members_are_listed_after_any_user_id(store: Arc<dyn Store>) {
+    let members = [1, 3, u128::MAX].map(|id| member(UserId::from_u128(id), MemberState::Joined, 1));
+    put(&*store, &record(ROOM, "all"), &members).await;
+    for (after, skipped) in [(0, 0), (2, 1), (3, 2), (1 << 127, 2), (u128::MAX, 3)] {
+        let cursor = UserId::from_u128(after).to_string();
+        assert_eq!(store.members(ROOM, None, Some(&cursor), 10).await.unwrap().items, members[skipped..]);
+    }
+}
+
 pub(crate) async fn invalid_cursors_are_refused(store: Arc<dyn Store>) {
     let invalid = |error| matches!(error, Some(StoreError::Invalid(_)));
     for cursor in ["", "x", "'; DROP TABLE room", "000000000000000000000000000000GG"] {

@@ -66,9 +66,7 @@ impl RoomState {
         if !member.is_joined() {
             return Err(Refusal::new(ErrorCode::NotFound, "this user is not a member of the room"));
         }
-        let has_other_owner =
-            self.joined_people().any(|other| other.user != user && other.role == Role::Owner);
-        if member.role == Role::Owner && role != Role::Owner && !has_other_owner {
+        if member.role == Role::Owner && role != Role::Owner && !self.members.has_other_owner(user) {
             return Err(Refusal::new(ErrorCode::Conflict, "a room needs at least one owner"));
         }
         Ok(member.role != role)

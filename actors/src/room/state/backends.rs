@@ -64,7 +64,8 @@ impl RoomState {
         if BackendId::of_room(self.id).is_none() || self.members.len() > CONVERSATION_MEMBERS {
             return Vec::new();
         }
-        self.joined_people()
+        self.members
+            .scan_people()
             .map(|member| member.user)
             .filter(|user| BackendId::of_user(*user).is_none())
             .collect()

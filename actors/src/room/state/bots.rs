@@ -37,7 +37,7 @@ impl RoomState {
     pub(super) fn with_bots(&mut self, bots: BotOwners, handle: impl FnOnce(&mut Self)) {
         self.bot_owners.extend(&bots);
         handle(self);
-        for bot in bots.keys().filter(|bot| !self.members.contains_key(bot)) {
+        for bot in bots.keys().filter(|bot| self.members.get(**bot).is_none()) {
             self.bot_owners.remove(bot);
         }
     }
@@ -54,11 +54,6 @@ impl RoomState {
     /// Whether this is the bot of a webhook or command.
     pub(super) fn is_room_bot(&self, user: UserId) -> bool {
         is_bot(user) && !self.bot_owners.contains_key(&user)
-    }
-
-    /// The members who are not bots.
-    pub(super) fn joined_people(&self) -> impl Iterator<Item = &MemberRecord> {
-        self.members.values().filter(|member| member.is_joined() && !is_bot(member.user))
     }
 
     /// Refuses a command that would bring a user's bot where its owner is not.
@@ -157,7 +152,7 @@ impl RoomState {
     /// For a user's bot in a direct room: the other member, and the bot's owner, whom that member may have blocked.
     pub(super) fn possible_block(&self, author: UserId) -> Option<(UserId, UserId)> {
         let owner = *self.bot_owners.get(&author).filter(|_| self.is_direct())?;
-        let person = self.members.keys().copied().find(|user| *user != author)?;
+        let person = self.members.peer_of(author)?;
         (person != owner && !is_bot(person)).then_some((person, owner))
     }
 

@@ -119,16 +119,15 @@ impl RoomState {
         let room = if invite.is_some() { self.existing_record()? } else { self.visible_record(by)? };
         let invite_uses =
             invite.and_then(|invite| self.invite_uses.get(&invite.invite)).copied().unwrap_or(0);
-        let others = || self.joined_people().filter(|member| member.user != by);
         let is_change = permissions::may_command(
             command,
             &permissions::CommandContext {
                 room,
                 actor: &actor,
                 subject: subject.as_ref(),
-                has_other_people: others().next().is_some(),
-                has_other_owner: others().any(|member| member.role == Role::Owner),
-                inviter: invite.and_then(|invite| self.members.get(&invite.created_by)),
+                has_other_people: self.members.has_other_people(by),
+                has_other_owner: self.members.has_other_owner(by),
+                inviter: invite.and_then(|invite| self.members.get(invite.created_by)),
                 removed_at: self.removed_at.get(&by).copied(),
                 invite_uses,
                 now,
@@ -163,9 +162,7 @@ impl RoomState {
             | RoomCommand::Unmute(user)
             | RoomCommand::Mute { user, .. }
             | RoomCommand::SetRole { user, .. } => Some(*user),
-            RoomCommand::Block | RoomCommand::Unblock => {
-                self.members.keys().copied().find(|user| *user != by)
-            }
+            RoomCommand::Block | RoomCommand::Unblock => self.members.peer_of(by),
             RoomCommand::Join { .. }
             | RoomCommand::Leave
             | RoomCommand::Update { .. }
@@ -259,8 +256,7 @@ impl RoomState {
         self.openings.drain(..self.openings.len().saturating_sub(MAX_OPENINGS));
         record.apply(change);
         self.room_changed_seq = self.last_log_seq + 1;
-        let invitations =
-            self.members.values().filter_map(invitation_of).take(MAX_ANNOUNCED_INVITATIONS).collect();
+        let invitations = self.members.invitations().take(MAX_ANNOUNCED_INVITATIONS).collect();
         let effect = EntryEffect { invitations, ..EntryEffect::of_room(record.clone(), change, opening) };
         self.enqueue_change(by, Kind::Room, body, effect, now, trace);
     }
@@ -301,7 +297,7 @@ impl RoomState {
         let mut member = self.member(change.user);
         let (was_in, invitation) = (member.is_joined(), invitation_of(&member));
         member.apply_entry(change, &body, self.last_log_seq + 1);
-        self.members.insert(change.user, member);
+        self.members.put(member);
         if matches!(member.state, MemberState::Kicked | MemberState::Banned) {
             self.removed_at.insert(change.user, now);
         }

@@ -17,7 +17,7 @@ impl RoomState {
     pub(crate) fn may_show_typing(&self, user: UserId) -> bool {
         self.may_read(user).is_ok()
             && (!self.is_direct()
-                || self.members.values().all(|member| member.has_accepted() && !member.blocked))
+                || self.members.scan().all(|member| member.has_accepted() && !member.blocked))
     }
 
     pub(super) fn is_direct(&self) -> bool {
@@ -34,7 +34,7 @@ impl RoomState {
         if self.is_moderated() {
             return self.staff();
         }
-        self.members.values().filter(|member| member.is_joined()).map(|member| member.user).collect()
+        self.members.scan().filter(|member| member.is_joined()).map(|member| member.user).collect()
     }
 
     /// Before an accepted entry is added to a direct room: its author has accepted the room with it, and a message
@@ -45,9 +45,8 @@ impl RoomState {
             self.enqueue_member(author, &joined(author, Role::Owner), now, entry.trace);
         }
         let is_message = matches!(entry.kind, Kind::Message | Kind::Reply);
-        let mut others = self.members.values().filter(|member| member.user != author);
-        let left = others.find(|member| is_message && member.state == MemberState::Left);
-        if let Some(user) = left.map(|member| member.user) {
+        let peer = self.members.peer_of(author);
+        if let Some(user) = peer.filter(|peer| is_message && self.member(*peer).state == MemberState::Left) {
             self.enqueue_member(author, &joined(user, Role::Member), now, entry.trace);
         }
     }

@@ -81,7 +81,7 @@ impl RoomState {
 
     /// Whether the room is small enough with this user.
     fn check_size(&self, record: &RoomRecord, with: UserId) -> Result<(), Refusal> {
-        let others = self.members.values().filter(|other| other.user != with && record.may_have_keys(other));
+        let others = self.members.scan().filter(|other| other.user != with && record.may_have_keys(other));
         if others.count() < MAX_PEOPLE {
             return Ok(());
         }
@@ -100,7 +100,7 @@ impl RoomState {
             Some(newest) if (newest.number, newest.id) == (commit.number, commit.id) => return Ok(false),
             Some(newest) => newest.outdated_seq,
             None => {
-                let gone = self.members.values().filter(|member| !record.may_have_keys(member));
+                let gone = self.members.scan().filter(|member| !record.may_have_keys(member));
                 gone.map(|member| member.changed_seq).max().unwrap_or(0)
             }
         };

@@ -75,7 +75,7 @@ impl RoomState {
         }
         let last = self.last_message().ok()?;
         let record = RoomRecord { applied_seq: member_seq, ..self.record.clone()? };
-        let people = people_of(&record, self.members.values());
+        let people = people_of(&record, self.members.scan());
         Some(RoomOverview { rules: AccessRules { record, openings: self.openings.clone() }, last, people })
     }
 

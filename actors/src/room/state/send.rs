@@ -262,7 +262,7 @@ impl RoomState {
             ));
         }
         let is_reserved = || match record.permissions.mention_all {
-            Permitted::Default => self.joined_people().nth(mentions::FREE_ROOM_MEMBERS as usize).is_some(),
+            Permitted::Default => self.members.people() > mentions::FREE_ROOM_MEMBERS as usize,
             Permitted::Members => false,
             Permitted::Admins => true,
         };

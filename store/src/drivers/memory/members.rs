@@ -157,11 +157,13 @@ impl Members for MemoryStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<MemberRecord>, StoreError> {
-        let from = UserId::from_u128(id_after(cursor)?);
+        let after: Option<UserId> = listing::parse_cursor(cursor)?;
         let store = self.state();
-        let members = store.members.range((room, from)..).take_while(|((of, _), _)| *of == room);
+        let members =
+            store.members.range((room, after.unwrap_or_default())..).take_while(|((of, _), _)| *of == room);
         let items = members
             .map(|(_, member)| *member)
+            .filter(|member| Some(member.user) > after)
             .filter(|member| state.is_none_or(|state| member.state == state));
         Ok(listing::first_page(items, limit, |member| member.user.to_string()))
     }

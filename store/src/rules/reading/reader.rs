@@ -17,7 +17,10 @@ use crate::{
     Store, StoreError,
     rules::{
         programs::bots,
-        reading::openings::{self, Opening},
+        reading::{
+            all_members,
+            openings::{self, Opening},
+        },
     },
     traits::{
         log::{Row, newest_bucket},
@@ -25,7 +28,7 @@ use crate::{
     },
 };
 
-/// Rows or members per query while replaying.
+/// Rows per query while replaying.
 const REPLAY_ROWS: usize = 1000;
 
 /// Why a user can't read a room's history.
@@ -89,16 +92,9 @@ async fn load_room_members(
     member_seq: Seq,
 ) -> Result<Option<RoomMembers>, StoreError> {
     let openings = store.openings(room).await?;
-    let mut replay = StateReplay { room, record, members: BTreeMap::new(), openings };
-    let mut cursor = None;
-    loop {
-        let part = store.members(room, None, cursor.as_deref(), REPLAY_ROWS).await?;
-        replay.members.extend(part.items.into_iter().map(|member| (member.user, member)));
-        cursor = part.next;
-        if cursor.is_none() {
-            break;
-        }
-    }
+    let members = all_members::read(store, room, record.as_ref().map_or(0, |record| record.joined)).await?;
+    let members = members.into_iter().map(|member| (member.user, member)).collect();
+    let mut replay = StateReplay { room, record, members, openings };
     replay.catch_up(store, member_seq).await?;
     let members: Vec<_> = replay.members.into_values().collect();
     let joined = members.iter().filter(|member| member.is_joined()).count() as u64;
