@@ -1,4 +1,4 @@
-//! Deletes old entries of the activity log, old reports, expired tickets and links in mails, and the copies of the database
+//! Deletes old entries of the activity log, old reports, expired tickets, writer marks and links in mails, and the copies of the database
 //! that updates have made.
 
 use std::time::Duration;
@@ -39,5 +39,6 @@ async fn delete_old(store: &dyn Store, now: Millis, activity_days: u64) -> Resul
     let before = now.saturating_sub(activity_days.saturating_mul(DAY));
     while activity_days > 0 && store.delete_audit_before(before).await? {}
     while store.delete_expired(now).await? {}
+    while store.expire_writer_marks(now).await? {}
     Ok(())
 }

@@ -6,5 +6,6 @@ pub(crate) mod counts;
 pub(crate) mod derived;
 pub mod groups;
 pub(crate) mod inbox;
+pub mod request_writers;
 pub(crate) mod rooms;
 pub(crate) mod rows;

@@ -10,7 +10,10 @@ use std::{
 };
 
 use protocol::{Kind, Millis, Seq, UserId, WriterId};
-use store::traits::log::{Row, WriterMark};
+use store::{
+    records::request_writers::REQUEST_WRITERS,
+    traits::log::{Row, WriterMark},
+};
 
 use super::originals::Originals;
 use crate::messages::NewEntry;
@@ -140,6 +143,13 @@ impl Writers {
         let unused =
             self.writers.get(&writer).is_some_and(|known| known.accepted == 0 && known.recent.is_empty());
         if unused {
+            self.writers.remove(&writer);
+        }
+    }
+
+    /// Drops a writer that the server has created for one request.
+    pub(crate) fn forget_request(&mut self, writer: WriterId) {
+        if REQUEST_WRITERS.contains(&writer) {
             self.writers.remove(&writer);
         }
     }

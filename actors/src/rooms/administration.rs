@@ -1,7 +1,7 @@
 //! Requests of the server's administrators, and of backends.
 
-use protocol::{Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId};
-use store::traits::members::RoomRecord;
+use protocol::{Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId};
+use store::{records::request_writers::request_writer, traits::members::RoomRecord};
 use telemetry::TraceContext;
 
 use super::Rooms;
@@ -67,7 +67,7 @@ impl Rooms {
         by: UserId,
         reported_at: Millis,
     ) -> Result<(), Refusal> {
-        let writer = WriterId::from_u128(self.context.environment.random.bits());
+        let writer = request_writer(self.context.environment.random.bits());
         let (kind, target, body, trace) = (Kind::Deletion, Some(seq), Body::empty(), TraceContext::NONE);
         let deletion = NewEntry { user: by, writer, n: 1, kind, target, body, trace };
         self.request(room, RoomRequest::DeleteReported { deletion, reported_at }).await.map(drop)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use actors::{Notice, rooms::NewEntry, session::Refusal};
 use protocol::{ErrorCode, Millis, RoomId, WriterId, client::Send};
+use store::records::request_writers::REQUEST_WRITERS;
 use telemetry::TraceContext;
 
 use super::{
@@ -20,6 +21,10 @@ impl SessionContext {
     /// Passes a new send to its room. Returns the refusal if it is refused at once.
     pub(super) fn send(&self, now: Now, send: Send) -> Option<RefusedSend> {
         let Send { room, writer, n, kind, target, body, traceparent } = send;
+        if REQUEST_WRITERS.contains(&writer) {
+            let reason = "this writer is reserved for the server: choose a random id";
+            return Some(RefusedSend { room, writer, n, refusal: Refusal::new(ErrorCode::Invalid, reason) });
+        }
         let trace = TraceContext::NONE;
         let mut entry = NewEntry { user: self.session.user, writer, n, kind, target, body, trace };
         let span = self.gateway.send_tracer.sends(room, &mut entry, traceparent.as_deref());

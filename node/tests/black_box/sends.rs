@@ -9,6 +9,7 @@ use std::{
 use client::{
     Rest,
     net::{Message, Received, Socket},
+    rest::HttpMethod,
 };
 use protocol::{
     Body, ClientFrame, Encoding, ErrorCode, Kind, RoomId, ServerFrame, WriterId,
@@ -16,9 +17,15 @@ use protocol::{
     limits,
     server::{Ack, Refused},
 };
+use serde_json::json;
+use store::records::request_writers::REQUEST_WRITERS;
 use tokio::time::timeout;
 
-use crate::support::{CANARY, POLL, Server, frame_that, socket, within};
+use crate::support::{
+    CANARY, POLL, Server, frame_that,
+    programs::{create, create_hook},
+    socket, within,
+};
 
 const WRITER: WriterId = WriterId::from_u128(0x5e4d);
 
@@ -257,4 +264,35 @@ async fn a_repeated_message_gets_the_same_answer_after_the_server_was_killed() {
     })
     .unwrap()
     .await;
+}
+
+#[tokio::test]
+async fn only_requests_without_a_writer_get_a_mark_that_expires() {
+    let test = SendTest::start().await;
+    let (alice, room, mut socket) = (&test.alice, test.room, test.socket(Encoding::Json).await);
+    let (path, body) = (format!("/v1/rooms/{room}/entries"), json!({ "text": CANARY }));
+    let request = |writer| json!({ "kind": "message", "body": body, "writer": writer, "n": 1 });
+    let frame = |writer, n| {
+        let (kind, body) = (Kind::Message, Body::text(CANARY).unwrap());
+        ClientFrame::Send(Send { room, writer, n, kind, target: None, body, traceparent: None })
+    };
+    create(alice, &path, json!({ "kind": "message", "body": body })).await;
+    let hook = create_hook(alice, room).await;
+    let hook = hook.strip_prefix(test.server.url()).unwrap();
+    test.server.rest().call(HttpMethod::POST, hook, Some(body.clone())).await.unwrap();
+    create(alice, &path, request(WRITER)).await;
+    test.ask(&mut socket, &frame(Send::NO_WRITER, 0)).await.unwrap();
+
+    let log = test.server.admin(&["export-room", &room.to_string()], "");
+    let messages = log.iter().filter(|entry| entry["kind"] == "message");
+    let writers: Vec<WriterId> =
+        messages.map(|entry| entry["writer"].as_str().unwrap().parse().unwrap()).collect();
+    let expire: Vec<_> = writers.iter().map(|writer| REQUEST_WRITERS.contains(writer)).collect();
+    assert_eq!(expire, [true, true, false, false]);
+
+    // A client sees the writers of its own entries.
+    let refused = test.ask(&mut socket, &frame(writers[0], 2)).await.unwrap_err();
+    assert_eq!((refused.code, refused.definite), (ErrorCode::Invalid, true));
+    let answer = alice.call(HttpMethod::POST, &path, Some(request(writers[0]))).await.unwrap();
+    assert_eq!(answer.code(), Some("invalid"));
 }

@@ -174,6 +174,13 @@ pub struct WriterMark {
     pub seq: Seq,
 }
 
+impl WriterMark {
+    /// Whether it is that of a [request's writer](super::request_writers).
+    pub fn expires(&self) -> bool {
+        super::request_writers::REQUEST_WRITERS.contains(&self.writer)
+    }
+}
+
 /// The newest message of a user in a room. Whoever sends a message has read the room up to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AuthorMark {

@@ -5,15 +5,19 @@ use std::sync::Arc;
 use protocol::{Kind, RoomId, Seq, WriterId};
 use rookery_store::{
     RoomLog, Store, StoreError,
+    drivers::memory::MemoryStore,
+    records::request_writers::REQUEST_WRITERS,
+    rules::recovery::copy::copy,
     traits::{
         log::{Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, Row, WriterMark, newest_bucket},
         members::{DeletionRecord, DerivedUpdates},
     },
 };
+use rookery_test_support::Random;
 
 use crate::{
-    contract::{check::all_rows, faults::Faulty},
-    support::{ROOM, TAB, message},
+    contract::{check::all_rows, faults::Faulty, updates::Silent},
+    support::{ROOM, TAB, batch, committed, message, owner_of, record},
 };
 
 const OTHER: RoomId = RoomId::from_u128(0xb1);
@@ -173,6 +177,28 @@ pub(crate) async fn marks_only_move_forward(store: Arc<dyn Store>) {
     put(mark(6, 60)).await;
     assert_eq!(store.writer_mark(ROOM, TAB).await.unwrap(), Some(mark(6, 60)));
     assert_eq!(store.writer_mark(OTHER, TAB).await.unwrap(), None);
+}
+
+pub(crate) async fn marks_that_expire_are_found_but_neither_listed_nor_copied(store: Arc<dyn Store>) {
+    let [first, last] = [REQUEST_WRITERS.start(), REQUEST_WRITERS.end()].map(|writer| writer.as_u128());
+    let (owner, writers) = (owner_of(&*store, ROOM).await, [1, first - 1, first, last, last + 1, u128::MAX]);
+    let row = |(seq, writer)| Row { writer: WriterId::from_u128(writer), ..message(seq, owner.epoch(), 1) };
+    let rows: Vec<_> = (1..).zip(writers).map(row).collect();
+    let marks: Vec<_> = rows.iter().filter_map(Row::mark).collect();
+    let mut batch = batch(rows, &mut Random(1));
+    batch.derived.room = Some(record(ROOM, "hooks"));
+    committed(owner.append(&*store, batch).await);
+
+    let lasting = [0, 1, 4, 5].map(|index| marks[index]);
+    assert_eq!(store.writer_marks(ROOM, None, 3).await.unwrap(), lasting[..3]);
+    let target = MemoryStore::new();
+    copy(&*store, &target, 0, &mut Silent).await.unwrap();
+    for mark in marks {
+        let next = Vec::from_iter(lasting.into_iter().find(|next| next.writer > mark.writer));
+        assert_eq!(store.writer_marks(ROOM, Some(mark.writer), 1).await.unwrap(), next);
+        assert_eq!(store.writer_mark(ROOM, mark.writer).await.unwrap(), Some(mark));
+        assert_eq!(target.writer_mark(ROOM, mark.writer).await.unwrap().is_some(), lasting.contains(&mark));
+    }
 }
 
 pub(crate) async fn the_newest_bucket_is_found_from_any_hint(store: Arc<dyn Store>) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use protocol::{RoomId, UserId};
 use rookery_store::{
-    Accounts, Store, StoreError, Updates,
+    Accounts, RoomLog, Store, StoreError, Updates,
     drivers::{
         memory::MemoryStore,
         scylla::{
@@ -13,18 +13,23 @@ use rookery_store::{
             UpdateOutcome, migrate,
         },
     },
+    records::request_writers::request_writer,
     rules::recovery::{
         copy::{Progress, copy},
         restores,
     },
-    traits::updates::{
-        Conversion::{BotList, ErasedNames},
-        Release::{V0_3, V0_4},
+    traits::{
+        log::WriterMark,
+        members::DerivedUpdates,
+        updates::{
+            Conversion::{BotList, ErasedNames},
+            Release::{V0_3, V0_4},
+        },
     },
 };
 
 use crate::support::{
-    ALICE, BOB, account,
+    ALICE, BOB, ROOM, TAB, account,
     keyspaces::{Keyspace, session},
 };
 
@@ -141,4 +146,22 @@ pub(super) async fn a_listing_of_accounts_continues_across_finalisation() {
     store.change_update(|_| UpdateDecision::Finalise).await.unwrap();
     let rest = store.all_users(Some(&cursor), 9).await.unwrap().items;
     assert_eq!([first.items, rest].concat(), store.all_users(None, 9).await.unwrap().items);
+}
+
+pub(super) async fn marks_of_requests_get_a_time_to_live_after_finalisation() {
+    let keyspace = Keyspace::take().await;
+    let (options, writers) = (keyspace.options(), [TAB, request_writer(1)]);
+    let session = session(options).await;
+    let query = format!("SELECT TTL(n) FROM {}.writer_mark WHERE room = ? AND writer = ?", options.keyspace);
+    for (version, hours) in [(2, [None, None]), (3, [None, Some(24)])] {
+        set_version(options, version).await;
+        let marks = writers.map(|writer| WriterMark { writer, n: 1, seq: version.into() }).into();
+        let store = ScyllaStore::open(options).await.unwrap();
+        store.put_derived(ROOM, &DerivedUpdates { marks, ..DerivedUpdates::default() }).await.unwrap();
+        for (writer, hours) in writers.into_iter().zip(hours) {
+            let found = session.query_unpaged(&*query, (ROOM.to_bytes(), writer.to_bytes())).await.unwrap();
+            let (seconds,): (Option<i32>,) = found.into_rows_result().unwrap().single_row().unwrap();
+            assert_eq!(seconds.map(|seconds| seconds.unsigned_abs().div_ceil(3_600)), hours);
+        }
+    }
 }

@@ -2,17 +2,20 @@
 
 use protocol::DeviceId;
 use rookery_store::{
-    Accounts, Documents, Emails, People,
+    Accounts, Documents, Emails, People, RoomLog,
     drivers::sqlite::{SqliteOptions, SqliteStore},
+    records::request_writers::{REQUEST_MARK_MS, request_writer},
     traits::{
         accounts::Ticket,
         documents::{DocumentKey, Lifetime},
         emails::{LinkPurpose, MailLink},
+        log::WriterMark,
+        members::DerivedUpdates,
         people::{REPORT_DAYS, Report},
     },
 };
 
-use crate::support::{ALICE, ROOM};
+use crate::support::{ALICE, ROOM, TAB};
 
 #[tokio::test]
 async fn expired_tickets_links_and_documents_and_old_reports_are_deleted() {
@@ -44,4 +47,21 @@ async fn expired_tickets_links_and_documents_and_old_reports_are_deleted() {
         store.reports(ROOM, None, 10).await.unwrap().items.iter().map(|report| report.at).collect::<Vec<_>>(),
         [1]
     );
+}
+
+#[tokio::test]
+async fn only_the_writer_marks_of_requests_are_deleted_after_a_day() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap();
+    // More than one transaction handles.
+    let writers = (0..=5_000).map(request_writer).chain([TAB]);
+    let marks = writers.map(|writer| WriterMark { writer, n: 1, seq: 1 }).collect();
+    store.put_derived(ROOM, &DerivedUpdates { marks, ..DerivedUpdates::default() }).await.unwrap();
+    for (age, are_kept) in [(0, true), (REQUEST_MARK_MS - 1, true), (REQUEST_MARK_MS, false)] {
+        while store.expire_writer_marks(100 * REQUEST_MARK_MS + age).await.unwrap() {}
+        for writer in [0, 5_000].map(request_writer) {
+            assert_eq!(store.writer_mark(ROOM, writer).await.unwrap().is_some(), are_kept);
+        }
+        assert!(store.writer_mark(ROOM, TAB).await.unwrap().is_some());
+    }
 }

@@ -52,6 +52,8 @@ pub(crate) fn age(folder: &Path) {
          ALTER TABLE account DROP COLUMN protected;
          ALTER TABLE room DROP COLUMN archived;
          ALTER TABLE room DROP COLUMN permissions;
+         DROP INDEX writer_mark_by_expiry;
+         ALTER TABLE writer_mark DROP COLUMN expires_at;
          UPDATE schema_version SET version = 1",
     )
     .unwrap();

@@ -113,6 +113,10 @@ impl RoomState {
         if waiting.entry.n > 0 {
             self.writers.commit(waiting.entry.writer, waiting.entry.n, waiting.seq, waiting.at);
             after.extend(self.commit_streamed(waiting.entry.writer, waiting.seq));
+            // The server repeats no post to an ephemeral room, and webhooks would use up the room's writers.
+            if self.durability() == Durability::Ephemeral {
+                self.writers.forget_request(waiting.entry.writer);
+            }
         }
         if waiting.entry.trace.is_sampled() {
             delivery.entry_traces.push((waiting.seq, waiting.entry.trace));

@@ -489,7 +489,7 @@ pub(super) fn refused(send: SendRequest, refusal: Refusal) -> RoomOutput {
 mod tests {
     use std::collections::VecDeque;
 
-    use store::traits::log::MessageCounts;
+    use store::{records::request_writers::request_writer, traits::log::MessageCounts};
     use tokio::sync::oneshot;
 
     use super::*;
@@ -511,6 +511,10 @@ mod tests {
 
     impl TestRoom {
         fn new() -> Self {
+            Self::with(Durability::Durable)
+        }
+
+        fn with(durability: Durability) -> Self {
             let recovery = Recovery {
                 originals: None,
                 bot_owners: Default::default(),
@@ -528,7 +532,7 @@ mod tests {
             let reply = Responder::new(oneshot::channel().0, None);
             room.take(RoomInput::Create {
                 bots: Default::default(),
-                new: Box::new(public_room(Durability::Durable)),
+                new: Box::new(public_room(durability)),
                 reply,
             });
             room
@@ -586,6 +590,19 @@ mod tests {
                 _ => None,
             });
             refusals.collect()
+        }
+    }
+
+    #[test]
+    fn only_an_ephemeral_room_forgets_the_writer_of_a_request_at_once() {
+        for durability in [Durability::Durable, Durability::Ephemeral] {
+            let (mut room, own) = (TestRoom::with(durability), draft(ANN, 1, "Hello"));
+            let remembered = [own.writer, request_writer(1)].map(|writer| {
+                room.send(NewEntry { writer, ..own.clone() });
+                room.state.writers.earlier(writer, 1) != SendStatus::NotLoaded
+            });
+            assert_eq!(room.refusals(), [""; 0]);
+            assert_eq!(remembered, [true, durability == Durability::Durable]);
         }
     }
 

@@ -2,10 +2,11 @@
 
 use actors::rooms::RoomCommand;
 use protocol::{
-    Millis, RoomId, UserId, WriterId,
+    Millis, RoomId, UserId,
     entry::{Durability, Role},
     moderation::{BAN_REASON, BanReason},
 };
+use store::records::request_writers::request_writer;
 
 use crate::{
     access::DeferredRoom, audit::Action, context::Operations, error::Error, principal::SignedIn,
@@ -68,7 +69,7 @@ impl Operations {
         // An ephemeral room stores no messages, and so no reasons.
         if !reason.is_empty() && banned_from.durability == Durability::Durable {
             let body = BanReason { user, reason };
-            let writer = WriterId::from_u128(self.random.bits());
+            let writer = request_writer(self.random.bits());
             self.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
         }
         self.end_invites_of(room, user).await;

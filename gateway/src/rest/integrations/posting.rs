@@ -5,9 +5,9 @@ use axum::body::Bytes;
 use cards::{PayloadError, People, Person};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use operations::auth::refusals::store_failed;
-use protocol::{Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId};
+use protocol::{Body, ErrorCode, Kind, RoomId, Seq, UserId};
 use serde_json::Value;
-use store::StoreError;
+use store::{StoreError, records::request_writers::request_writer};
 use telemetry::TraceContext;
 
 use crate::rest::context::RestContext;
@@ -65,7 +65,7 @@ impl RestContext {
         target: Option<Seq>,
         body: Body,
     ) -> Result<Seq, Refusal> {
-        let writer = WriterId::from_u128(self.random.bits());
+        let writer = request_writer(self.random.bits());
         let post = |body| {
             let (kind, trace) = (kind.clone(), TraceContext::current());
             self.rooms.post(room, NewEntry { user: bot, writer, n: 1, kind, target, body, trace })

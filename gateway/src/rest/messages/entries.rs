@@ -8,7 +8,10 @@ use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, WriterId, client::HistoryFrom, entry::BodyError, limits, server::Page,
 };
 use serde::{Deserialize, Serialize};
-use store::rules::programs::bots::Scope;
+use store::{
+    records::request_writers::{REQUEST_WRITERS, request_writer},
+    rules::programs::bots::Scope,
+};
 use telemetry::TraceContext;
 use utoipa::{IntoParams, ToSchema};
 
@@ -125,8 +128,11 @@ async fn post(
     }
     let body = sendable_body(&request.kind, request.body)?;
     let (writer, n) = match (request.writer, request.n) {
+        (Some(writer), _) if REQUEST_WRITERS.contains(&writer) => {
+            return Err(Problem::field("writer", "is reserved for the server: choose a random id"));
+        }
         (Some(writer), Some(n)) if (1..=limits::MAX_COUNTER).contains(&n) => (writer, n),
-        (None, None) => (WriterId::from_u128(rest.random.bits()), 1),
+        (None, None) => (request_writer(rest.random.bits()), 1),
         _ => return Err(Problem::field("n", "a number from 1 together with writer, or neither of them")),
     };
     let entry = NewEntry {

@@ -4,15 +4,18 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, access::RoomAccess};
 use protocol::{
-    ErrorCode, RoomId, Seq, UserId, WriterId,
+    ErrorCode, RoomId, Seq, UserId,
     current::CurrentMessage,
     entry::Durability,
     moderation::{PINS, Pins},
 };
 use serde::Serialize;
-use store::rules::{
-    programs::bots::Scope,
-    reading::{pins, readable::Readable, reader::ReadAs},
+use store::{
+    records::request_writers::request_writer,
+    rules::{
+        programs::bots::Scope,
+        reading::{pins, readable::Readable, reader::ReadAs},
+    },
 };
 use utoipa::ToSchema;
 
@@ -128,7 +131,7 @@ async fn change(
         }
         // A client may have used the writer, so that no change would ever follow this list.
         let is_last = attempt == ATTEMPTS;
-        let writer = if is_last { WriterId::from_u128(rest.random.bits()) } else { pins::writer(position) };
+        let writer = if is_last { request_writer(rest.random.bits()) } else { pins::writer(position) };
         match rest.post_for_administrator(user, room, writer, PINS, &Pins { pins, changed: seq }).await {
             Ok(at) => {
                 pins::set_position(&*rest.store, room, at).await?;

@@ -212,7 +212,8 @@ impl RoomLog for MemoryStore {
     ) -> Result<Vec<WriterMark>, StoreError> {
         let state = self.state();
         let marks = state.log(room).into_iter().flat_map(|log| log.marks.values());
-        let mut marks: Vec<_> = marks.filter(|mark| Some(mark.writer) > after).copied().collect();
+        let mut marks: Vec<_> =
+            marks.filter(|mark| Some(mark.writer) > after && !mark.expires()).copied().collect();
         marks.sort_by_key(|mark| mark.writer);
         marks.truncate(limit);
         Ok(marks)

@@ -23,6 +23,7 @@ use super::{
 use crate::{
     StoreError,
     backoff::Backoff,
+    records::request_writers::REQUEST_MARK_MS,
     rules::reading::openings::Opening,
     traits::{
         enum_names::NamedEnum,
@@ -332,9 +333,12 @@ impl Core {
     }
 
     async fn put_marks(&self, room: RoomId, marks: &[WriterMark]) -> Result<(), StoreError> {
-        let values = marks
-            .iter()
-            .map(|mark| (room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq), int(mark.seq)));
+        // Release 0.3.0 would read through the tombstones when it copies the store.
+        let may_expire = self.is_known_finalised(Release::V0_4);
+        let values = marks.iter().map(|mark| {
+            let ttl = if may_expire && mark.expires() { (REQUEST_MARK_MS / 1_000) as i32 } else { 0 };
+            (room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq), ttl, int(mark.seq))
+        });
         self.upsert_partition(&self.statements.put_mark, &values.collect::<Vec<_>>()).await
     }
 

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     RoomLog, StoreError,
+    records::request_writers::REQUEST_WRITERS,
     rules::read_marks::unread::{NEWEST_ROWS, counts_from},
     traits::{
         log::{
@@ -396,9 +397,18 @@ impl RoomLog for ScyllaStore {
         after: Option<WriterId>,
         most: usize,
     ) -> Result<Vec<WriterMark>, StoreError> {
-        let after = after.map_or_else(Vec::new, |writer| writer.to_bytes().to_vec());
-        let found =
-            self.core.rows(&self.core.statements.marks, (room.to_bytes(), after, limit(most))).await?;
+        // Reads around the marks that expire: Cassandra refuses a read that meets 100,000 tombstones.
+        let (core, (first, last), mut found) = (&self.core, REQUEST_WRITERS.into_inner(), Vec::new());
+        if after < Some(first) {
+            let after = after.map_or_else(Vec::new, |writer| writer.to_bytes().to_vec());
+            let values = (room.to_bytes(), after, first.to_bytes(), limit(most));
+            found = core.rows(&core.statements.marks_between, values).await?;
+        }
+        if found.len() < most {
+            let values =
+                (room.to_bytes(), after.unwrap_or(last).max(last).to_bytes(), limit(most - found.len()));
+            found.append(&mut core.rows(&core.statements.marks, values).await?);
+        }
         Ok(found.into_iter().map(|(writer, n, seq)| WriterMark { writer, n, seq }).collect())
     }
 

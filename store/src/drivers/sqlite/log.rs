@@ -13,7 +13,7 @@ use super::{
         all_rows_after, bucket_header, create_bucket, erase, has_deletions, has_erasures, head, rows_after,
         rows_before, with_last_append, writer_marks,
     },
-    members::put_derived,
+    members::{expire_marks, put_derived},
     query::ConnectionExt,
     read_pool::thread_connection,
     retention,
@@ -280,7 +280,7 @@ impl RoomLog for SqliteStore {
         limit: usize,
     ) -> Result<Vec<WriterMark>, StoreError> {
         let mut buffered = self.write_buffer.marks(room);
-        buffered.retain(|mark| after.is_none_or(|after| mark.writer > after));
+        buffered.retain(|mark| !mark.expires() && after.is_none_or(|after| mark.writer > after));
         self.read(move |db| {
             let mut marks =
                 DerivedUpdates { marks: writer_marks(db, room, after, limit)?, ..DerivedUpdates::default() };
@@ -290,6 +290,10 @@ impl RoomLog for SqliteStore {
             Ok(marks.marks)
         })
         .await
+    }
+
+    async fn expire_writer_marks(&self, now: Millis) -> Result<bool, StoreError> {
+        self.write(move |db| expire_marks(db, now)).await
     }
 
     async fn put_derived(&self, room: RoomId, derived: &DerivedUpdates) -> Result<(), StoreError> {

@@ -81,8 +81,8 @@ pub(super) fn writer_marks(
     after: Option<WriterId>,
     limit: usize,
 ) -> Result<Vec<WriterMark>, SqliteError> {
-    let sql =
-        "SELECT writer, n, seq FROM writer_mark WHERE room = ?1 AND writer > ?2 ORDER BY writer LIMIT ?3";
+    let sql = "SELECT writer, n, seq FROM writer_mark WHERE room = ?1 AND writer > ?2 AND expires_at IS NULL
+         ORDER BY writer LIMIT ?3";
     let after = after.map_or_else(Vec::new, |writer| writer.to_bytes().to_vec());
     db.all(sql, (room.to_bytes(), after, codec::rows(limit)), |row| {
         Ok(WriterMark { writer: WriterId::from_u128(row.bits(0)?), n: row.number(1)?, seq: row.number(2)? })

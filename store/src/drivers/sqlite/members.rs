@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     Listing, Members, RoomLog, StoreError,
+    records::request_writers::REQUEST_MARK_MS,
     rules::{
         people::search::RoomSearch,
         reading::openings::{MAX_OPENINGS, OpenedTo, Opening},
@@ -36,6 +37,8 @@ const MEMBER: &str =
 const INVITE: &str = "room, invite, secret_hash, created_by, created_at, expires_at, max_uses, uses, revoked";
 /// Number of columns in [`ROOM`]. Those of [`MEMBER`] follow them in joined rows.
 const ROOM_COLUMNS: usize = 16;
+/// The `expires_at` of a writer mark until [`expire_marks`] finds it. An append has no trusted clock.
+const UNDATED: i64 = i64::MAX;
 
 #[async_trait]
 impl Members for SqliteStore {
@@ -419,11 +422,30 @@ fn put_member(db: &Connection, room: RoomId, member: &MemberRecord) -> Result<()
 
 pub(super) fn put_marks(db: &Connection, room: RoomId, marks: &[WriterMark]) -> Result<(), SqliteError> {
     let mut upsert = db.prepare_cached(
-        "INSERT INTO writer_mark (room, writer, n, seq) VALUES (?1, ?2, ?3, ?4)
+        "INSERT INTO writer_mark (room, writer, n, seq, expires_at) VALUES (?1, ?2, ?3, ?4, ?5)
          ON CONFLICT DO UPDATE SET n = excluded.n, seq = excluded.seq WHERE excluded.seq > seq",
     )?;
     for mark in marks {
-        upsert.execute(params![room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq)])?;
+        let expiry = mark.expires().then_some(UNDATED);
+        upsert.execute(params![
+            room.to_bytes(),
+            mark.writer.to_bytes(),
+            int(mark.n),
+            int(mark.seq),
+            expiry
+        ])?;
     }
     Ok(())
+}
+
+/// Begins the lifetime of new writer marks that expire, and deletes those whose lifetime is over. Returns whether there may be more.
+pub(super) fn expire_marks(db: &Connection, now: Millis) -> Result<bool, SqliteError> {
+    let date = "UPDATE writer_mark SET expires_at = ?3
+         WHERE (room, writer) IN (SELECT room, writer FROM writer_mark WHERE expires_at = ?1 LIMIT ?2)";
+    let delete = "DELETE FROM writer_mark
+         WHERE (room, writer) IN (SELECT room, writer FROM writer_mark WHERE expires_at <= ?1 LIMIT ?2)";
+    let most = codec::rows(marks::DELETE_ROWS);
+    let dated = db.prepare_cached(date)?.execute([UNDATED, most, int(now + REQUEST_MARK_MS)])?;
+    let deleted = db.prepare_cached(delete)?.execute([int(now), most])?;
+    Ok(dated.max(deleted) == marks::DELETE_ROWS)
 }

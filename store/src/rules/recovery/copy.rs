@@ -229,8 +229,9 @@ impl RoomCopy<'_> {
     async fn append(&self, now: BucketHeader, rows: Vec<Row>) -> Result<BucketHeader, StoreError> {
         let roster = rows.iter().rev().find(|row| row.changes_room()).map(|row| row.seq);
         // Taken from the rows, because the source's tables may lag behind.
-        let (marks, deletions) =
-            (rows.iter().filter_map(Row::mark).collect(), rows.iter().filter_map(Row::deletion).collect());
+        let deletions = rows.iter().filter_map(Row::deletion).collect();
+        // No request outlasts a copy.
+        let marks = rows.iter().filter_map(Row::mark).filter(|mark| !mark.expires()).collect();
         let thread_entries = rows.iter().filter_map(ThreadEntry::of).collect();
         let file_uses = rows.iter().flat_map(FileUse::of).collect();
         let append = Append {

@@ -189,13 +189,20 @@ pub trait RoomLog: Send + Sync {
     /// A writer's mark. May lag behind the log by the rows above [`BucketHeader::marks_upto`].
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError>;
 
-    /// The marks of up to `limit` writers after `after`, ordered by writer. They may lag like a single one.
+    /// The marks of up to `limit` writers after `after`, ordered by writer. They may lag like a single one. Marks that
+    /// [expire](WriterMark::expires) are left out.
     async fn writer_marks(
         &self,
         room: RoomId,
         after: Option<WriterId>,
         limit: usize,
     ) -> Result<Vec<WriterMark>, StoreError>;
+
+    /// Deletes marks that [expire](WriterMark::expires), a day after the first call that finds them. Returns `true` if there may be
+    /// more: call it again. The default is for databases with a time to live.
+    async fn expire_writer_marks(&self, _now: Millis) -> Result<bool, StoreError> {
+        Ok(false)
+    }
 
     /// Updates the derived tables. Updates older than the stored state are ignored.
     async fn put_derived(&self, room: RoomId, derived: &DerivedUpdates) -> Result<(), StoreError>;
