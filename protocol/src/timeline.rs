@@ -124,7 +124,7 @@ pub struct Reaction {
     pub count: usize,
     /// Whether the reader is among them.
     pub mine: bool,
-    /// All of them, in the order of their entries.
+    /// All of them, in the order of their entries. With `counts=true` only some, which [`TimelineItem::apply`] does not support.
     pub users: Vec<Reactor>,
 }
 
@@ -137,6 +137,24 @@ pub struct Reactor {
     pub seq: Seq,
     /// As this user has written it.
     pub emoji: String,
+}
+
+/// Consecutive joins and leaves that a page with `counts=true` has in `runs`, instead of among its items.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberRun {
+    /// The first entry.
+    pub seq: Seq,
+    /// The last entry. No item of the page is between the two.
+    pub last_seq: Seq,
+    /// The time of the first entry.
+    pub at: Millis,
+    /// The number of joins.
+    pub joined: u64,
+    /// The number of leaves.
+    pub left: u64,
+    /// Whether an import has added them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub imported: bool,
 }
 
 /// The undeleted replies in a thread.

@@ -23,6 +23,7 @@ mod faults;
 mod files;
 mod inventory;
 mod lagging;
+mod large_rooms;
 mod lease;
 mod log;
 mod marks;
@@ -169,6 +170,10 @@ macro_rules! suite {
                 room_members_include_entries_above_the_tables,
                 an_owner_brings_the_tables_up_to_the_log,
                 the_writer_is_shown_to_its_own_user_alone,
+            }
+            large_rooms {
+                members_are_found_by_name_in_rooms_of_any_size,
+                pages_with_runs_have_each_entry_once,
             }
             timeline {
                 its_records_only_move_forward_and_go_with_their_bucket,

@@ -13,12 +13,18 @@ use actors::{
 use protocol::{
     Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId,
     client::HistoryFrom,
-    entry::{HistoryAccess, Visibility},
+    entry::{Durability, HistoryAccess, Visibility},
     server::Page,
-    timeline::{TimelinePage, TimelineQuery},
+    timeline::{MemberRun, TimelinePage, TimelineQuery},
 };
 use serde::Serialize;
-use store::{rules::programs::backends::BackendId, traits::members::RoomRecord};
+use store::{
+    rules::{
+        programs::backends::BackendId,
+        reading::{readable::Readable, reader::ReadAs, timeline},
+    },
+    traits::members::RoomRecord,
+};
 use telemetry::TraceContext;
 
 use crate::{
@@ -120,6 +126,22 @@ impl Operations {
             (page.following, page.read_seq) = (Some(thread.following == Some(true)), Some(thread.read));
         }
         Ok(page)
+    }
+
+    /// As [`Self::timeline_page`], with long runs of joins and leaves as counts. Threads and ephemeral rooms have none.
+    pub async fn timeline_page_with_runs(
+        &self,
+        caller: SignedIn,
+        room: DeferredRoom,
+        query: TimelineQuery,
+    ) -> Result<Option<(TimelinePage, Vec<MemberRun>)>, Error> {
+        if query.thread.is_none()
+            && self.store.room(room.0).await?.is_some_and(|room| room.durability == Durability::Durable)
+            && let Some(log) = Readable::if_any(&*self.store, caller.user, ReadAs::Anybody, room.0).await?
+        {
+            return Ok(timeline::page_with_runs(&log, query).await?);
+        }
+        Ok(self.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new())))
     }
 
     /// Advances a member's read mark.

@@ -36,6 +36,8 @@ pub(crate) struct Timeline {
     following: Option<bool>,
     /// In a thread: the last reply that you have read; 0 if none.
     read_seq: Option<u64>,
+    /// With `counts`: the joins and leaves that are not among the items, oldest first.
+    runs: Option<Vec<MemberRun>>,
     /// The authors, the users whom events are about, and the first three users of each reaction.
     users: Vec<Profile>,
 }
@@ -91,7 +93,7 @@ pub(crate) struct Reaction {
     count: u64,
     /// Whether you are among them.
     mine: bool,
-    /// All of them, in the order of their entries.
+    /// In the order of their entries. All of them, except with `counts` or `reactors`.
     users: Vec<Reactor>,
 }
 
@@ -104,6 +106,23 @@ pub(crate) struct Reactor {
     seq: u64,
     /// The emoji, as this user has written it.
     emoji: String,
+}
+
+/// Consecutive joins and leaves.
+#[derive(ToSchema)]
+pub(crate) struct MemberRun {
+    /// The first entry.
+    seq: u64,
+    /// The last entry. No item of the page is between the two.
+    last_seq: u64,
+    /// The time of the first entry, in milliseconds since 1970.
+    at: u64,
+    /// The number of joins.
+    joined: u64,
+    /// The number of leaves.
+    left: u64,
+    /// Whether an import has added them.
+    imported: Option<bool>,
 }
 
 /// The undeleted replies in a thread.

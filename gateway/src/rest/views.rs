@@ -446,6 +446,9 @@ pub(crate) struct MemberView {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(crate) without_owner: bool,
+    /// With `names`: the name that stands for this member, in lower case and without the punctuation after it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) matched: Option<String>,
 }
 
 /// An invitation link, without its secret.

@@ -46,6 +46,7 @@ mod rest_groups;
 mod rest_hooks;
 mod rest_inbox;
 mod rest_input;
+mod rest_large_rooms;
 mod rest_limits;
 mod rest_mail;
 mod rest_moderation;

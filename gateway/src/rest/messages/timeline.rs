@@ -7,10 +7,13 @@ use operations::{SignedIn, access::DeferredRoom};
 use protocol::{
     Kind, Seq, UserId,
     entry::MembershipChange,
-    timeline::{TimelinePage, TimelineQuery},
+    timeline::{MemberRun, TimelinePage, TimelineQuery},
 };
 use serde::{Deserialize, Serialize};
-use store::rules::programs::{backends::BackendId, bots::Scope};
+use store::rules::{
+    programs::{backends::BackendId, bots::Scope},
+    reading::timeline::abridge_reactions,
+};
 use utoipa::IntoParams;
 
 use super::{current::no_such_message, entries::position};
@@ -64,26 +67,47 @@ impl TimelineParams {
     }
 }
 
+/// How much of a page's long lists to leave out.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct CountParams {
+    /// Whether long lists of reactions, joins and leaves come as counts with a few names.
+    counts: Option<bool>,
+    /// The most users that each reaction lists, besides you. Default: all, or a few with `counts`.
+    reactors: Option<usize>,
+}
+
 /// A page with the profiles of its users.
 #[derive(Serialize)]
 pub(crate) struct Timeline {
     #[serde(flatten)]
     pub(crate) page: TimelinePage,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) runs: Vec<MemberRun>,
     pub(crate) users: Vec<Profile>,
 }
 
 /// Read a page of a room or a thread: messages as they are now, with their reactions, threads, quoted messages and authors.
 #[utoipa::path(get, path = "/v1/rooms/{room}/timeline", tag = "entries", operation_id = "get_timeline",
-    params(("room" = String, Path), TimelineParams), responses((status = 200, body = timeline_schema::Timeline)))]
+    params(("room" = String, Path), TimelineParams, CountParams), responses((status = 200, body = timeline_schema::Timeline)))]
 async fn page(
     State(rest): State<Rest>,
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
     Query(params): Query<TimelineParams>,
+    Query(CountParams { counts, reactors }): Query<CountParams>,
 ) -> Result<Answer<Timeline>, Problem> {
-    let page = rest.timeline_page(caller, room, params.checked()?).await?.ok_or_else(no_such_message)?;
+    let (query, counts) = (params.checked()?, counts.unwrap_or(false));
+    let found = match counts {
+        true => rest.timeline_page_with_runs(caller, room, query).await?,
+        false => rest.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new())),
+    };
+    let (mut page, runs) = found.ok_or_else(no_such_message)?;
+    if counts || reactors.is_some() {
+        abridge_reactions(&mut page, caller.user, reactors);
+    }
     let users = rest.store.users(&rest.known_in_page(caller, &page).await?).await?;
-    Ok(Answer(Timeline { page, users: rest.profiles(users).await? }))
+    Ok(Answer(Timeline { page, runs, users: rest.profiles(users).await? }))
 }
 
 impl RestContext {

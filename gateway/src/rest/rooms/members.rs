@@ -13,10 +13,15 @@ use operations::{
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Role, Visibility},
+    mentions,
 };
 use serde::Deserialize;
 use store::{
-    rules::programs::bots::{Scope, owner_of},
+    Listing,
+    rules::{
+        people::member_search::{Found, MemberSearch, with_accounts},
+        programs::bots::{Scope, owner_of},
+    },
     traits::members::{MemberRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
@@ -29,7 +34,7 @@ use crate::rest::{
     rooms::{bans::BanRequest, management::show_room},
     routes::{Access, Permission, route},
     schema,
-    views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
+    views::{Items, MemberView, MembershipState, MyRoom, page_size},
 };
 
 pub(super) fn routes() -> Routes {
@@ -75,6 +80,12 @@ struct MembersQuery {
     /// `joined`, `invited` or `banned`; the last two only for administrators of the room. Default: `joined`.
     #[param(value_type = Option<String>)]
     state: Option<ListedState>,
+    /// Only members whose user name, or a word of whose display name, begins with this text. A page may then be short or empty although it
+    /// has a `next`.
+    q: Option<String>,
+    /// Only the members whom these names mention, in one page: at most 50, as written after `@`, with commas between them. Excludes `q` and
+    /// `cursor`.
+    names: Option<String>,
     /// The maximum number of items, 1 to 100. Default: 50.
     limit: Option<usize>,
     /// `next` of the previous page.
@@ -115,7 +126,7 @@ async fn leave(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// List the members of a room.
+/// List the members of a room, or find them by name.
 #[utoipa::path(get, path = "/v1/rooms/{room}/members", tag = "members", operation_id = "list_members",
     params(("room" = String, Path), MembersQuery), responses((status = 200, body = Items<MemberView>)))]
 async fn list(
@@ -124,7 +135,6 @@ async fn list(
     Checked(access): Checked<RoomAccess>,
     Query(query): Query<MembersQuery>,
 ) -> Result<Answer<Items<MemberView>>, Problem> {
-    let room = access.id();
     let administers = access.member.administers();
     let state = match query.state.unwrap_or(ListedState::Joined) {
         ListedState::Joined => MemberState::Joined,
@@ -135,27 +145,58 @@ async fn list(
     if state != MemberState::Joined {
         access.may_administer()?;
     }
-    let cursor = query.cursor.as_deref();
-    let members = rest.store.members(room, Some(state), cursor, page_size(query.limit)).await?;
-    let ids: Vec<UserId> = members.items.iter().map(|member| member.user).collect();
-    let users = rest.store.users(&ids).await?;
+    let search = MemberSearch {
+        store: &*rest.store,
+        room: &record,
+        state,
+        sees_accounts: !caller.rights.is_restricted(),
+    };
+    let members = find(&search, &query).await?;
+    let ids: Vec<UserId> = members.items.iter().map(|(_, (member, _))| member.user).collect();
     let owners = owners_of_bots(&rest, &record, &ids).await?;
-    let mut profiles: HashMap<UserId, Profile> =
-        users.into_iter().map(|user| (user.user, user.into())).collect();
     let now = rest.clock.now();
-    let items = members.items.into_iter().filter_map(|member| {
+    let items = members.items.into_iter().map(|(matched, (member, user))| {
         let is_shown = administers || member.user == caller.user;
         let owner = owners.get(&member.user);
-        Some(MemberView {
-            user: profiles.remove(&member.user)?,
+        MemberView {
+            user: user.into(),
             role: owner.map_or(member, |owner| member.limited_by(owner, &record)).role,
             state: MembershipState::of(member.state),
             muted_until: member.muted_until.filter(|until| is_shown && *until > now).map(safe_in_json),
             since_seq: member.changed_seq,
             without_owner: administers && owner.is_some_and(|owner| !owner.is_joined()),
-        })
+            matched,
+        }
     });
     Ok(Answer(Items { items: items.collect(), next: members.next }))
+}
+
+/// The members that a query asks for, each with the name that has matched.
+async fn find(
+    search: &MemberSearch<'_>,
+    query: &MembersQuery,
+) -> Result<Listing<(Option<String>, Found)>, Problem> {
+    let (cursor, limit) = (query.cursor.as_deref(), page_size(query.limit));
+    let Listing { items, next } = match (&query.names, &query.q) {
+        (Some(names), None) if cursor.is_none() => {
+            let names: Vec<&str> = names.split(',').map(str::trim).collect();
+            if names.len() > mentions::MAX_USERS {
+                return Err(Problem::field(
+                    "names",
+                    format!("must have at most {} names", mentions::MAX_USERS),
+                ));
+            }
+            let found = search.by_names(&names).await?.into_iter();
+            return Ok(Listing { items: found.map(|(name, one)| (Some(name), one)).collect(), next: None });
+        }
+        (Some(_), _) => return Err(Problem::field("names", "excludes q and cursor")),
+        (None, Some(prefix)) => search.by_prefix(prefix, cursor, limit).await?,
+        (None, None) => {
+            let page = search.store.members(search.room.room, Some(search.state), cursor, limit).await?;
+            Listing { items: with_accounts(search.store, page.items).await?, next: page.next }
+        }
+    };
+    Ok(Listing { items: items.into_iter().map(|one| (None, one)).collect(), next })
 }
 
 /// For each user's bot among these accounts, the membership of its owner. In a direct room, a bot needs no owner.

@@ -344,11 +344,13 @@ fn users_by_display_name(
     search: &UserSearch,
     limit: usize,
 ) -> Result<Vec<(UserPlace, UserRecord)>, SqliteError> {
+    // `lower` folds only ASCII, so all other names are compared below.
     let mut query = db.prepare_cached(&format!(
-        "SELECT user, name, display_name FROM account WHERE {}",
+        "SELECT user, name, display_name FROM account
+         WHERE (instr(lower(display_name), ?1) OR length(display_name) < length(CAST(display_name AS BLOB))) AND {}",
         condition(among)
     ))?;
-    let mut rows = query.query([])?;
+    let mut rows = query.query([&search.prefix])?;
     let mut places = Vec::new();
     while let Some(row) = rows.next()? {
         let (name, display_name): (String, String) = (row.value(1)?, row.value(2)?);

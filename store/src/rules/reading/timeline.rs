@@ -5,8 +5,9 @@
 //! numbers: texts, emoji and users come from the log, so deletion, erasure and purge leave nothing in it.
 //!
 //! `window` chooses the entries of a page, `index` looks up their changes, and `items` applies them. `indexing` extends the index.
-//! `lists` has other uses of it.
+//! `lists` has other uses of it. `counts` shortens the pages of large rooms.
 
+mod counts;
 mod index;
 mod indexing;
 mod items;
@@ -18,17 +19,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::{
     Incarnation, Kind, Seq, UserId,
     server::Page,
-    timeline::{TimelineItem, TimelinePage, TimelineQuery},
+    timeline::{MemberRun, TimelineItem, TimelinePage, TimelineQuery},
 };
 
+pub use self::{
+    counts::abridge_reactions,
+    indexing::{BucketWatch, FullBucket},
+    lists::{thread_replies, versions},
+};
 use self::{
+    counts::{Moves, SPANNED_ENTRIES},
     index::{Index, seqs_of},
     indexing::classify,
     window::Window,
-};
-pub use self::{
-    indexing::{BucketWatch, FullBucket},
-    lists::{thread_replies, versions},
 };
 use crate::{
     StoreError,
@@ -47,9 +50,31 @@ const PAGE_REACTIONS: usize = 10_000;
 /// # Errors
 /// When the store fails.
 pub async fn page(log: &Readable<'_>, query: TimelineQuery) -> Result<Option<TimelinePage>, StoreError> {
+    Ok(read(log, query, false).await?.map(|(page, _)| page))
+}
+
+/// As [`page`], with long runs of joins and leaves as counts.
+///
+/// # Errors
+/// When the store fails.
+pub async fn page_with_runs(
+    log: &Readable<'_>,
+    query: TimelineQuery,
+) -> Result<Option<(TimelinePage, Vec<MemberRun>)>, StoreError> {
+    read(log, query, true).await
+}
+
+async fn read(
+    log: &Readable<'_>,
+    query: TimelineQuery,
+    has_runs: bool,
+) -> Result<Option<(TimelinePage, Vec<MemberRun>)>, StoreError> {
     let (store, room, head) = (log.store(), log.room(), log.head());
     let first = log.first().max(store.retention_state(room).await?.first()).min(head + 1);
     let (mut index, mut window) = (Index::new(log), Window::new(query, first, head));
+    if has_runs {
+        window.capacity = SPANNED_ENTRIES;
+    }
     match query.thread {
         None => choose_in_room(&mut index, &mut window, first, head).await?,
         Some(root) if (first..=head).contains(&root) => {
@@ -57,7 +82,10 @@ pub async fn page(log: &Readable<'_>, query: TimelineQuery) -> Result<Option<Tim
         }
         Some(_) => return Ok(None),
     }
-    let shown = |window: &Window| Vec::from_iter(query.thread.into_iter().chain(window.seqs()));
+    let moves = if has_runs { Moves::read(log, &mut window).await? } else { Moves::default() };
+    let shown = |window: &Window| {
+        Vec::from_iter(query.thread.into_iter().chain(window.seqs()).filter(|seq| !moves.contains(*seq)))
+    };
     let mut rows = log.rows(&shown(&window)).await?;
     let mut targets = quoted_by(&rows, first);
     targets.extend(rows.iter().map(|row| row.seq));
@@ -68,7 +96,9 @@ pub async fn page(log: &Readable<'_>, query: TimelineQuery) -> Result<Option<Tim
     });
     let seqs = shown(&window);
     rows.retain(|row| seqs.contains(&row.seq));
-    rows.extend(log.rows(&quoted_by(&rows, first)).await?);
+    let (named, runs) = moves.divide(&window.seqs());
+    let quoted = quoted_by(&rows, first).into_iter().filter(|seq| !moves.contains(*seq));
+    rows.extend(log.rows(&Vec::from_iter(quoted.chain(named))).await?);
     let mut items = items::read(log, &rows, changes).await?;
     for (seq, item) in &mut items {
         if item.entry.kind == Kind::Reply && item.entry.body.is_none() {
@@ -77,7 +107,7 @@ pub async fn page(log: &Readable<'_>, query: TimelineQuery) -> Result<Option<Tim
     }
     let incarnation = Incarnation(DURABLE_INCARNATION.0 + store.incarnation_offset());
     let bounds = Page { id: None, room, incarnation, head, first, entries: Vec::new() };
-    Ok(assemble(&bounds, &window, query.thread, items))
+    Ok(assemble(&bounds, &window, query.thread, items).map(|page| (page, runs)))
 }
 
 /// As [`page`], from all entries that an ephemeral room still has.

@@ -1,5 +1,7 @@
 //! Chooses the entries of a page, outwards from its position.
 
+use std::collections::BTreeSet;
+
 use protocol::{
     Seq, client::HistoryFrom, current::MAX_MESSAGES, limits::PAGE_ENTRIES, timeline::TimelineQuery,
 };
@@ -14,6 +16,10 @@ pub(super) struct Window {
     older: Side,
     newer: Side,
     messages: usize,
+    /// The most entries that it takes.
+    pub(super) capacity: usize,
+    /// The events that it has taken.
+    pub(super) events: BTreeSet<Seq>,
 }
 
 #[derive(Default)]
@@ -34,7 +40,15 @@ impl Window {
             Some(HistoryFrom::Around(seq)) => (seq, [1, 2]),
         };
         let [older, newer] = halves.map(|halves| Side { halves, ..Side::default() });
-        Self { query, pivot: pivot.min(head + 1).max(first).max(1), older, newer, messages: 0 }
+        Self {
+            query,
+            pivot: pivot.min(head + 1).max(first).max(1),
+            older,
+            newer,
+            messages: 0,
+            capacity: PAGE_ENTRIES,
+            events: BTreeSet::new(),
+        }
     }
 
     /// Takes the next entry away from the pivot, if the page shows it. Returns whether its side wants another.
@@ -50,10 +64,11 @@ impl Window {
         }
         let (items, limit) = (self.len(), self.query.limit.clamp(1, MAX_MESSAGES));
         let side = if seq < self.pivot { &mut self.older } else { &mut self.newer };
-        side.has_more = self.messages >= limit * side.halves / 2 || items >= PAGE_ENTRIES * side.halves / 2;
+        side.has_more = self.messages >= limit * side.halves / 2 || items >= self.capacity * side.halves / 2;
         if !side.has_more {
             side.seqs.push(seq);
             self.messages += usize::from(place != Place::Event);
+            self.events.extend((place == Place::Event).then_some(seq));
         }
         !side.has_more
     }
@@ -74,6 +89,18 @@ impl Window {
             total -= side.seqs.pop().map_or(0, &weight);
             side.has_more = true;
         }
+    }
+
+    /// The chosen entries of each side that has some, the nearest first.
+    pub(super) fn sides(&self) -> Vec<Vec<Seq>> {
+        [&self.older.seqs, &self.newer.seqs].into_iter().filter(|seqs| !seqs.is_empty()).cloned().collect()
+    }
+
+    /// Leaves a chosen entry, and those further from the pivot, to other pages.
+    pub(super) fn end_before(&mut self, seq: Seq) {
+        let side = if seq < self.pivot { &mut self.older } else { &mut self.newer };
+        side.seqs.retain(|one| one.abs_diff(self.pivot) < seq.abs_diff(self.pivot));
+        side.has_more = true;
     }
 
     /// The chosen entries, in order.
