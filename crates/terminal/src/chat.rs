@@ -3,6 +3,7 @@
 //! * `state`: what the client knows and decides, without terminal, socket or clock; `keys` and `commands`: what people do;
 //!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections; `history`: older messages;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
+//! * `names`: the members whom a message names;
 //! * `transfers`: files on their way;
 //! * `streamed`: messages that are still being written; `unfinished_markup`: their Markdown;
 //! * `encrypted`: what the screen says about keys; `dialog_box`: questions about them;
@@ -29,6 +30,7 @@ mod frames;
 mod history;
 mod keys;
 mod layout;
+mod names;
 mod paragraphs;
 mod roomlist;
 mod screen;

@@ -54,6 +54,7 @@ impl ChatState {
             Answer::People(people) => {
                 self.people.extend(people.into_iter().map(|person| (person.id, person)));
             }
+            Answer::Named(people) => self.names_arrived(people, now),
             Answer::Told(text) => self.notice(text, now),
             Answer::Transfer(news) => self.transferred(news, now),
             Answer::Path { before, path, names } => self.completed(&before, &path, &names, now),

@@ -16,7 +16,7 @@ use super::{
 use crate::encryption::{KeysAction, Task};
 
 /// The name that mentions everybody in a room.
-const EVERYBODY: &str = "room";
+pub(crate) const EVERYBODY: &str = "room";
 
 /// The commands, and what each does.
 pub(crate) const COMMANDS: &[(&str, &str)] = &[
@@ -58,6 +58,9 @@ impl ChatState {
         // An edit repeats the rest of the body, so without the message it would remove its files.
         if matches!(self.action, Action::Edit(seq) if self.message(MessageKey::Stored(seq)).is_none()) {
             return self.notice("The message is no longer loaded. Scroll back to it first.", now);
+        }
+        if self.awaits_names(&text, now) {
+            return;
         }
         match self.entry_of(&text) {
             Ok((kind, target, body)) => self.send(room, kind, target, body, now),

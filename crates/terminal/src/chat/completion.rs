@@ -64,7 +64,7 @@ pub(crate) fn suggestions(state: &ChatState, before: &str) -> Vec<Suggestion> {
 }
 
 /// Behind a bracket, and behind Chinese and Japanese letters, a word begins without a space.
-fn last_word(before: &str) -> &str {
+pub(crate) fn last_word(before: &str) -> &str {
     let word = before.rsplit(char::is_whitespace).next().unwrap_or_default();
     let begins = |at: &usize| word[..*at].ends_with(|char: char| char == '(' || char.width() == Some(2));
     word.rfind(['@', ':']).filter(begins).map_or(word, |at| &word[at..])

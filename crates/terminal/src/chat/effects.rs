@@ -1,6 +1,6 @@
 //! Carries out what the state decides: messages through the client, requests in tasks of their own.
 
-use std::{ops::ControlFlow, path::PathBuf, sync::Arc};
+use std::{ops::ControlFlow, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, bail};
 use client::{Client, Events, files::FileInfo, rest::HttpMethod};
@@ -30,6 +30,9 @@ const ANSWERS: usize = 64;
 
 /// Texts of a dialog that wait for the screen. The dialog waits with the next one.
 const PROMPTS: usize = 1;
+
+/// The longest wait for the names in a message. The keyboard waits, too.
+const NAMES_DEADLINE: Duration = Duration::from_secs(3);
 
 /// The connection of one account.
 pub(crate) struct Effects {
@@ -199,7 +202,8 @@ impl Effects {
         self.requests.spawn(async move {
             let is_for_rooms = matches!(request, Request::Rooms | Request::AllRooms);
             // Names are loaded again at the next connection.
-            let is_quiet = matches!(request, Request::Members(_) | Request::Profiles(_));
+            let is_quiet =
+                matches!(request, Request::Members(_) | Request::FindMembers(..) | Request::Profiles(_));
             let answer = match answer(&session, request).await {
                 Ok(answer) => answer,
                 Err(_) if is_quiet => return,
@@ -226,6 +230,12 @@ fn start_client(session: &Session) -> Result<(Client, PathBuf)> {
     Err(refused.context("there is no queue file")?)
 }
 
+async fn members(session: &Session, room: RoomId, query: &str) -> Result<Vec<Profile>> {
+    let path = format!("/v1/rooms/{room}/members?{query}");
+    let members: Items<Member> = session.call(HttpMethod::GET, &path, None).await?;
+    Ok(members.items.into_iter().map(|member| member.user).collect())
+}
+
 async fn answer(session: &Session, request: Request) -> Result<Answer> {
     Ok(match request {
         Request::Rooms => {
@@ -241,10 +251,14 @@ async fn answer(session: &Session, request: Request) -> Result<Answer> {
             page: session.call(HttpMethod::GET, &query.path(room), None).await.ok(),
         },
         Request::Profiles(users) => Answer::People(session.profiles(&users).await?.into_values().collect()),
-        Request::Members(room) => {
-            let path = format!("/v1/rooms/{room}/members?limit=100");
-            let members: Items<Member> = session.call(HttpMethod::GET, &path, None).await?;
-            Answer::People(members.items.into_iter().map(|member| member.user).collect())
+        Request::Members(room) => Answer::People(members(session, room, "limit=100").await?),
+        Request::FindMembers(room, prefix) => {
+            Answer::People(members(session, room, &format!("limit=20&q={}", encoded(&prefix))).await?)
+        }
+        Request::Named(room, names) => {
+            let query = format!("limit=100&names={}", encoded(&names.join(",")));
+            let found = tokio::time::timeout(NAMES_DEADLINE, members(session, room, &query)).await;
+            Answer::Named(found.ok().and_then(Result::ok))
         }
         Request::Join(name) => {
             let id = public_room(session, &name).await?;

@@ -22,6 +22,7 @@ const WHEEL: usize = 3;
 
 impl ChatState {
     pub(crate) fn terminal(&mut self, event: Event, now: Millis) {
+        let Some(event) = self.hold(event, now) else { return };
         match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => self.key(key, now),
             Event::Paste(text) => self.write(&text, now),

@@ -27,6 +27,7 @@ use super::{
     dialog_box::DialogBox,
     encrypted::{KeyStatus, is_hidden},
     layout::{Layout, MessageKey},
+    names::Lookups,
     roomlist::Switcher,
     transfers::{Transfer, TransferNews},
 };
@@ -73,6 +74,8 @@ pub(crate) enum Answer {
     Room(Box<Room>),
     Left(RoomId),
     People(Vec<Profile>),
+    /// The members whom a message names; `None` if the lookup has failed.
+    Named(Option<Vec<Profile>>),
     /// A line for the user, such as why a request has failed.
     Told(String),
     Transfer(TransferNews),
@@ -127,6 +130,10 @@ pub(crate) enum Request {
     },
     Profiles(Vec<UserId>),
     Members(RoomId),
+    /// By the beginning of a name.
+    FindMembers(RoomId, String),
+    /// By the names in a message. Without names, the first page.
+    Named(RoomId, Vec<String>),
     Join(String),
     Create(String),
     Direct(String),
@@ -163,6 +170,7 @@ pub(crate) struct ChatState {
     pub(crate) unfinished: UnfinishedMessages,
     pub(crate) people: HashMap<UserId, Profile>,
     asked_people: HashSet<UserId>,
+    pub(crate) lookups: Lookups,
     pub(crate) presence: HashMap<UserId, PresenceStatus>,
     /// Who is typing where, and until when to show it.
     pub(crate) typing: Vec<(RoomId, UserId, Millis)>,
@@ -450,6 +458,7 @@ impl ChatState {
     }
 
     fn tick(&mut self, now: Millis) {
+        self.suggest_members();
         let before = (self.typing.len(), self.notice.is_some());
         self.typing.retain(|(_, _, until)| *until > now);
         self.notice = self.notice.take().filter(|(_, until)| *until > now);

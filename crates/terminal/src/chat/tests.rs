@@ -1,6 +1,7 @@
 //! The client on a screen of 80×24, with a server that is written by hand.
 
 mod encrypted;
+mod names;
 mod pages;
 mod read_marks;
 mod streamed;
