@@ -35,6 +35,7 @@ import { RoomPages, type RoomScope } from "./rooms/roompages.js";
 import { Rooms } from "./rooms/rooms.js";
 import { completeEdit } from "./protocol/bodies.js";
 import { knowsEdits, readTarget } from "./sending/edits.js";
+import { resolveNames } from "./sending/names.js";
 import { Sender } from "./sending/sender.js";
 import type { Timeline } from "./messages/timeline.js";
 import { inThread } from "./protocol/threads.js";
@@ -567,7 +568,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       head: (room) => (this.room(room)?.durability === "durable" ? this.room(room)!.head : 0),
       isEncrypted: (room) => this.#plainRooms.isEncrypted(room),
       trySeal: (pending) => this.#encryption.attached?.trySeal(pending),
-      readTarget: (pending) => readTarget(this.rest, pending),
+      readTarget: (pending) => (pending.partial ? readTarget(this.rest, pending) : resolveNames(this, pending)),
       seal: (pending) => this.#seal(pending),
     });
     sender.on("changed", ({ room }) => this.#pendingChanged(room));

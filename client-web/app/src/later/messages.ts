@@ -23,7 +23,7 @@ export function obstacleOf(item: ScheduledItem): Obstacle | null {
 export async function bodyWith(item: ScheduledItem, room: ListedRoom, text: string): Promise<Body> {
   const entry = entryOf(item);
   const people = new RoomPeople(() => room);
-  if ((text + textOf(entry)).includes("@")) await people.loadAll();
+  if ((text + textOf(entry)).includes("@")) await Promise.all([people.load(), people.resolve(text), people.resolve(textOf(entry))]);
   const named = people.namedIn(text);
   // A reply mentions the author of its target without naming them.
   const unnamed = addedTo(mentionsOf(entry), people.namedIn(textOf(entry)))?.users ?? [];

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { inThread, withMentions, type Body, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
+  import { inThread, withMentioned, withMentions, withNames, type Body, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -184,14 +184,16 @@
 
   function send(text: string) {
     if (!isSendable) return;
-    if (edit) correct(edit, text);
+    if (edit) void correct(edit, text);
     else say(text);
     drafts.sent(place);
     finish();
   }
 
-  function correct({ seq, files, hidesPreviews = false, data, before }: Edit, text: string) {
+  async function correct({ seq, files, hidesPreviews = false, data, before }: Edit, text: string) {
     if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews, data), { kind: "edit", target: seq });
+    missed = null;
+    await people.resolve(text).catch(() => {});
     const mentions = addedTo(allowed(people.namedIn(text)), before.mentions, people.namedIn(before.text));
     missed = mentions && { why: "edit", seq, mentions };
   }
@@ -206,14 +208,14 @@
     const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
     let unnotified: Missed | null = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
-    if (named.users.length === MOST_MENTIONED && !allowed(named).room) unnotified = { why: "many" };
+    if (named.users.length + people.unknownIn(text).length >= MOST_MENTIONED && !allowed(named).room) unnotified = { why: "many" };
     const target = thread ?? reply?.seq;
     return { message: { body: thread === undefined ? body : inThread(body, !staysInThread), ...(target !== undefined && { target }) }, unnotified };
   }
 
   function say(text: string) {
     const { message: { body, ...options }, unnotified } = compose(text);
-    attachments.send(place, room.id, body, options);
+    attachments.send(place, room.id, withNames(body, people.unknownIn(text)), options);
     [missed, alsoInRoom, lastSent] = [unnotified, false, text];
   }
 
@@ -221,8 +223,11 @@
   async function schedule(at: number) {
     const [here, written, scheduled] = [place, text, typed?.text ?? said];
     const { message, unnotified } = compose(scheduled);
+    const [to, names] = [room.id, people.unknownIn(scheduled)];
     [isScheduling, complaints] = [true, []];
-    await later.create({ type: "message", room: room.id, at, ...message }).finally(() => (isScheduling = false));
+    await withMentioned(chat.rookery, to, message.body, names)
+      .then((body) => later.create({ type: "message", room: to, at, ...message, body }))
+      .finally(() => (isScheduling = false));
     if (drafts.get(here).text === written) drafts.change(here, { text: "", reply: undefined });
     [missed, alsoInRoom, lastSent] = [unnotified, false, scheduled];
   }

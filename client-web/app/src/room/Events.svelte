@@ -5,6 +5,7 @@
   import { isByAdministrator, splitSentence, type EventsLine, type Happening, type RoomEvent } from "../lib/timeline/lines.js";
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import Icon from "../parts/Icon.svelte";
+  import { countTexts } from "../texts/counts.js";
 
   let { line, room }: { line: EventsLine; room: string } = $props();
 
@@ -29,9 +30,11 @@
       const change = ["joined", "left"].find((one) => is(event, one));
       let end = at + 1;
       while (change && end < events.length && is(events[end]!, change)) end += 1;
-      const users = [...new Set(events.slice(at, end).map(who))];
+      const users = [...new Set(events.slice(at, end).map(who).filter(Boolean))];
+      const unnamed = events.slice(at, end).reduce((sum, { count = 0 }) => sum + count, 0);
       const tell = change === "joined" ? t.joinedTogether : t.leftTogether;
-      const text = users.length > 1 ? tell(users.slice(0, NAMED).map(name), Math.max(0, users.length - NAMED)) : describe(event);
+      const text = unnamed && !users.length ? (change === "joined" ? countTexts.peopleJoined : countTexts.peopleLeft)(unnamed)
+        : users.length + unnamed > 1 ? tell(users.slice(0, NAMED).map(name), Math.max(0, users.length - NAMED) + unnamed) : describe(event);
       sentences.push({ seq: event.seq, parts: splitSentence(text, event.what), ...(event.what.type === "pin" && { href: roomHref(room, event.what.seq) }) });
       at = end;
     }

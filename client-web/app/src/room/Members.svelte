@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { ListedRoom, Member, Role } from "@rookery/sdk";
-  import { onMount } from "svelte";
+  import { onMount, untrack } from "svelte";
   import BanDialog from "../dialogs/BanDialog.svelte";
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
@@ -10,6 +10,8 @@
   import { FixedOrder } from "../lib/input/order.js";
   import { reason } from "../lib/errors/reasons.js";
   import { Scroller } from "../lib/timeline/scroller.svelte.js";
+  import { MemberList } from "../lib/people/memberlist.svelte.js";
+  import { hasText } from "../lib/people/memberships.js";
   import { watchUsers } from "../lib/people/watch.svelte.js";
   import { mayInvite } from "../lib/rooms/permissions.js";
   import Avatar from "../parts/Avatar.svelte";
@@ -24,16 +26,20 @@
 
   type Line = { key: string; type: "heading"; text: string } | { key: string; type: "member"; member: Member };
   const RANK: Record<Role, number> = { member: 0, admin: 1, owner: 2 };
+  /** A room of up to so many members is loaded at once, and sorted as a whole. */
+  const SORTED = 300;
+  /** A search on the server waits for the next key for this long. */
+  const PAUSE_MS = 200;
+  /** The number of members of a large room is requested this long after a change. */
+  const COUNT_MS = 3_000;
 
-  let members = $state.raw<Member[]>([]);
-  let banned = $state.raw<Member[]>([]);
-  let complete = $state(false);
   let text = $state("");
-  let failure = $state.raw<unknown>(null);
+  /** In a large room, the list shows either members or banned people. */
+  let showsBanned = $state(false);
   let menu = $state.raw<{ member: Member; anchor: HTMLElement } | null>(null);
   let asking = $state.raw<{ member: Member; act: "kick" | "ban" | "owner" } | null>(null);
   let seen = $state.raw<string[]>([]);
-  const { rest, people } = chat.rookery;
+  const { rest } = chat.rookery;
   const admin = $derived(room.role === "admin" || room.role === "owner");
   const rank = $derived(RANK[room.role ?? "member"]);
   const mayRule = (member: Member) => admin && member.user.id !== chat.me?.id && (rank > RANK[member.role] || room.role === "owner");
@@ -42,18 +48,31 @@
   /** The pointer is in the list, which stands still meanwhile. */
   let isHeld = $state(false);
   const order = new FixedOrder<Member>(({ user }) => user.id);
+  const byRank = (a: Member, b: Member) => RANK[b.role] - RANK[a.role] || compare(a.user.display_name, b.user.display_name);
+
+  const roomId = $derived(room.id);
+  const isLarge = $derived(!!roomId && untrack(() => (room.member_count ?? 0) > SORTED));
+  const wanted = $derived(fold(text.trim().replace(/^@/, "")));
+  const all = $derived(new MemberList(roomId, "joined", "", byRank));
+  /** What the server searches for. */
+  const searched = $derived(isLarge || all.hasMore ? wanted : "");
+  const listed = $derived(searched || (admin && showsBanned) ? new MemberList(roomId, admin && showsBanned ? "banned" : "joined", searched, byRank) : all);
+  const banned = $derived(admin && !isLarge ? new MemberList(roomId, "banned", "", byRank) : null);
+  const failure = $derived(listed.failure ?? banned?.failure);
+  const unfinished = $derived([listed, banned].find((list) => list && !list.isLoading && (list.hasMore || list.failure)));
+  $effect(() => all.start(isLarge ? 1 : SORTED));
+  $effect(() => banned?.start(SORTED));
+  $effect(() => (listed === all ? undefined : listed.start(1, PAUSE_MS)));
+
   const sorted = $derived.by(() => {
     if (!isHeld && !menu) order.reset();
-    const current = members.map((member) => ({ ...member, user: chat.profiles.get(member.user.id) ?? member.user }));
-    return order.of(current.sort((a, b) => RANK[b.role] - RANK[a.role] || compare(a.user.display_name, b.user.display_name)));
+    return order.of(isLarge ? listed.members : [...listed.members].sort(byRank));
   });
   const lines = $derived.by((): Line[] => {
-    const wanted = fold(text.trim().replace(/^@/, ""));
-    const fits = ({ user }: Member) => fold(`${user.display_name}\n${user.name}`).includes(wanted);
-    const found = wanted ? sorted.filter(fits) : sorted;
-    const out = wanted ? banned.filter(fits) : banned;
-    const line = (member: Member): Line => ({ key: member.user.id, type: "member", member });
-    return [...found.map(line), ...(out.length ? [{ key: "banned", type: "heading", text: t.banned } as const, ...out.map(line)] : [])];
+    const fits = (member: Member) => hasText(member, wanted);
+    const out = banned?.members.filter(fits) ?? [];
+    const line = (member: Member): Line => ({ key: member.state + member.user.id, type: "member", member });
+    return [...sorted.filter(fits).map(line), ...(out.length ? [{ key: "banned", type: "heading", text: t.banned } as const, ...out.map(line)] : [])];
   });
 
   let [box, before, rows, after] = [null, null, null, null] as unknown as HTMLElement[];
@@ -62,51 +81,27 @@
     moved: () => {
       const users = scroller.rendered.flatMap((line) => (line.type === "member" && line.member.state === "joined" ? [line.member.user.id] : []));
       if (users.join() !== seen.join()) seen = users;
+      if (box!.scrollTop > 0 && scroller.rendered.at(-1)?.key === lines.at(-1)?.key && !failure) void unfinished?.more();
     },
   });
   onMount(() => scroller.attach(box!, before!, rows!, after!));
   onMount(() => layer(() => onclose()));
   $effect(() => {
-    const all = lines;
-    const frame = requestAnimationFrame(() => scroller.update(all, 0, [], false));
+    const current = lines;
+    const frame = requestAnimationFrame(() => scroller.update(current, 0, [], false, current.length ? undefined : "start"));
     return () => cancelAnimationFrame(frame);
   });
   watchUsers(() => seen);
 
-  // Loads the list again after every change of a membership.
-  const changes = $derived(chat.timelines.get(room.id)?.entries.findLast((entry) => entry.kind === "membership")?.seq ?? 0);
+  let counting: ReturnType<typeof setTimeout> | undefined;
   $effect(() => {
-    void changes;
-    const stopped = { is: false };
-    void load(stopped);
-    return () => (stopped.is = true);
+    if (!all.changes.length || all.isComplete) return;
+    counting ??= setTimeout(() => {
+      counting = undefined;
+      rest.room(roomId).then((now) => chat.learnRoomNow(now), () => {});
+    }, COUNT_MS);
   });
-
-  async function loadBanned(cursor?: string): Promise<Member[]> {
-    const { items, next } = await rest.members(room.id, cursor, "banned");
-    return next ? [...items, ...(await loadBanned(next))] : items;
-  }
-
-  /** Loads all pages. The first one is shown at once; after that, a list that is being loaded again stays as it was until then. */
-  async function load(stopped: { is: boolean }) {
-    try {
-      let all: Member[] = [];
-      for (let next: string | null | undefined = null; next !== undefined; ) {
-        const page = await rest.members(room.id, next);
-        if (stopped.is) return;
-        people.learn(page.items.map((member) => member.user));
-        all = [...all, ...page.items];
-        if (!complete) members = all;
-        next = page.next ?? undefined;
-      }
-      members = all;
-      complete = true;
-      if (admin) banned = await loadBanned();
-      failure = null;
-    } catch (error) {
-      failure = error;
-    }
-  }
+  onMount(() => () => clearTimeout(counting));
 
   async function act(work: () => Promise<unknown>) {
     try {
@@ -114,7 +109,8 @@
       const working = work();
       menu = asking = null;
       await working;
-      await load({ is: false });
+      // Otherwise the change arrives as an entry.
+      if (room.durability === "ephemeral" || !chat.timelines.get(roomId)?.live) for (const list of new Set([all, listed, banned])) void list?.reload();
     } catch (error) {
       chat.tellError(error);
     }
@@ -124,19 +120,21 @@
 
 <aside aria-label={t.memberList}>
   <header>
-    <h2 class="grow">{t.memberList} <span class="soft">{(complete ? members.length : (room.member_count ?? members.length)).toLocaleString(language.locale)}</span></h2>
+    <h2 class="grow">{t.memberList} <span class="soft">{(all.isComplete ? all.members.length : (room.member_count ?? all.members.length)).toLocaleString(language.locale)}</span></h2>
     {#if mayInvite(room) && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
     <button class="icon-button" type="button" aria-label={memberTexts.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
     <NewsCount />
   </header>
   <div class="search"><input class="input" type="search" aria-label={memberTexts.searchMembers} placeholder={memberTexts.searchMembers} bind:value={text} autocomplete="off" spellcheck="false" /></div>
+  {#if admin && isLarge}<label class="line tiny search"><input type="checkbox" bind:checked={showsBanned} />{memberTexts.showBanned}</label>{/if}
   {#if failure}<p class="note danger">{reason(failure)}</p>{/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <div class="box" bind:this={box} tabindex="0" role="group" aria-label={t.memberList} onpointermove={() => (isHeld = complete)} onpointerleave={() => (isHeld = false)}>
-    <div bind:this={before}></div>
+  <div class="box" bind:this={box} tabindex="0" role="group" aria-label={t.memberList} onpointermove={() => (isHeld = isLarge || all.isComplete)} onpointerleave={() => (isHeld = false)}>
+    <!-- The scroller keeps its last rows when the list becomes empty. -->
+    <div bind:this={before} hidden={!lines.length}></div>
     <div bind:this={rows}>
-      {#each scroller.rendered as line (line.key)}
+      {#each lines.length ? scroller.rendered : [] as line (line.key)}
         {#if line.type === "heading"}<h3>{line.text}</h3>
         {:else}
           {@const { member } = line}
@@ -159,8 +157,9 @@
         {/if}
       {/each}
     </div>
-    <div bind:this={after}></div>
-    {#if complete && !lines.length}<p class="soft none">{t.nobodyFound}</p>{/if}
+    <div bind:this={after} hidden={!lines.length}></div>
+    {#if unfinished}<p class="none"><button class="button small" type="button" onclick={() => unfinished.more()}>{failure ? t.tryAgain : searched ? memberTexts.searchFurther : t.showMore}</button></p>
+    {:else if listed.isComplete && !lines.length}<p class="soft none">{t.nobodyFound}</p>{/if}
   </div>
 </aside>
 

@@ -163,8 +163,8 @@
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
-          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={abridged(reaction.users, 30, (user) => chat.name(user), t.andMore)}
-            onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}{line.entry.reactions_truncated ? "+" : ""}</span></button></li>
+          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={abridged(reaction.users, 30, (user) => chat.name(user), t.andMore, reaction.others)}
+            onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length + (reaction.others ?? 0)}{line.entry.reactions_truncated ? "+" : ""}</span></button></li>
         {/each}
       </ul>
     {/if}

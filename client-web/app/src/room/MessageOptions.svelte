@@ -55,7 +55,7 @@
   {:else if what === "delete"}<DeleteDialog {line} room={room.id} {onclose} />
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />
-  {:else if what === "reactions"}<Reactions {line} {anchor} {onclose} />
+  {:else if what === "reactions"}<Reactions {line} room={room.id} {anchor} {onclose} />
   {:else if !isEmbedded && what === "remind"}<RemindMenu {room} seq={line.seq} {anchor} {onclose} />
   {:else}<VersionsDialog {line} {room} {onclose} />{/if}
 {/if}

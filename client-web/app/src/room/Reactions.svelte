@@ -1,20 +1,33 @@
 <script lang="ts">
+  import type { Id } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
-  import type { MessageLine } from "../lib/timeline/lines.js";
+  import type { MessageLine, Reaction } from "../lib/timeline/lines.js";
   import Popover from "../parts/Popover.svelte";
 
   /** Who has reacted to a message, and how. */
-  let { line, anchor, onclose }: { line: MessageLine; anchor: HTMLElement; onclose: () => void } = $props();
+  let { line, room, anchor, onclose }: { line: MessageLine; room: Id; anchor: HTMLElement; onclose: () => void } = $props();
   /** Names for each emoji. */
   const MOST = 100;
+
+  /** The names that the message's page has left out. */
+  let loaded = $state.raw<{ of: MessageLine; reactions: Reaction[] }>();
+  $effect(() => {
+    const of = line;
+    if (!of.reactions.some(({ others }) => others)) return;
+    chat.rookery.rest.timeline(room, { after: of.seq - 1, limit: 1, replies: true, reactors: MOST }).then(({ items }) => {
+      const all = items.find(({ seq }) => seq === of.seq)?.reactions ?? [];
+      loaded = { of, reactions: all.map(({ emoji, count, users }) => ({ emoji, users: users.map(({ user }) => user), others: count - users.length })) };
+    }, chat.tellError);
+  });
 </script>
 
 <Popover {anchor} label={t.reactions} role="dialog" {onclose}>
   <dl>
-    {#each line.reactions as { emoji, users } (emoji)}
+    {#each (loaded?.of === line ? loaded : line).reactions as { emoji, users, others = 0 } (emoji)}
+      {@const more = Math.max(0, users.length - MOST) + others}
       <dt>{emoji}</dt>
-      <dd>{#each users.slice(0, MOST) as user, at (user)}{at ? ", " : ""}<bdi>{chat.name(user)}</bdi>{/each}{#if users.length > MOST}{` ${t.andMore(users.length - MOST)}`}{/if}</dd>
+      <dd>{#each users.slice(0, MOST) as user, at (user)}{at ? ", " : ""}<bdi>{chat.name(user)}</bdi>{/each}{#if more}{` ${users.length ? t.andMore(more) : more}`}{/if}</dd>
     {/each}
   </dl>
 </Popover>

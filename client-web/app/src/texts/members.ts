@@ -13,6 +13,8 @@ const en = {
   makeAdmin: "Make admin",
   makeMember: "Make member",
   unban: "Unban",
+  showBanned: "Show banned people",
+  searchFurther: "Search further",
 };
 
 const de: typeof en = {
@@ -27,6 +29,8 @@ const de: typeof en = {
   makeAdmin: "Zum Admin machen",
   makeMember: "Zum Mitglied machen",
   unban: "Bann aufheben",
+  showBanned: "Gebannte Personen zeigen",
+  searchFurther: "Weitersuchen",
 };
 
 export const memberTexts = inLanguage({ en, de });

@@ -46,9 +46,14 @@ export class MessageFold {
     if (isChange(entry) && target !== undefined) this.#changes.set(target, (this.#changes.get(target) ?? new Map<Seq, Entry>()).set(seq, entry));
   }
 
+  /** The changes of a message, in order. */
+  changes(message: Seq | undefined): Entry[] {
+    return [...(this.#changes.get(message)?.values() ?? [])].sort((a, b) => a.seq - b.seq);
+  }
+
   /** A message with its changes. Those in `unsent` come last, and count although the server may still refuse them. */
   of(message: Said, unsent: readonly Said[] = []): FoldedMessage {
-    const stored = [...(this.#changes.get(message.seq)?.values() ?? [])].sort((a, b) => a.seq - b.seq);
+    const stored = this.changes(message.seq);
     // A message from `rest` comes with its edits up to `edited_at`. A page also has the position, which is exact.
     const { edit_seq, edited_at = -1 } = message as TimelineItem;
     const counts = ({ kind, from, at, seq }: Entry) => kind !== "edit" || (from === message.from && (edit_seq ? seq > edit_seq : at > edited_at));

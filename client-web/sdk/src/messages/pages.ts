@@ -15,6 +15,20 @@ export interface TimelineQuery {
   replies?: boolean;
   /** A room's page also has joins, new names and other events. */
   events?: boolean;
+  /** Long lists of reactions, joins and leaves come as counts with a few names. Servers of 0.3.0 ignore it. */
+  counts?: boolean;
+  /** The most users that each reaction lists, besides the reader. */
+  reactors?: number;
+}
+
+/** Consecutive joins and leaves, from `seq` to `last_seq`. `at` is the time of the first. */
+export interface MemberRun {
+  seq: Seq;
+  last_seq: Seq;
+  at: Millis;
+  joined: number;
+  left: number;
+  imported?: boolean;
 }
 
 /** A message with its newest edit applied, or an event. */
@@ -50,6 +64,8 @@ export interface TimelinePage {
   items: TimelineItem[];
   /** Other messages that the items answer. */
   quoted: TimelineItem[];
+  /** With `counts`: the joins and leaves that are not among the items. */
+  runs?: MemberRun[];
   users: Profile[];
   /** Only in a thread, like the next two: its first message. */
   root?: TimelineItem;

@@ -159,6 +159,8 @@ export interface Member {
   muted_until?: Millis | null;
   /** A user's bot whose owner is not a member. Only visible to administrators, and to all members of a group conversation. */
   without_owner?: boolean;
+  /** In a search by `names`: the name that stands for this member. */
+  matched?: string;
   /** The entry that led to this state. */
   since_seq: Seq;
 }

@@ -139,6 +139,12 @@ export class Rest {
 
   members = (room: Id, cursor?: string | null, state?: "invited" | "banned", limit = 100) =>
     this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query({ limit, cursor, state })}`);
+  /**
+   * Members by the beginning of a name (`q`), or by the `names` that mention them, with commas between them. A page may be empty although it
+   * has a `next`. Servers of 0.3.0 ignore both, and list all members.
+   */
+  findMembers = (room: Id, which: { q?: string; names?: string; state?: "joined" | "invited" | "banned"; cursor?: string | null; limit?: number }) =>
+    this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query(which)}`);
   invite = (room: Id, user: Id) => this.#member(room, user, "invite");
   kick = (room: Id, user: Id) => this.#member(room, user, "kick");
   ban = (room: Id, user: Id) => this.#member(room, user, "ban");

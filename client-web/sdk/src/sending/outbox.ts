@@ -10,6 +10,7 @@ import { replacementOf } from "../protocol/verdicts.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
 import { Buckets, ratesOf } from "../connection/pacer.js";
+import { unresolvedIn } from "./names.js";
 import { SendQueue } from "./sendqueue.js";
 import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setBody, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
 import { refusalOf } from "./sendable.js";
@@ -26,6 +27,8 @@ const RETRY_MAX_MS = 15_000;
 export const IN_ORDER_BYTES = 25 * 1024 * 1024;
 /** Errors that say nothing about the message. */
 const FAULTS = new Set(["internal", "other"]);
+
+const isIncomplete = (item: Pending) => item.partial || unresolvedIn(item);
 
 /** What the outbox has to know about rooms. */
 export interface OutboxRooms {
@@ -44,7 +47,7 @@ export type OutboxOutput =
   | { type: "send"; frame: SendFrame }
   /** Encrypt the message, or find out that its room is not encrypted, and call `sealed`. Repeated until then. */
   | { type: "seal"; pending: Pending }
-  /** Read the message that a partial edit is about, and call `targetRead`. Repeated until then. */
+  /** Read the message that a partial edit is about, or resolve the names of a message, and call `targetRead`. Repeated until then. */
   | { type: "read_target"; pending: Pending }
   /** Upload the files that the message lacks, and call `uploading`. */
   | { type: "upload"; pending: Pending }
@@ -235,8 +238,8 @@ export class Outbox {
   targetRead(item: Pending, result: Body | string, now: number): OutboxOutput[] {
     if (typeof result === "string") return this.sealed(item, result, now);
     if (this.queue(item.writer!, item.room)?.live.includes(item)) {
+      setBody(item, item.partial ? completeEdit(result, item.body) : result);
       delete item.partial;
-      setBody(item, completeEdit(result, item.body));
       this.#commit({ sends: [item], saved: [item] });
     }
     return this.pump(now);
@@ -443,7 +446,7 @@ export class Outbox {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
       // That saves a second write. A message that has to wait is sealed later, with the keys of that time.
-      const sealed = this.#rates && !item.sealed && !item.partial && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
+      const sealed = this.#rates && !item.sealed && !isIncomplete(item) && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
       if (sealed) item.sealed = sealed;
       this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
@@ -473,8 +476,8 @@ export class Outbox {
       if (item.state === "locating") return;
       if (now < item.notBefore) return void this.#out.push({ type: "wake", at: item.notBefore });
       // Only as the first of its queue, because an earlier edit may change the same message.
-      if (item.partial && item === queue.live[0]) this.#out.push({ type: "read_target", pending: item });
-      if (item.partial) return;
+      if (isIncomplete(item) && item === queue.live[0]) this.#out.push({ type: "read_target", pending: item });
+      if (isIncomplete(item)) return;
       if (!item.sealed && (item.code === "encrypted" || this.rooms.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
       const wait = this.#buckets.take("send", this.#rates!, now);
       if (wait) return void this.#out.push({ type: "wake", at: now + wait });

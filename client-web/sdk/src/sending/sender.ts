@@ -33,7 +33,7 @@ export interface SenderLink extends OutboxRooms, UploadLink {
   requests: Requests;
   /** What to send, an error code, or null if the room turns out not to be encrypted. */
   seal(pending: Pending): Promise<Body | string | null>;
-  /** The current body of the message that an edit is about, or an error code. */
+  /** The current body of the message that an edit is about, a message's body with its names resolved, or an error code. */
   readTarget(pending: Pending): Promise<Body | string>;
 }
 

@@ -18,6 +18,8 @@ export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; per
 
 /** A full list says that there may be others. */
 export const MOST = 8;
+/** The longest time for which Enter waits for a search of members. */
+const SEARCH_MS = 2_000;
 
 /** See the top of this file. */
 export class Suggester {
@@ -26,6 +28,8 @@ export class Suggester {
   chosen = $state(-1);
   /** The word that was asked for last. */
   word = "";
+  /** The search of members that may still change the list. `isTaken`: the user has asked for the first suggestion meanwhile. */
+  #search: { isTaken: boolean } | null = null;
 
   constructor(private readonly room: () => ListedRoom, private readonly people: RoomPeople, private readonly complete: (suggestion: Suggestion) => void) {}
 
@@ -35,6 +39,7 @@ export class Suggester {
    */
   async suggest(word: string, only: Mentions | "anybody" | undefined): Promise<void> {
     this.word = word;
+    this.#search = null;
     // The element has no commands, and no other rooms.
     if (!word || (isEmbedded && /^[/#]/.test(word))) return this.close();
     if (word.startsWith("/")) return this.#suggestCommands(word);
@@ -49,10 +54,12 @@ export class Suggester {
     if (exact) return this.complete(exact);
     this.list = isWhole ? [] : found;
     this.chosen = found[0]?.type === "emoji" && !isMeant(word, found[0].emoji) ? -1 : 0;
+    if (/^@./.test(word) && !only && this.people.hasMore) await this.#searchPeople(word);
   }
 
   close(): void {
     this.word = "";
+    this.#search = null;
     this.list = [];
   }
 
@@ -64,9 +71,31 @@ export class Suggester {
     else if (key === "ArrowUp") this.chosen = chosen > 0 ? chosen - 1 : list.length - 1;
     else if (key === "Escape") this.close();
     else if (key === "Enter" && this.#isWhole(list[chosen])) return false;
-    else if (key === "Tab" || (key === "Enter" && !shiftKey && chosen >= 0)) this.complete(list[Math.max(0, chosen)]!);
+    else if (key === "Tab" || (key === "Enter" && !shiftKey && chosen >= 0)) this.#take();
     else return false;
     return true;
+  }
+
+  /** "@ann" must not become a loaded "@anna" while the server looks for Ann. */
+  #take(): void {
+    const one = this.list[Math.max(0, this.chosen)]!;
+    const name = one.type === "person" ? one.person.name : one.type === "room" && one.name;
+    if (this.#search && this.chosen === 0 && name !== this.word.slice(1).toLowerCase()) this.#search.isTaken = true;
+    else this.complete(one);
+  }
+
+  /** Adds the members whom the server finds, unless the user has begun to choose. */
+  async #searchPeople(word: string): Promise<void> {
+    const search = (this.#search = { isTaken: false });
+    const found = this.people.search(word.slice(1)).catch(() => {});
+    await Promise.race([found, new Promise((resolve) => setTimeout(resolve, SEARCH_MS))]);
+    if (this.#search !== search) return;
+    this.#search = null;
+    if (!search.isTaken) await found;
+    const list = await this.#findPeople(word.slice(1), undefined);
+    if (this.word !== word || this.chosen > 0) return;
+    this.list = list;
+    if (search.isTaken && list[0]) this.complete(list[0]);
   }
 
   /** Enter runs a command whose name is complete, and sends a message that ends with a room's whole name. */
@@ -107,7 +136,7 @@ export class Suggester {
 
   async #findPeople(name: string, only: Mentions | undefined): Promise<Suggestion[]> {
     await this.people.load();
-    const found = this.people.find(name, only ? Infinity : MOST).filter(({ id }) => !only || only.users.includes(id)).map((person): Suggestion => ({ type: "person", person }));
+    const found = this.people.find(name, only ? Infinity : MOST, only).map((person): Suggestion => ({ type: "person", person }));
     const all = NAMES_OF_EVERYBODY.find((one) => one.startsWith(name.toLowerCase()));
     return all && (only ? only.room : this.people.mayCallAll) ? [...found.slice(0, MOST - 1), { type: "room", name: all }] : found;
   }

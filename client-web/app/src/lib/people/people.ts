@@ -1,5 +1,5 @@
-/** The people of a room whom a message can mention. They are loaded when somebody first writes `@` there. */
-import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
+/** The people of a room whom a message can mention. One page of them is loaded when somebody first writes `@`; the server finds the others. */
+import { bodyOf, findMentioned, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { labelOf, withLabels, withoutLabels } from "../composer/labels.js";
 import { mayMentionAll } from "../rooms/permissions.js";
@@ -9,28 +9,71 @@ import { hasUserName, isActive } from "./profiles.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
+/** A search waits for the next key for this long. */
+const PAUSE_MS = 150;
+/** The members that a search asks for, and the most pages that it reads to find any. */
+const [FOUND, SEARCH_PAGES] = [20, 3];
 /** After these changes, somebody is no member. */
 const OUTSIDE = ["left", "kicked", "banned", "unbanned", "invited"];
 
 const profilesOf = (mentions: Mentions | undefined): Profile[] => mentions?.users.flatMap((user) => chat.profiles.get(user) ?? []) ?? [];
 
 export class RoomPeople {
-  #members: Profile[] = [];
+  readonly #members = new Map<Id, Profile>();
   #first: Promise<void> | null = null;
-  /** The page behind the last one that has come. */
-  #next: Promise<void> | null = null;
+  /** The first page had all members. */
+  #isComplete = false;
+  /** The members whom the server has found for a name. */
+  readonly #resolved = new Map<string, Profile>();
+  #searched = "";
 
   constructor(private readonly room: () => ListedRoom) {}
 
-  /** Done with the first page; the others follow. */
+  /** Loads the first page of members. */
   load(): Promise<void> {
-    this.#first ??= this.#page(null).catch(() => void (this.#first = null));
+    this.#first ??= chat.rookery.rest.members(this.room().id).then(({ items, next }) => {
+      this.#learn(items.map(({ user }) => user));
+      this.#isComplete = !next;
+    }, () => void (this.#first = null));
     return this.#first;
   }
 
-  async loadAll(): Promise<void> {
-    await this.load();
-    while (this.#next) await this.#next;
+  /** Whether `search` may find further members. In an encrypted room, the server must not learn what is typed. */
+  get hasMore(): boolean {
+    return !this.#isComplete && !this.room().encrypted;
+  }
+
+  /** Loads members for `find`, unless another search follows at once. */
+  async search(text: string): Promise<void> {
+    this.#searched = text;
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    // An alias has dots where the display name has spaces.
+    const q = this.room().external_id ? text.split(".")[0]! : text;
+    let cursor: string | null = null;
+    for (let pages = 0; pages < SEARCH_PAGES && this.#searched === text; pages++) {
+      const page = await chat.rookery.rest.findMembers(this.room().id, { q, cursor, limit: FOUND });
+      this.#learn(page.items.map(({ user }) => user));
+      cursor = page.next ?? null;
+      if (!cursor || this.find(text, 1).length) break;
+    }
+    // The pages may have ended before the member with exactly this name.
+    if (cursor && this.#searched === text) await this.resolve(`@${text}`);
+  }
+
+  /** The names in a text that stand for no loaded member. */
+  unknownIn(text: string): string[] {
+    const names = new Set(namesIn(text).map((name) => name.slice(1).toLowerCase()));
+    const known = new Set(names.size ? [...NAMES_OF_EVERYBODY, chat.me?.name, ...this.#byName().keys()] : []);
+    return [...names].filter((name) => !personIn(`@${name}`, (one) => known.has(one) || undefined)).slice(0, MOST_MENTIONED);
+  }
+
+  /** Loads the members whom a text names, for `namedIn`. */
+  async resolve(text: string): Promise<void> {
+    const names = this.unknownIn(text);
+    if (!names.length) return;
+    const found = await findMentioned(chat.rookery, this.room().id, names);
+    for (const [name, person] of found) this.#resolved.set(name, person);
+    this.#learn([...found.values()]);
   }
 
   /** Whether the user may mention everybody. */
@@ -38,23 +81,22 @@ export class RoomPeople {
     return mayMentionAll(this.room(), isSmallRoom(this.room().member_count ?? Infinity, this.#all()));
   }
 
-  /** Whose name, or a word of it, begins like `text`. */
-  find(text: string, most: number): Profile[] {
+  /** Whose name, or a word of it, begins like `text`. `only`: looks among those whom a message mentions. */
+  find(text: string, most: number, only?: Mentions): Profile[] {
     const wanted = fold(text);
     const fits = (person: Profile) => ((hasUserName(person) ? person.name : aliasOf(person)) ?? "").startsWith(wanted)
       || fold(person.display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
-    return this.#all().filter(({ system }) => !system).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+    return (only ? profilesOf(only) : this.#all()).filter(({ system }) => !system).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
   }
 
   /** What is written after `@` to mention this person. */
   mentionName(person: Profile): string {
-    const all = this.#all();
-    return [...byMentionName(all)].find(([name, { id }]) => id === person.id && name !== person.name)?.[0] ?? labelOf(person, all);
+    return [...this.#byName()].find(([name, { id }]) => id === person.id && name !== person.name)?.[0] ?? labelOf(person, this.#known());
   }
 
   /** A message's text, for the field. `mentions`: as in `fromField`. */
   toField(text: string, mentions?: Mentions): string {
-    return withLabels(text, mentions ? profilesOf(mentions) : this.#all());
+    return withLabels(text, mentions ? profilesOf(mentions) : this.#known());
   }
 
   /** The field's text, for storing. `mentions`: those of the message that is edited. */
@@ -62,11 +104,11 @@ export class RoomPeople {
     return text.includes("@") ? withoutLabels(withoutLabels(text, profilesOf(mentions)), this.#known()) : text;
   }
 
-  /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
+  /** The loaded members whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
   namedIn(text: string, repliedTo?: Id): Mentions {
-    const known = text.includes("@") ? this.#known() : [];
+    const known = text.includes("@") ? this.#byName() : [];
     const isPerson = repliedTo !== chat.me?.id && !chat.profiles.get(repliedTo ?? "")?.bot;
-    return namedIn(text, new Map([...byMentionName(known)].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
+    return namedIn(text, new Map([...known].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
   }
 
   /** The people whom a text names, and who are not in the room. */
@@ -74,34 +116,36 @@ export class RoomPeople {
     const names = namesIn(text);
     // Guests can't look people up. In an encrypted room, the server would learn the names.
     if (!names.length || chat.isRestricted || (await chat.rookery.isEncrypted(this.room().id))) return [];
-    await this.loadAll();
-    const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...byMentionName(this.#all()).keys()]);
-    const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
-    const found = await Promise.all(unknown.slice(0, MOST_MENTIONED).map(async (name) => {
-      const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());
-      return personIn(name, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
+    await this.resolve(text);
+    const found = await Promise.all(this.unknownIn(text).map(async (name) => {
+      const { items } = await chat.rookery.rest.findUsers(name.replace(/[._-]+$/, ""));
+      return personIn(`@${name}`, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
     }));
-    return this.#members.length ? [...new Map(found.flat().map((profile) => [profile.id, profile])).values()] : [];
+    return [...new Map(found.flat().map((profile) => [profile.id, profile])).values()];
   }
 
-  async #page(cursor: string | null): Promise<void> {
-    const page = await chat.rookery.rest.members(this.room().id, cursor);
-    const profiles = page.items.map((member) => member.user);
+  #learn(profiles: Profile[]): void {
     chat.rookery.people.learn(profiles);
-    this.#members = [...this.#members, ...profiles];
-    this.#next = page.next ? this.#page(page.next).catch(() => void (this.#next = null)) : null;
+    for (const profile of profiles) this.#members.set(profile.id, profile);
   }
 
-  /** Before the members are loaded, such as without a connection, all people whom this page knows count. */
+  /** Only all members together show that an alias is unique. */
+  #byName(): Map<string, Profile> {
+    const all = this.#all();
+    const resolved = [...this.#resolved].filter(([, person]) => all.some(({ id }) => id === person.id));
+    return this.#isComplete ? byMentionName(all) : new Map([...resolved, ...all.map((person) => [person.name, person] as const)]);
+  }
+
+  /** Whom a label can stand for. Unless all members are loaded, all people whom this page knows count. */
   #known(): Profile[] {
-    return this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
+    return this.#isComplete ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
   }
 
   /** Everybody but the user, each once. */
   #all(): Profile[] {
     const { entries } = chat.rookery.timeline(this.room().id);
     const recent = entries.slice(-RECENT_ENTRIES).reverse().flatMap(({ kind, from, body }) => chat.profiles.get(kind === "membership" ? String(body?.["user"]) : from) ?? []);
-    const all = new Map([...recent, ...this.#members].map((profile) => [profile.id, chat.profiles.get(profile.id) ?? profile]));
+    const all = new Map([...recent, ...this.#members.values()].map((profile) => [profile.id, chat.profiles.get(profile.id) ?? profile]));
     const isOutside = new Map<Id, boolean>();
     for (const { user, change } of entries.flatMap((entry) => bodyOf(entry, "membership") ?? [])) {
       if (change === "joined" || OUTSIDE.includes(change)) isOutside.set(user, change !== "joined");

@@ -7,16 +7,16 @@ const repliesAfter = (after: Seq, root: Seq, entries: readonly Entry[]): Entry[]
 /** The timeline's replies continue the pages only if none can be missing between them. */
 export function showThread(past: Past | null, timeline: Timeline): Shown {
   if (!past?.root || !belongsTo(past, timeline)) return NOTHING_SHOWN;
-  const { root, base, end, changes } = past;
+  const { root, base, end, changes, counts } = past;
   const [hasOlder, hasNewer] = [base > 0, end < Math.max(past.since, timeline.base)];
   const entries = [...(hasOlder ? [] : [root]), ...past.entries, ...(hasNewer ? [] : repliesAfter(end, root.seq, timeline.entries))];
-  return { ...NOTHING_SHOWN, base, end: hasNewer ? end : Math.max(end, lastSeq(timeline)), entries, changes, later: timeline.entries, hasOlder, hasNewer, blank: false };
+  return { ...NOTHING_SHOWN, base, end: hasNewer ? end : Math.max(end, lastSeq(timeline)), entries, changes, counts, later: timeline.entries, hasOlder, hasNewer, blank: false };
 }
 
 /** The part of a thread that its room has loaded, for when the server can't be reached. */
 export function threadInRoom(root: Seq, room: Shown): Shown {
   const entries = room.entries.filter((entry) => entry.seq === root || threadOf(entry) === root);
-  return { ...NOTHING_SHOWN, entries, changes: room.changes, later: room.entries };
+  return { ...NOTHING_SHOWN, entries, changes: room.changes, counts: room.counts, later: room.entries };
 }
 
 /** The number of replies that are not deleted, and the position of the last one. */

@@ -2,12 +2,13 @@
 import {
   filesOf, isChange, isImported, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, writtenAt, type Body, type Entry, type FileInfo,
   type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
-  type TimelineItem,
+  type MemberRun, type TimelineItem,
 } from "@rookery/sdk";
 import { streamedKey, streamedMarkOf, type Unfinished } from "@rookery/sdk/streamed";
 import { midnight } from "../time/calendar.js";
 import { appearanceOf } from "../messages/cards.js";
-import { NOTHING_SHOWN, type Shown } from "./past.js";
+import { countReactions, type ReactionCounts } from "./counts.js";
+import { NOTHING_SHOWN, RUN, type Shown } from "./past.js";
 
 /** Messages of one author share a heading for this long, and up to this many: so every screen shows who writes. */
 const TOGETHER_MS = 5 * 60_000;
@@ -18,6 +19,8 @@ const REACTION_UNITS = 32;
 export interface Reaction {
   emoji: string;
   users: Id[];
+  /** Further users, whom a page has only counted. */
+  others?: number;
 }
 
 export interface MessageLine {
@@ -74,6 +77,8 @@ export interface RoomEvent {
   at: number;
   from: Id;
   what: Happening;
+  /** It stands for so many joins or leaves of users who are not named. */
+  count?: number;
 }
 
 export interface DayLine {
@@ -149,6 +154,10 @@ export class Lines {
   #options: LineOptions;
   #shown = NOTHING_SHOWN;
   #fold = new MessageFold();
+  /** The reactions of the messages whose pages list only some users. */
+  #counts = new Map<Seq, ReactionCounts>();
+  /** The last entry of the last run. The timeline may have some of its entries, too. */
+  #runEnd = 0;
   /** Positions of the messages in `list`. */
   #places = new Map<Seq, number>();
   /** Replies that are in threads, by their first messages. */
@@ -259,7 +268,7 @@ export class Lines {
     return entry.kind === "deletion" || this.#hidden.has(threadOf(entry)) || (entry.kind === "edit" && this.#hidden.has(entry.target!));
   }
 
-  #begin({ hasOlder, changes }: Shown): void {
+  #begin({ hasOlder, changes, counts = [] }: Shown): void {
     this.list.length = 0;
     this.list.push({ type: "top", key: "top", beginning: !hasOlder });
     this.#places.clear();
@@ -269,6 +278,11 @@ export class Lines {
     this.#streamed.clear();
     this.#fold = new MessageFold();
     for (const change of changes) this.#fold.add(change);
+    this.#counts.clear();
+    for (const { head, items } of counts) {
+      for (const { seq, reactions } of items) if (reactions?.some(({ count, users }) => count > users.length)) this.#counts.set(seq, { head, reactions });
+    }
+    this.#runEnd = 0;
     this.#group = null;
     this.#day = { from: 0, upto: 0 };
     this.#marked = false;
@@ -297,13 +311,17 @@ export class Lines {
 
   #content(entry: Entry): Content {
     const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
+    const counts = this.#counts.get(entry.seq);
     return {
-      body, text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
+      body, text, files, masked, isEdited: edited,
+      reactions: masked ? [] : (counts ? countReactions(counts, this.#fold.changes(entry.seq), this.#options.me) : shownReactions(reactions)).filter(isEmoji),
       versions: versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) })),
     };
   }
 
   #add(entry: Entry): void {
+    if (isRun(entry)) return this.#addRun(entry);
+    if (entry.kind === "membership" && entry.seq <= this.#runEnd) return;
     const remark = this.#options.remarkOn?.(entry);
     if (remark) this.#happen(remark);
     if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
@@ -316,10 +334,23 @@ export class Lines {
     }
     // An import does not know when people joined or pinned.
     const what = isImported(entry) && entry.kind !== "room" ? null : happening(entry);
+    if (what) this.#tell({ seq: entry.seq, at: entry.at, from: entry.from, what });
+  }
+
+  #addRun(run: MemberRun): void {
+    this.#runEnd = run.last_seq;
+    for (const [change, seq] of [["joined", run.seq], ["left", run.last_seq]] as const) {
+      if (run[change] && !run.imported) this.#tell({ seq, at: run.at, from: "", what: { type: "membership", change, user: "" }, count: run[change] });
+    }
+  }
+
+  /** Shows an event, unless it only sets the room up. */
+  #tell(event: RoomEvent): void {
+    const { what } = event;
     const { direct, group, isManaged } = this.#options;
-    if (isManaged && what && !isByAdministrator(what) && (what.type === "settings" || this.#places.size === 0)) return;
-    const isExpected = direct ? what && isSetUp(what) : group && this.#places.size === 0 && what && (isSetUp(what) || isInvitation(what));
-    if (what && (!isExpected || isByAdministrator(what))) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
+    if (isManaged && !isByAdministrator(what) && (what.type === "settings" || this.#places.size === 0)) return;
+    const isExpected = direct ? isSetUp(what) : group && this.#places.size === 0 && (isSetUp(what) || isInvitation(what));
+    if (!isExpected || isByAdministrator(what)) this.#happen(event);
   }
 
   /** Whether a message is shown only in its thread. */
@@ -414,9 +445,10 @@ export class Lines {
 function shownReactions(reactions: FoldedReaction[]): Reaction[] {
   return reactions
     .sort((a, b) => a.since - b.since)
-    .map(({ forms, users }) => ({ emoji: [...forms].reduce((a, b) => (a.length > b.length ? a : b)), users: [...users] }))
-    .filter(({ emoji }) => emoji && emoji.length <= REACTION_UNITS);
+    .map(({ forms, users }) => ({ emoji: [...forms].reduce((a, b) => (a.length > b.length ? a : b)), users: [...users] }));
 }
+
+const isEmoji = ({ emoji }: Reaction): boolean => !!emoji && emoji.length <= REACTION_UNITS;
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
   a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
@@ -457,6 +489,8 @@ export const isByAdministrator = (what: Happening): boolean => what.type === "me
 
 const isSetUp = (what: Happening): boolean => what.type === "created" || (what.type === "membership" && what.change === "joined");
 const isInvitation = (what: Happening): boolean => what.type === "membership" && what.change === "invited";
+
+const isRun = (entry: Entry): entry is Entry & MemberRun => entry.kind === RUN;
 
 function happening(entry: Entry): Happening | null {
   if (entry.kind === "membership" && entry.body) {

@@ -13,12 +13,20 @@ export interface Excerpt {
   readonly first: Seq;
 }
 
+/** A page's messages with their reactions. */
+export type PageCounts = Pick<TimelinePage, "head" | "items">;
+
+/** The kind of an entry that stands for a run of joins and leaves, and has the fields of a `MemberRun`. No server sends it. */
+export const RUN = " run";
+
 /** Adjacent pages: all messages after `base`, up to `end`. */
 export interface Past extends Excerpt {
   readonly end: Seq;
   readonly entries: readonly TimelineItem[];
   /** Their reactions, and the edits of encrypted ones. */
   readonly changes: readonly Entry[];
+  /** What the pages have counted instead of listing it, in the order in which they were loaded. */
+  readonly counts?: readonly PageCounts[] | undefined;
   /** The first message of a thread. */
   readonly root?: TimelineItem | undefined;
   /** The room's head when the first page was loaded. Later changes have to come from the timeline. */
@@ -35,6 +43,7 @@ export interface Shown {
   readonly entries: readonly TimelineItem[];
   /** The changes that came with pages. */
   readonly changes: readonly Entry[];
+  readonly counts?: Past["counts"];
   /** Entries of the timeline that are not shown, but may change those that are. */
   readonly later: readonly Entry[];
   /** Missed entries behind `entries` that are being loaded, and those behind them. */
@@ -61,7 +70,7 @@ export function show(past: Past | null, timeline: Timeline): Shown {
   const [known, end] = [timeline.incarnation !== null, lastSeq(timeline)];
   if (!past || !belongsTo(past, timeline)) return { ...NOTHING_SHOWN, base, end, entries, hole, ahead, hasOlder: known && base > 0, blank: entries.length === 0 };
   const hasNewer = Math.max(past.head, timeline.head, end) > past.end;
-  const from = (base: Seq) => ({ ...NOTHING_SHOWN, base, end: past.end, changes: past.changes, hasOlder: base > 0 && base >= past.first, blank: false });
+  const from = (base: Seq) => ({ ...NOTHING_SHOWN, base, end: past.end, changes: past.changes, counts: past.counts, hasOlder: base > 0 && base >= past.first, blank: false });
   if (!known || past.end < base || past.base > end) return { ...from(past.base), entries: past.entries, later: entries, hasNewer };
   const all = [...past.entries.filter(({ seq }) => seq <= base), ...entries, ...past.entries.filter(({ seq }) => seq > end)];
   const joined = { ...from(Math.min(base, past.base)), entries: all };
@@ -77,21 +86,25 @@ export function fromExcerpt(excerpt: Excerpt): Past {
 }
 
 /** A past with only this page. */
-export function fromPage({ incarnation, head, first, older, newer, items, root }: TimelinePage): Past {
+export function fromPage({ incarnation, head, first, older, newer, items, root, runs = [] }: TimelinePage): Past {
   const bare = ({ changes: _, reactions: __, ...item }: TimelineItem): TimelineItem => item;
+  const all = root ? [root, ...items] : items;
+  const entries = [...items.map(bare), ...runs.map((run) => ({ ...run, from: "", kind: RUN }))].sort((a, b) => a.seq - b.seq);
   return {
     incarnation, first, head, since: head, base: (older ?? 1) - 1, end: newer ?? head,
-    entries: items.map(bare), root: root && bare(root), changes: (root ? [root, ...items] : items).flatMap(changesOf),
+    entries, root: root && bare(root), changes: all.flatMap(changesOf), counts: [{ head, items: all }],
   };
 }
 
 /** Adds a page that touches or overlaps the past. Another page replaces it. */
 export function grow(past: Past | null, page: Past): Past {
   if (!past || past.incarnation !== page.incarnation || page.end < past.base || page.base > past.end) return page;
+  // A run can't be divided where the two overlap.
+  if (page.entries.some(({ seq, last_seq = 0 }: Entry & { last_seq?: Seq }) => [past.base, past.end].some((edge) => seq <= edge && edge < last_seq))) return page;
   return {
     ...page, since: Math.min(past.since, page.since), base: Math.min(past.base, page.base), end: Math.max(past.end, page.end),
     entries: [...page.entries.filter(({ seq }) => seq <= past.base), ...past.entries, ...page.entries.filter(({ seq }) => seq > past.end)],
-    changes: [...past.changes, ...page.changes],
+    changes: [...past.changes, ...page.changes], counts: [...(past.counts ?? []), ...(page.counts ?? [])],
   };
 }
 

@@ -7,4 +7,4 @@ const PAGE = 100;
 export type Scope = Pick<TimelineQuery, "thread" | "replies" | "events">;
 
 export const readPage = (rest: Rest, room: Id, scope: Scope, from?: HistoryFrom): Promise<TimelinePage> =>
-  rest.timeline(room, { ...from, limit: PAGE, ...scope });
+  rest.timeline(room, { ...from, limit: PAGE, ...scope, counts: true });

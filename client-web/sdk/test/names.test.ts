@@ -1,0 +1,45 @@
+/** Mentions by name. */
+import { beforeEach, expect, test } from "vitest";
+import { findMentioned, withMentions, withNames, type Rookery } from "@rookery/sdk";
+import { id, type FakeRoom } from "./fake.js";
+import { Shop } from "./shop.js";
+
+let shop: Shop;
+let order: FakeRoom;
+let alice: Rookery;
+let respond: (path: string) => Response;
+
+const user = (name: string) => ({ id: id(name), name });
+const sent = () => order.log.map(({ body }) => body);
+
+beforeEach(async () => {
+  shop = new Shop();
+  order = shop.order("order-17", "alice");
+  shop.intercept = (path) => (/\/(members|users)\?/.test(path) ? respond(path) : undefined);
+  alice = await shop.page();
+});
+
+test("a message waits for its names through an outage and a restart, and later ones stay after it", async () => {
+  respond = () => { throw new TypeError("failed to fetch"); };
+  alice.send(order.id, withNames(withMentions("@zoe", { users: [id("bob")] }), ["zoe"]));
+  alice.send(order.id, "Thanks");
+  alice.send(order.id, withNames({ text: "@nobody" }, ["nobody"]));
+  await shop.clock.until(() => alice.pending(order.id)[0]?.code === "unavailable");
+  expect(sent()).toEqual([]);
+  alice.stop();
+  respond = (path) => Response.json({ items: path.includes("zoe") ? [{ user: user("generated"), matched: "zoe" }] : [] });
+  void alice.start();
+  await shop.clock.until(() => order.head === 3);
+  expect(sent()).toEqual([withMentions("@zoe", { users: [id("bob"), id("generated")] }), { text: "Thanks" }, { text: "@nobody" }]);
+});
+
+test.each([false, true])("from a server that ignores names, only the named are taken (encrypted: %s)", async (isEncrypted) => {
+  const paths: string[] = [];
+  respond = (path) => {
+    paths.push(path);
+    return Response.json(path.includes("/members") ? { items: [{ user: user("bob") }, { user: user("eve") }], next: "more" } : { items: [user("zoe")] });
+  };
+  const found = await findMentioned({ rest: alice.rest, isEncrypted: async () => isEncrypted }, order.id, ["Bob.", "zoe"]);
+  expect([...found.keys()]).toEqual(isEncrypted ? ["bob"] : ["bob", "zoe"]);
+  expect(paths.join().includes("zoe")).toBe(!isEncrypted);
+});
