@@ -1,6 +1,7 @@
 //! Coalesced writes. While tasks wait for a processor, a room or a socket that was just written to pauses, and then gets
 //! in one write what has come meanwhile. A room pauses `pacing` times as long as writing took, at most 5 ms, and a socket
-//! for up to 68 ms. Acknowledgements and other answers don't wait, and take along what does.
+//! for up to 68 ms. Acknowledgements and other answers don't wait there, and take along what does. A cluster link pauses for up to
+//! 24 ms, with all its messages.
 
 use std::{
     collections::VecDeque,
@@ -20,6 +21,10 @@ const MAX_ROOM_PAUSE: Duration = Duration::from_millis(5);
 const SOCKET_PAUSE: Duration = Duration::from_micros(8_500);
 /// Longest pause of a socket. It leaves about a third of 100 ms for the rest of a delivery.
 const MAX_SOCKET_PAUSE: Duration = Duration::from_millis(68);
+/// The pause of a cluster link for each unit of `pacing`.
+const LINK_PAUSE: Duration = Duration::from_millis(3);
+/// Longest pause of a cluster link. A message to a room of another node crosses two links.
+const MAX_LINK_PAUSE: Duration = Duration::from_millis(24);
 /// Time between two steps that resume some sockets.
 const RESUME_INTERVAL: Duration = Duration::from_millis(5);
 /// Sockets written to before other tasks run.
@@ -85,6 +90,12 @@ impl FlushScheduler {
     pub(crate) fn room_pause(&self, took: Duration, now: Instant) -> Duration {
         self.measure_load(now);
         if self.is_pausing() { took.saturating_mul(self.pacing).min(MAX_ROOM_PAUSE) } else { Duration::ZERO }
+    }
+
+    /// How long a cluster link pauses that was just written to.
+    pub(crate) fn link_pause(&self, now: Instant) -> Duration {
+        self.measure_load(now);
+        if self.is_pausing() { (LINK_PAUSE * self.pacing).min(MAX_LINK_PAUSE) } else { Duration::ZERO }
     }
 
     fn measure_load(&self, now: Instant) {
@@ -171,6 +182,17 @@ mod tests {
         let never = FlushScheduler::new(0);
         never.record_load(1.0);
         assert!(!never.is_pausing());
+    }
+
+    #[test]
+    fn links_pause_only_while_the_threads_are_busy() {
+        let pause = |pacing, share| {
+            let (now, scheduler) = (Instant::now(), FlushScheduler::new(pacing));
+            scheduler.record_load(share);
+            scheduler.link_pause(now)
+        };
+        assert_eq!([0, 2, 8, 100].map(|pacing| pause(pacing, 0.9)), [0, 6, 24, 24].map(|ms| ms * MS));
+        assert_eq!(pause(8, 0.5), Duration::ZERO);
     }
 
     #[test]

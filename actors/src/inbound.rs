@@ -126,6 +126,10 @@ impl ClusterHandler for Inbound {
         self.users.unread.rooms_abandoned();
     }
 
+    fn link_pause(&self) -> Duration {
+        self.rooms.scheduler().link_pause(Instant::now().into_std())
+    }
+
     fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis) {
         self.users.presence.cast(PresenceMessage::Shown { user, status, at });
     }

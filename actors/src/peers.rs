@@ -1,6 +1,6 @@
 //! The contract between the actors and the cluster: the actors call [`Peers`], and the cluster calls [`ClusterHandler`].
 
-use std::{collections::BTreeSet, fmt, sync::Arc};
+use std::{collections::BTreeSet, fmt, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use protocol::{Millis, UserId, client::PresenceStatus};
@@ -129,6 +129,10 @@ pub trait ClusterHandler: Send + Sync + 'static {
     /// This node is cut off from the database, and its rooms are placed on other nodes by now: they can't finish what
     /// they have begun.
     fn database_lost(&self) {}
+    /// How long links wait between two small batches, because this node is busy; zero if it is not.
+    fn link_pause(&self) -> Duration {
+        Duration::ZERO
+    }
     /// The status that other users see of this user since `at`, by the clock of the node that reports it.
     fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis);
     /// These users' node has been gone since `at`, and they are online on no other. At most a thousand per call.

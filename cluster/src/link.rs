@@ -149,6 +149,11 @@ impl Links {
         Ok(())
     }
 
+    /// Sets the period of small batches, if it is longer than the usual millisecond. Applies to the links that are up.
+    pub fn set_pause(&self, pause: Duration) {
+        self.shared.peers.iter().for_each(|peer| peer.set_pause(pause));
+    }
+
     /// Whether messages can be sent to this peer now.
     pub fn is_ready(&self, peer: PeerId) -> bool {
         self.shared.peers.get(&peer).is_some_and(|peer| peer.phase() == LinkPhase::Ready)

@@ -298,6 +298,9 @@ impl EventLoop {
             }
             self.directory.flushed(&flush);
         }
+        if let Some(links) = self.peers.links() {
+            links.set_pause(self.handler.link_pause());
+        }
         self.check_database();
         self.update_readiness();
     }

@@ -163,7 +163,7 @@ impl LinkActorState {
         // Must come before the reply, which tells the peer that this node receives its data.
         self.input(LinkInput::HeartbeatReceived { peer: peer.name.peer(), peer_receives, echo });
         if peer.receive_heartbeat(self.shared.now(), heartbeat).is_some() {
-            // The remaining messages wait for their batch to fill, for at most `BATCH_DELAY`.
+            // The remaining messages wait for their batch to fill.
             self.shared.request_flush();
         }
     }

@@ -19,6 +19,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use super::{
     message::LinkMessage,
     peer::Peer,
+    queue::BATCH_DELAY,
     settings::{LinkHandler, LinkSettings},
     state::ConnectionId,
     stats::LinksStats,
@@ -135,11 +136,12 @@ impl LinkContext {
 /// Sends batches that are not full once their delay has passed.
 pub(crate) async fn flush_batches(shared: Arc<LinkContext>) {
     while shared.stop.run_until_cancelled(shared.flush_notify.notified()).await.is_some() {
-        tokio::time::sleep(super::queue::BATCH_DELAY).await;
-        shared.flush_requested.store(false, Ordering::Release);
-        let now = shared.now();
-        if shared.peers.iter().filter_map(|peer| peer.send_due(now)).count() > 0 {
-            shared.request_flush();
+        let mut wait = Some(BATCH_DELAY);
+        while let Some(time) = wait {
+            tokio::time::sleep(time).await;
+            shared.flush_requested.store(false, Ordering::Release);
+            let now = shared.now();
+            wait = shared.peers.iter().filter_map(|peer| peer.send_due(now)).min().map(|due| due - now);
         }
     }
 }

@@ -122,6 +122,12 @@ impl Peer {
         self.connection().suspended = suspended;
     }
 
+    pub(crate) fn set_pause(&self, pause: Duration) {
+        if let Some(session) = &mut self.connection().session {
+            session.queue.pause = pause;
+        }
+    }
+
     /// Queues a message and sends all batches that are due. Returns when to call [`Self::send_due`], if messages remain
     /// that wait for their batch to fill.
     ///

@@ -12,7 +12,7 @@ use super::frame;
 /// Gbit/s, following messages wait 0.3 ms for it.
 pub(crate) const BATCH_BYTES: usize = 32 * 1024;
 
-/// Minimum time between two smaller batches. Messages queued in the meantime are sent together.
+/// At most one smaller batch is sent in each period of this length. Messages queued in the meantime are sent together.
 pub(crate) const BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// Limits of a link's send queue and of the data in flight. Data in flight is lost when a node or the connection fails.
@@ -72,6 +72,8 @@ pub(crate) struct LinkQueue {
     sent: u64,
     acked: u64,
     last_batch: Option<Duration>,
+    /// Replaces [`BATCH_DELAY`] if it is longer.
+    pub(crate) pause: Duration,
     /// Best-effort messages that were evicted to make room for required ones.
     pub(crate) evicted: u64,
 }
@@ -111,10 +113,8 @@ impl LinkQueue {
         if !self.has_credit(frame::HEADER + first.length()) {
             return NextBatch::Idle;
         }
-        match self.last_batch {
-            Some(last) if self.queued < BATCH_BYTES && now < last + BATCH_DELAY => {
-                NextBatch::WaitUntil(last + BATCH_DELAY)
-            }
+        match self.last_batch.map(|last| self.end_of_period(last)) {
+            Some(due) if self.queued < BATCH_BYTES && now < due => NextBatch::WaitUntil(due),
             Some(_) | None => NextBatch::Batch(self.build_batch(now)),
         }
     }
@@ -145,6 +145,12 @@ impl LinkQueue {
     /// Bytes that were sent and not acknowledged.
     pub(crate) fn in_flight(&self) -> u64 {
         self.sent - self.acked
+    }
+
+    /// All links of a node share these times, so that one wake-up serves them all.
+    fn end_of_period(&self, time: Duration) -> Duration {
+        let period = self.pause.max(BATCH_DELAY).as_micros() as u64;
+        Duration::from_micros((time.as_micros() as u64 + 1).next_multiple_of(period))
     }
 
     fn fits(&self, length: usize) -> bool {

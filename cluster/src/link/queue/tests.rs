@@ -43,6 +43,17 @@ fn the_first_message_is_sent_at_once_and_later_ones_are_batched() {
 }
 
 #[test]
+fn a_pause_delays_all_but_the_first_message_until_it_ends() {
+    let mut queue = LinkQueue { pause: millis(24), ..queue(LinkLimits::default()) };
+    push(&mut queue, Priority::Required, b"first").unwrap();
+    assert_eq!(messages(batch(&mut queue, millis(10))), ["first"]);
+    push(&mut queue, Priority::Required, b"second").unwrap();
+    assert_eq!(queue.next(millis(20)), NextBatch::WaitUntil(millis(24)));
+    queue.pause = Duration::ZERO;
+    assert_eq!(messages(batch(&mut queue, millis(20))), ["second"]);
+}
+
+#[test]
 fn a_full_batch_does_not_wait() {
     let mut queue = queue(LinkLimits::default());
     let payload = [0; 1000];
