@@ -7,7 +7,7 @@ use rookery_store::{
     Store,
     rules::{people::member_search::MemberSearch, reading::timeline},
     traits::{
-        accounts::UserRecord,
+        accounts::{AccountState, UserRecord},
         members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     },
 };
@@ -21,13 +21,18 @@ pub(crate) async fn members_are_found_by_name_in_rooms_of_any_size(store: Arc<dy
         ("ann", "Ann", MemberState::Joined),
         ("ann.", "Dot", MemberState::Joined),
         ("anna", "Anna", MemberState::Left),
+        ("annie", "", MemberState::Joined),
         ("bob", "Bob ANNAN", MemberState::Joined),
         ("joanne", "Joanne", MemberState::Joined),
         ("zoe", "Zoë Ännchen", MemberState::Joined),
     ];
     let mut members = Vec::new();
     for (user, (name, shown, state)) in (1..).map(UserId::from_u128).zip(people) {
-        store.create_user(&UserRecord { display_name: shown.into(), ..account(user, name) }).await.unwrap();
+        let mut account = UserRecord { display_name: shown.into(), ..account(user, name) };
+        if name == "annie" {
+            account.state = AccountState::Erased;
+        }
+        store.create_user(&account).await.unwrap();
         members.push(MemberRecord { state, changed_seq: 1, ..MemberRecord::non_member(user) });
     }
     store.create_user(&account(UserId::from_u128(99), "annex")).await.unwrap();
@@ -44,8 +49,10 @@ pub(crate) async fn members_are_found_by_name_in_rooms_of_any_size(store: Arc<dy
         }
         assert_eq!(cursor, None);
         assert_eq!(search.by_prefix("ann", Some("@ann"), 1).await.is_ok(), sees_accounts);
-        let named =
-            search.by_names(&["Ann...", "anna", "annex", "@zoe-", "zoe", "bo", "", "é"]).await.unwrap();
+        let named = search
+            .by_names(&["Ann...", "anna", "annex", "annie", "@zoe-", "zoe", "bo", "", "é"])
+            .await
+            .unwrap();
         assert_eq!(Vec::from_iter(named.iter().map(|(name, _)| name)), ["ann.", "zoe"]);
     }
 }

@@ -1,7 +1,8 @@
 //! Finds the members of a room by name, with a bounded number of reads.
 //!
 //! No table orders members by name, because a new name would have to be written to all of its user's rooms. A search reads either
-//! members and compares their names, or the accounts with such names and looks up their memberships.
+//! members and compares their names, or the accounts with such names and looks up their memberships. An erased account is never
+//! found, because its reserved name is hidden.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -64,7 +65,7 @@ impl MemberSearch<'_> {
             return self.among_accounts(&search, after_account, limit).await;
         }
         let Listing { mut items, next } = self.scan(cursor).await?;
-        items.retain(|(_, user)| search.place(&user.name, &user.display_name).is_some());
+        items.retain(|(_, user)| !user.is_erased() && search.place(&user.name, &user.display_name).is_some());
         let page = listing::paginate(items, limit, |(member, _)| member.user.to_string());
         Ok(Listing { items: page.items, next: page.next.or(next) })
     }
@@ -124,7 +125,8 @@ impl MemberSearch<'_> {
     }
 
     async fn named(&self, name: String) -> Result<Option<(String, Found)>, StoreError> {
-        let Some(user) = self.store.user_by_name(&name).await? else { return Ok(None) };
+        let account = self.store.user_by_name(&name).await?;
+        let Some(user) = account.filter(|user| !user.is_erased()) else { return Ok(None) };
         Ok(self.membership(user).await?.map(|found| (name, found)))
     }
 
