@@ -34,6 +34,14 @@ test.each([0, 1, 50, 100])("each join counts once if the timeline begins after %
   expect(lines.list.flatMap((line) => (line.type === "events" ? line.events : [])).reduce((sum, { count = 1 }) => sum + count, 0)).toBe(105);
 });
 
+test("a run continues the leaves before it", () => {
+  const lines = newLines();
+  const left = { seq: 1, at: 0, from: "ann", kind: "membership", body: { user: "ann", change: "left" } };
+  lines.update(show(page({ items: [left], runs: [{ ...run(2, 100), joined: 50, left: 49 }] }), timeline(100, [])));
+  const events = lines.list.flatMap((line) => (line.type === "events" ? line.events : []));
+  expect(events).toMatchObject([{ what: { change: "left" } }, { what: { change: "left" }, count: 49 }, { what: { change: "joined" }, count: 50 }]);
+});
+
 test("a page whose run overlaps the loaded pages replaces them", () => {
   const past = page({ older: 51, runs: [run(51, 100)] });
   expect(grow(past, page({ newer: 50, runs: [run(1, 50)] })).entries).toMatchObject([run(1, 50), run(51, 100)]);

@@ -339,7 +339,11 @@ export class Lines {
 
   #addRun(run: MemberRun): void {
     this.#runEnd = run.last_seq;
-    for (const [change, seq] of [["joined", run.seq], ["left", run.last_seq]] as const) {
+    // A run does not say in which order its changes came, so it begins like the event before it.
+    const last = this.list.at(-1);
+    const before = last?.type === "events" ? last.events.at(-1)!.what : null;
+    const [first, second] = before?.type === "membership" && before.change === "left" ? (["left", "joined"] as const) : (["joined", "left"] as const);
+    for (const [change, seq] of [[first, run.seq], [second, run.last_seq]] as const) {
       if (run[change] && !run.imported) this.#tell({ seq, at: run.at, from: "", what: { type: "membership", change, user: "" }, count: run[change] });
     }
   }
