@@ -1,10 +1,10 @@
 /** A room whose members, reactions and joins the page never loads as a whole. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { mentionsOf, textOf, type Id, type Profile, type Rookery } from "@rookery/sdk";
+import { mentionsOf, Rookery, textOf, type Id, type Profile } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
-import { connectUser } from "../users.js";
+import { connectUser, PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
 const SIZE = 400;
@@ -110,10 +110,15 @@ test("the member list applies a join, pages on scrolling, and searches on the se
   await press("Members");
   await row("user").first().waitFor();
   const cleo = await connectUser(server, "cleo");
+  const newcomer = cleo.me;
   await cleo.rest.join(room).finally(() => cleo.close());
   await row("cleo").waitFor();
   await panel.getByRole("heading", { name: `Members ${SIZE + 3}` }).waitFor();
   expect(count("/members?")).toBe(1);
+  const owner = new Rookery({ server: server.url, client: "sdk" });
+  await owner.signIn("ada", PASSWORD);
+  await owner.rest.mute(room, newcomer).finally(() => owner.close());
+  await panel.getByTitle("Muted with no end date").waitFor();
   await ada.shot("large-room-members");
   await ada.isAccessible("the members of a large room");
 

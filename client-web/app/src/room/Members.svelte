@@ -5,7 +5,7 @@
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { fold } from "../lib/search/fold.js";
-  import { language, moment, t } from "../lib/settings/language.svelte.js";
+  import { language, LAST_TIME, moment, t } from "../lib/settings/language.svelte.js";
   import { layer } from "../lib/navigation/layers.js";
   import { FixedOrder } from "../lib/input/order.js";
   import { reason } from "../lib/errors/reasons.js";
@@ -116,6 +116,7 @@
     }
   }
   const isMuted = (member: Member): boolean => (member.muted_until ?? 0) > Date.now();
+  const muteOf = ({ muted_until: until }: Member): string => (until! > LAST_TIME ? memberTexts.mutedWithoutEnd : memberTexts.mutedUntil(moment(until!)));
 </script>
 
 <aside aria-label={t.memberList}>
@@ -147,7 +148,7 @@
               <AccountBadge profile={member.user} withState />
               {#if member.without_owner}<WithoutOwner />{/if}
               {#if member.role !== "member" && member.state !== "banned"}<span class="role">{t.roles[member.role]}</span>{/if}
-              {#if isMuted(member)}<span class="soft tiny" title={memberTexts.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}
+              {#if isMuted(member)}<span class="soft tiny" title={muteOf(member)}>{t.muted}</span>{/if}
             </button>
             {#if mayRule(member)}
               <button class="icon-button small" type="button" aria-label={memberTexts.actionsFor(member.user.display_name)} aria-haspopup="menu" aria-expanded={isOpen}
@@ -171,7 +172,7 @@
       <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.unban(room.id, id))}>{memberTexts.unban}</button>
     {:else}
       {#if isMuted(member)}
-        <p class="soft tiny until">{memberTexts.mutedUntil(moment(member.muted_until!))}</p>
+        <p class="soft tiny until">{muteOf(member)}</p>
         <button class="item" role="menuitem" type="button" onclick={() => act(() => rest.unmute(room.id, id))}>{t.unmute}</button>
       {:else}
         {#each [3_600, 86_400, 604_800] as seconds (seconds)}

@@ -73,12 +73,16 @@ function format(name: keyof typeof FORMATS): Intl.DateTimeFormat {
   return known;
 }
 
-export const clockTime = (at: number): string => format("time").format(at);
+/** The last time that a `Date` holds. The API accepts later ends of a status or a mute, and they would make a format throw. */
+export const LAST_TIME = 8.64e15;
+const formatted = (name: keyof typeof FORMATS, at: number): string => format(name).format(Math.min(at, LAST_TIME));
+
+export const clockTime = (at: number): string => formatted("time", at);
 /** Without "AM" or "PM", where there is little room. */
 export const bareTime = (at: number): string =>
   format("time").formatToParts(at).filter((part) => part.type !== "dayPeriod").map((part) => part.value).join("").trim();
-export const moment = (at: number): string => format("moment").format(at);
-export const wholeMoment = (at: number): string => format("wholeMoment").format(at);
+export const moment = (at: number): string => formatted("moment", at);
+export const wholeMoment = (at: number): string => formatted("wholeMoment", at);
 
 /** The present day. Changes at midnight, and after the computer has slept. */
 class Today {
@@ -106,4 +110,4 @@ export function dayName(at: number): string {
 }
 
 /** For lists: the time if it was today, otherwise the date. */
-export const shortMoment = (at: number): string => (daysBefore(at, today.now) === 0 ? clockTime(at) : format("shortDay").format(at));
+export const shortMoment = (at: number): string => (daysBefore(at, today.now) === 0 ? clockTime(at) : formatted("shortDay", at));
