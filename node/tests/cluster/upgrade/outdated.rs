@@ -37,7 +37,8 @@ async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
 
 pub(super) async fn update_after_a_full_stop(release: Release) {
     let released = release.program();
-    let mut nodes = Nodes::three_of(&released, &[NO_STOP_DELAY]).await;
+    // Without `NO_STOP_DELAY`, whose key the first release does not know.
+    let mut nodes = Nodes::three_of(&released, &[]).await;
     let alice = nodes.servers[0].user("alice").await;
     let (room, mut random) = (alice.create_room("kept").await.unwrap(), Random(1));
     let last = &mut nodes.servers[2];
