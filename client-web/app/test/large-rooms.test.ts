@@ -34,7 +34,7 @@ test.each([0, 1, 50, 100])("each join counts once if the timeline begins after %
   expect(lines.list.flatMap((line) => (line.type === "events" ? line.events : [])).reduce((sum, { count = 1 }) => sum + count, 0)).toBe(105);
 });
 
-test("a run continues the leaves before it", () => {
+test("after a leave, a run shows its leaves before its joins", () => {
   const lines = newLines();
   const left = { seq: 1, at: 0, from: "ann", kind: "membership", body: { user: "ann", change: "left" } };
   lines.update(show(page({ items: [left], runs: [{ ...run(2, 100), joined: 50, left: 49 }] }), timeline(100, [])));

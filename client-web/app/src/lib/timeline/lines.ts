@@ -339,7 +339,7 @@ export class Lines {
 
   #addRun(run: MemberRun): void {
     this.#runEnd = run.last_seq;
-    // A run does not say in which order its changes came, so it begins like the event before it.
+    // A run has no order of its own. After a leave, its leaves come first, so that they share a sentence.
     const last = this.list.at(-1);
     const before = last?.type === "events" ? last.events.at(-1)!.what : null;
     const [first, second] = before?.type === "membership" && before.change === "left" ? (["left", "joined"] as const) : (["joined", "left"] as const);
