@@ -464,7 +464,8 @@ mod tests {
         ] {
             let error = serde_json::from_str::<Body>(text).unwrap_err();
             assert!(error.to_string().contains("no key of a body"), "{error}");
-            let packed = rmp_serde::to_vec_named(&Body::from_stored(text.to_owned()).unwrap()).unwrap();
+            let Plain(value) = serde_json::from_str(text).unwrap();
+            let packed = rmp_serde::to_vec_named(&value).unwrap();
             assert!(rmp_serde::from_slice::<Body>(&packed).is_err());
         }
     }

@@ -43,7 +43,6 @@ fn client() -> (Client, mpsc::Receiver<DuplexStream>) {
 
 /// Answers the handshake and `identify`.
 async fn welcomed(stream: DuplexStream) -> WebSocketStream<DuplexStream> {
-    #[expect(clippy::result_large_err, reason = "tungstenite's type")]
     let agree = |request: &Request, mut response: Response| {
         let name = "sec-websocket-protocol";
         response.headers_mut().insert(name, request.headers()[name].clone());

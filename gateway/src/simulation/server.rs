@@ -248,7 +248,6 @@ fn settings() -> SocketSettings {
 /// Answers the client's request for a WebSocket.
 async fn upgrade(end: End) -> Option<(Transport, Encoding)> {
     let mut encoding = Encoding::Json;
-    #[expect(clippy::result_large_err, reason = "the form of tungstenite's callback")]
     let answer = |request: &Request, mut response: Response| -> Result<Response, ErrorResponse> {
         let wanted = request.headers().get("sec-websocket-protocol").expect("clients name their encoding");
         let known = Encoding::ALL.into_iter().find(|known| wanted == known.subprotocol());

@@ -291,7 +291,6 @@ async fn silence(activity: &Notify) {
 }
 
 impl Access {
-    #[expect(clippy::result_large_err, reason = "the refusal is the answer")]
     fn authorize(&self, path: &str, headers: &HeaderMap) -> Result<(), HttpResponse> {
         let Self::Restricted(restrictions) = self else { return Ok(()) };
         // Probes and load balancers name the server by whatever address they have.
