@@ -191,7 +191,7 @@ simulation-bugs: rust
 # === Checks: release ===
 
 LOCAL_CHECKS := ci test-extended test-clusters test-random test-installation test-integrations test-encryption test-keycloak test-return \
-	chaos chaos-bugs simulation-bugs power-loss bad-input fuzz firefox-test webkit-test expo-test proxy-test deploy-check \
+	chaos chaos-bugs simulation-bugs power-loss soak bad-input fuzz firefox-test webkit-test expo-test proxy-test deploy-check \
 	image-test package-test install-test readme-test docs-test
 # They need IMAGE="NEW OLD": the images of this version and the previous one, which the cluster of kubectl knows.
 KUBERNETES_CHECKS := deploy-test chart-test chart-recovery-test production-test
@@ -260,6 +260,14 @@ chaos-bugs: rust cassandra faults
 
 simulation: rust
 	$(SIMULATION) cargo $(SIMULATE)
+
+# Options of the command, such as SOAK="--minutes 30".
+SOAK ?=
+
+soak: rust web cassandra
+	cargo build --release --locked
+	$(BUILD_CHAOS)
+	$(BUILT)/rookery-chaos soak --program $(RELEASE) $(SOAK)
 
 # Options of the command, such as BAD_INPUT="--inputs 100000 --servers 1".
 BAD_INPUT ?=

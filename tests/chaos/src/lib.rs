@@ -15,7 +15,8 @@
 //! * [`sample`]: histories of any length, to measure the check;
 //! * [`bugs`]: runs with servers that break a promise, to test the check itself;
 //! * [`power_loss`]: cuts the power of a single server, and looks for what was acknowledged;
-//! * [`bad_input`]: sends broken input beside the workload.
+//! * [`bad_input`]: sends broken input beside the workload;
+//! * [`soak`]: runs the workload for hours, and looks for leaks.
 //!
 //! ```text
 //!   schedule ─▶ faults ─▶ servers ◀─▶ database
@@ -42,6 +43,7 @@ pub mod run;
 pub mod sample;
 pub mod schedule;
 pub mod servers;
+pub mod soak;
 pub mod stored;
 pub mod target;
 mod usage;

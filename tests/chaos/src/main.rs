@@ -23,6 +23,7 @@ use rookery_chaos::{
     run::{Plan, possible, report, run},
     sample,
     schedule::ScheduleOptions,
+    soak::{self, SoakPlan},
     target::{Pods, TargetPlan, run_target},
     workload::Size,
 };
@@ -47,6 +48,8 @@ enum Commands {
     PowerLoss(PowerLossPlan),
     /// Send broken frames, requests, datagrams and links to servers, and check that other users notice nothing.
     BadInput(BadInputPlan),
+    /// Run a cluster for hours while users and rooms come and go, and print whether its use of resources levels off.
+    Soak(SoakPlan),
     /// Check the history of an earlier run again.
     Check {
         /// The folder of the run.
@@ -173,6 +176,7 @@ fn execute(cli: Cli) -> Result<ExitCode> {
             say(&outcome.to_string());
             return Ok(if outcome.is_sound() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
         }
+        Commands::Soak(plan) => return run_soak(plan),
         Commands::Target(options) => {
             let no_errors = options.no_errors;
             let report = runtime()?.block_on(run_target(target(options)?))?;
@@ -194,6 +198,17 @@ fn execute(cli: Cli) -> Result<ExitCode> {
     };
     say(&report.to_string());
     Ok(if report.is_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+#[expect(clippy::print_stdout, reason = "the table is the result")]
+fn run_soak(plan: SoakPlan) -> Result<ExitCode> {
+    let seed = plan.seed.unwrap_or_else(random_seed);
+    let (levels, report) = runtime()?.block_on(soak::run(plan, seed))?;
+    print!("{levels}");
+    say(&report.to_string());
+    let growing = levels.still_growing();
+    growing.iter().for_each(|resource| say(&format!("FAILED: {resource}")));
+    Ok(if report.is_passed() && growing.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn measure(folder: &Folder, deliveries: u64) -> Result<ExitCode> {

@@ -233,7 +233,7 @@ async fn inject(
 }
 
 /// What a program says of its version.
-fn version_of(program: &std::path::Path) -> Result<String> {
+pub(crate) fn version_of(program: &std::path::Path) -> Result<String> {
     let output = Command::new(program)
         .arg("--version")
         .output()

@@ -218,6 +218,12 @@ impl Server {
         Ok(lines)
     }
 
+    /// Its metrics in Prometheus's text format.
+    pub(crate) async fn metrics(&self) -> Result<String> {
+        let items = self.admin(&["support-bundle"]).await?;
+        Ok(items.iter().filter_map(|item| item["metrics"].as_str()).collect())
+    }
+
     /// What an admin command prints, and its error if it fails.
     pub(crate) async fn admin_output(&self, arguments: &[&str]) -> Result<(Vec<Value>, Option<String>)> {
         let mut command = self.command(&self.common.program, "admin");

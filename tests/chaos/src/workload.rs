@@ -13,6 +13,7 @@
 //! * [`shop`]: a backend's repeated calls, and erasures that the job queue has to finish;
 //! * [`assistant`]: streamed answers of backends that are killed;
 //! * [`crowd`]: people with many rooms, for the restart of one server;
+//! * [`visitors`]: users and rooms that come and go, for the soak test;
 //! * [`settle`]: waits until everything has arrived, and reads all logs through REST.
 
 mod account;
@@ -26,6 +27,7 @@ mod posts;
 mod recording;
 mod settle;
 mod shop;
+pub(crate) mod visitors;
 mod watchers;
 
 use std::{path::Path, sync::Arc, time::Duration};

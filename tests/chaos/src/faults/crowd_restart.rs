@@ -100,9 +100,8 @@ async fn while_speaking<T>(crowd: &ConnectedCrowd, work: impl Future<Output = T>
 async fn reads_of_others(cluster: &Cluster, victim: usize) -> Result<u64> {
     let mut reads = 0;
     for (_, server) in cluster.servers.iter().enumerate().filter(|(index, _)| *index != victim) {
-        let items = server.lock().await.admin(&["support-bundle"]).await?;
-        let mut metrics = items.iter().filter_map(|item| item["metrics"].as_str()).flat_map(str::lines);
-        let count = metrics.find_map(|line| line.strip_prefix("rookery_store_reads_total "));
+        let metrics = server.lock().await.metrics().await?;
+        let count = metrics.lines().find_map(|line| line.strip_prefix("rookery_store_reads_total "));
         reads += count.context("a server does not count its reads")?.parse::<u64>()?;
     }
     Ok(reads)

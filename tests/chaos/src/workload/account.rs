@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Result, bail};
 use client::{
-    Rest, Settings,
+    Client, Rest, Settings,
     net::Server,
     rest::{Answer, HttpMethod},
 };
@@ -118,6 +118,11 @@ impl Account {
         let settings = Settings { encoding, backoff, ..Settings::new(rest, random.writer()) };
         let connected = connected_to(&server, relay.as_ref());
         Ok((settings, relay, connected))
+    }
+
+    /// Connects with the login session of the requests.
+    pub(super) fn connect(&self, random: &mut Random) -> Client {
+        Client::start(Settings::new(self.rest(), random.writer()), Instant::now())
     }
 
     fn rest(&self) -> Rest {
