@@ -147,7 +147,7 @@ impl Server {
             .strip_prefix("https://")
             .with_context(|| format!("{} does not begin with https://", shown(url)))?;
         let (host, port, path_prefix) = host_port_and_path(rest, 443)?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = crypto_provider();
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_root_certificates(store)
@@ -243,6 +243,14 @@ fn host_port_and_path(rest: &str, default: u16) -> Result<(String, u16, String)>
         _ => (authority, default),
     };
     Ok((host.to_owned(), port, path.to_owned()))
+}
+
+#[expect(
+    deprecated,
+    reason = "ring lacks post-quantum key exchange, but the alternative needs a large C library"
+)]
+fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// A URL for an error message, unless it may hold a password or a token.
@@ -486,7 +494,7 @@ mod tests {
     use super::*;
 
     fn with_tls() -> Server {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = crypto_provider();
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

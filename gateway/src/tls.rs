@@ -55,7 +55,7 @@ impl Certificates {
 
 fn config(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
     let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = credentials::crypto_provider();
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()

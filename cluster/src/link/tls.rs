@@ -101,7 +101,7 @@ impl PeerIdentity {
 
 fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
     let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = credentials::crypto_provider();
     let unusable =
         |error: &dyn std::fmt::Display| TlsError::Ca { path: files.ca.clone(), reason: error.to_string() };
     let mut roots = RootCertStore::empty();

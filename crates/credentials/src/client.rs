@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rustls::{ClientConfig, RootCertStore, crypto::ring};
+use rustls::{ClientConfig, RootCertStore};
 
 use crate::{CredentialError, read_certificates};
 
@@ -18,7 +18,7 @@ pub fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, CredentialE
             roots.add(certificate).map_err(|error| CredentialError::new(path, error))?;
         }
     }
-    let builder = ClientConfig::builder_with_provider(ring::default_provider().into());
+    let builder = ClientConfig::builder_with_provider(crate::crypto_provider());
     let builder =
         builder.with_safe_default_protocol_versions().expect("ring has ciphers for the default versions");
     Ok(builder.with_root_certificates(roots).with_no_client_auth())

@@ -21,7 +21,7 @@ use std::{
     io::Read,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
 };
 
 pub use client::client_config;
@@ -47,6 +47,15 @@ impl CredentialError {
     fn new(path: &Path, reason: impl Display) -> Self {
         Self { path: path.to_owned(), reason: reason.to_string() }
     }
+}
+
+/// The cryptography of all TLS connections.
+#[expect(
+    deprecated,
+    reason = "ring lacks post-quantum key exchange, but the alternative needs a large C library"
+)]
+pub fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// The bytes of a file. A pipe has its content only once, so later calls return the bytes of the first.

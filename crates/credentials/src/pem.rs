@@ -47,7 +47,7 @@ impl Identity {
     /// # Errors
     /// When the key is not supported, or does not belong to the certificate.
     pub fn certified(&self) -> Result<CertifiedKey, Error> {
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = crate::crypto_provider();
         CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &provider)
     }
 }

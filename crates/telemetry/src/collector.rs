@@ -147,6 +147,10 @@ impl Collector {
 
     /// Uses TLS if the URL begins with `https`.
     pub(crate) fn http_client(&self) -> Result<OwnHeaders, CollectorError> {
+        #[expect(
+            deprecated,
+            reason = "ring lacks post-quantum key exchange, but the alternative needs a large C library"
+        )]
         let connector = HttpsConnectorBuilder::new()
             .with_provider_and_native_roots(rustls::crypto::ring::default_provider())?
             .https_or_http()

@@ -205,12 +205,11 @@ mod tests {
             .certificate_store(CertificateStore::None)
             .add_root_certificate(Certificate::from_der(made.cert.der().to_vec()).unwrap());
         let key = made.signing_key.serialize_der().try_into().unwrap();
-        let server =
-            rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-                .with_safe_default_protocol_versions()
-                .unwrap()
-                .with_no_client_auth()
-                .with_single_cert(vec![made.cert.der().clone()], key);
+        let server = rustls::ServerConfig::builder_with_provider(credentials::crypto_provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![made.cert.der().clone()], key);
         (client.build_rustls().unwrap(), TlsAcceptor::from(Arc::new(server.unwrap())))
     }
 

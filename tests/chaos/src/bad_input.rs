@@ -267,6 +267,10 @@ fn connector(tls: &Path) -> Result<TlsConnector> {
     }
     ensure!(!roots.is_empty(), "{} has no certificate", ca.display());
     let key = PrivateKeyDer::from_pem_slice(key.serialize_pem().as_bytes())?;
+    #[expect(
+        deprecated,
+        reason = "ring lacks post-quantum key exchange, but the alternative needs a large C library"
+    )]
     let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)

@@ -48,6 +48,10 @@ impl HttpsServer {
         let key = KeyPair::generate().unwrap();
         let names = ["localhost".to_owned(), "127.0.0.1".to_owned()];
         let certificate = CertificateParams::new(names).unwrap().signed_by(&key, &authority).unwrap();
+        #[expect(
+            deprecated,
+            reason = "ring lacks post-quantum key exchange, but the alternative needs a large C library"
+        )]
         let tls = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
             .with_safe_default_protocol_versions()
             .unwrap()

@@ -118,12 +118,11 @@ async fn certificates_of_another_ca_and_missing_ones_are_refused() {
     let mut roots = rustls::RootCertStore::empty();
     let ca = std::fs::read(folder.path().join("ca/ca.pem")).unwrap();
     roots.add(rustls::pki_types::pem::PemObject::from_pem_slice(&ca).unwrap()).unwrap();
-    let config =
-        rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+    let config = rustls::ClientConfig::builder_with_provider(credentials::crypto_provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let socket = tokio::net::TcpStream::connect(b.links.local_addr()).await.unwrap();
     let name = rustls::pki_types::ServerName::try_from("ca-b").unwrap();
     let _ = tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, socket).await;

@@ -26,7 +26,7 @@ use crate::StoreError;
 pub(super) fn config(options: &TlsOptions) -> Result<Arc<ClientConfig>, StoreError> {
     let invalid =
         |error: &dyn std::fmt::Display| StoreError::Invalid(format!("TLS to the database: {error}"));
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = credentials::crypto_provider();
     let mut roots = RootCertStore::empty();
     for root in credentials::read_certificates(&options.ca_file).map_err(|error| invalid(&error))? {
         roots.add(root).map_err(|error| in_file(&options.ca_file, &error))?;
