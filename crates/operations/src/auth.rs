@@ -83,7 +83,8 @@ pub(crate) mod vault;
 pub use backend_tokens::BackendAccess;
 pub use identity::{Credential, Identifier, Identity};
 pub use keys::{
-    KeyFileError, KeyLoadError, SECRET_KEYS, Seal, ServerKeyError, ShortSecret, replace_key, unreadable_keys,
+    KeyFileError, KeyLoadError, SECRET_KEYS, Seal, ServerKeyError, ShortSecret, replace_key,
+    replace_signing_keys, unreadable_keys,
 };
 pub use rights::Rights;
 pub use settings::AuthSettings;

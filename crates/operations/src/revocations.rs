@@ -152,6 +152,13 @@ impl Comparison<'_> {
             };
             store.replace_server_key(name, restored.as_deref(), &later).await?;
         }
+        let later = self.replaced.signing_keys().await?;
+        for key in &later {
+            store.put_signing_key(key).await?;
+        }
+        if let Some(oldest) = later.last() {
+            store.delete_signing_keys_before(oldest.created_at).await?;
+        }
         Ok(())
     }
 

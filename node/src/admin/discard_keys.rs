@@ -2,7 +2,7 @@
 
 use actors::{Clock, SecureRandom};
 use anyhow::{Result, bail, ensure};
-use operations::auth::{SECRET_KEYS, replace_key, unreadable_keys};
+use operations::auth::{SECRET_KEYS, replace_key, replace_signing_keys, unreadable_keys};
 use push::VapidKey;
 use serde_json::json;
 use store::traits::notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY};
@@ -14,13 +14,19 @@ use crate::{
     recovery, settings, stores,
 };
 
+const SIGNING_KEYS: &str = "signing";
+
+pub(super) fn key_names() -> impl Iterator<Item = &'static str> {
+    SECRET_KEYS.into_iter().chain([SIGNING_KEYS])
+}
+
 pub(super) async fn run(config: &Config, named: &[String], is_confirmed: bool) -> Result<()> {
     stores::ensure_database(config)?;
     let (opened, seal) = (stores::open_or_create(config).await?, settings::auth(config)?.seal);
     let store = &*opened.store();
     let names = match named {
         [] => unreadable_keys(store, seal.as_ref()).await?,
-        _ => SECRET_KEYS.into_iter().filter(|name| named.iter().any(|one| one == name)).collect(),
+        _ => key_names().filter(|name| named.iter().any(|one| one == name)).collect(),
     };
     ensure!(!names.is_empty(), "all keys can be decrypted, so none was discarded");
     if !is_confirmed {
@@ -29,12 +35,14 @@ pub(super) async fn run(config: &Config, named: &[String], is_confirmed: bool) -
     }
     opened.ensure_unused(config).await?;
     recovery::begin_use(&opened).await?;
-    // They are as lost or as known. Clients refresh their tokens without a password.
-    store.delete_signing_keys_before(SteadyClock::start().now() + 1).await?;
+    // If any key is lost or has leaked, so have the signing keys.
+    replace_signing_keys(store, &SystemRandom, seal.as_ref(), SteadyClock::start().now()).await?;
     for name in names {
-        let random = || [SystemRandom.bits().to_be_bytes(), SystemRandom.bits().to_be_bytes()].concat();
-        let new = if name == PUSH_KEY { VapidKey::generate() } else { random() };
-        replace_key(store, &SystemRandom, seal.as_ref(), name, &new).await?;
+        if name != SIGNING_KEYS {
+            let random = || [SystemRandom.bits().to_be_bytes(), SystemRandom.bits().to_be_bytes()].concat();
+            let new = if name == PUSH_KEY { VapidKey::generate() } else { random() };
+            replace_key(store, &SystemRandom, seal.as_ref(), name, &new).await?;
+        }
         print(&json!({ "discarded": name, "next": consequence(name) }))?;
     }
     Ok(())
@@ -42,6 +50,7 @@ pub(super) async fn run(config: &Config, named: &[String], is_confirmed: bool) -
 
 fn consequence(name: &str) -> &'static str {
     match name {
+        SIGNING_KEYS => "access tokens stop working, and clients refresh them without a password",
         PUSH_KEY => "browsers have to subscribe to notifications again",
         FILES_KEY => "download URLs stop working, and clients ask for new ones",
         BACKENDS_KEY => "API keys stop working: create new ones, and set backends' FCM credentials again",

@@ -4,7 +4,6 @@ use std::{fmt, fs::File, path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
 use clap::{Args, Subcommand, builder::PossibleValuesParser, value_parser};
-use operations::auth::SECRET_KEYS;
 use protocol::{InviteId, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -306,8 +305,8 @@ pub(crate) enum AdminRequest {
     /// Replace keys in the database by new ones, because their encryption secret is lost or they have leaked. Needs --offline. Can't
     /// be undone.
     DiscardKeys {
-        /// Names of the keys. Default: those that can't be decrypted.
-        #[arg(value_parser = PossibleValuesParser::new(SECRET_KEYS))]
+        /// Names of the keys. Default: those that can't be decrypted. The signing keys are always replaced.
+        #[arg(value_parser = PossibleValuesParser::new(super::discard_keys::key_names()))]
         #[serde(default)]
         keys: Vec<String>,
         /// Confirm. Without it, the command says what would stop working.

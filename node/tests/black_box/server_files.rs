@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use client::rest::HttpMethod;
+use client::{Rest, rest::HttpMethod};
 
 use crate::support::{PASSWORD, Server, until, windows_text};
 
@@ -78,6 +78,29 @@ async fn a_server_without_the_secret_of_its_keys_starts_only_after_they_are_disc
     server.run();
     server.rest().sign_in("alice", crate::support::PASSWORD).await.unwrap();
     assert_eq!(status(&server).await, 401);
+}
+
+#[tokio::test]
+async fn a_discarded_signing_key_is_refused_and_no_restore_brings_it_back() {
+    let keys_of = async |server: &Server| {
+        let published = server.rest().call(HttpMethod::GET, "/.well-known/jwks.json", None).await.unwrap();
+        published.body["keys"].as_array().unwrap().clone()
+    };
+    let status_of = async |user: &Rest| user.call(HttpMethod::GET, "/v1/me", None).await.unwrap().status;
+    let mut server = Server::start(&[]);
+    let session = server.user("alice").await.session().clone();
+    let leaked = keys_of(&server).await[0].clone();
+    server.admin(&["backup", "before.db"], "");
+    server.kill();
+    server.admin(&["--offline", "discard-keys", "signing", "--yes"], "");
+    server.run();
+    assert_eq!(status_of(&server.rest().with_token(&session.access_token)).await, 401);
+    assert_eq!(status_of(&server.rest().signed_in(session).refresh().await.unwrap()).await, 200);
+
+    server.kill();
+    server.admin(&["restore", "before.db", "--in-place"], "");
+    server.run();
+    assert!(!keys_of(&server).await.contains(&leaked));
 }
 
 #[test]

@@ -256,14 +256,7 @@ impl Keys {
 
     async fn create(&self, seal: Option<&Seal>) -> Result<Arc<Key>, StoreError> {
         let now = self.clock.now();
-        let seed = RandomSecret::<32>::random(&*self.random);
-        let new = Key::new(SigningKey::from_bytes(seed.bytes()));
-        let der = new.signing.to_pkcs8_der().expect("an Ed25519 key always has a PKCS #8 form");
-        let private = match seal {
-            Some(seal) => seal.encrypt(&*self.random, &new.id, der.as_bytes()),
-            None => der.as_bytes().to_vec(),
-        };
-        let kept = accounts::SigningKey { key_id: new.id, private, created_at: now };
+        let kept = generate(&*self.random, seal, now);
         contention::until_decided(|| self.store.put_signing_key(&kept)).await?;
         tracing::info!(key_id = kept.key_id, "created a new key to sign access tokens");
         if let Some(now) = self.clock.trusted_now() {
@@ -278,6 +271,32 @@ impl Keys {
     fn expired_before(&self, now: Millis) -> Millis {
         now.saturating_sub(self.lifetimes.key_ms + self.lifetimes.token_ms + KEEP_MS)
     }
+}
+
+/// Replaces all signing keys in the store by a new one. No server may run.
+///
+/// # Errors
+/// Those of the store.
+pub async fn replace_signing_keys(
+    store: &dyn Store,
+    random: &dyn SecureRandom,
+    seal: Option<&Seal>,
+    now: Millis,
+) -> Result<(), StoreError> {
+    // The store never deletes its newest key, which may come from a clock that was ahead.
+    let created_at = store.signing_keys().await?.first().map_or(now, |newest| now.max(newest.created_at + 1));
+    store.put_signing_key(&generate(random, seal, created_at)).await?;
+    store.delete_signing_keys_before(created_at).await
+}
+
+fn generate(random: &dyn SecureRandom, seal: Option<&Seal>, created_at: Millis) -> accounts::SigningKey {
+    let new = Key::new(SigningKey::from_bytes(RandomSecret::<32>::random(random).bytes()));
+    let der = new.signing.to_pkcs8_der().expect("an Ed25519 key always has a PKCS #8 form");
+    let private = match seal {
+        Some(seal) => seal.encrypt(random, &new.id, der.as_bytes()),
+        None => der.as_bytes().to_vec(),
+    };
+    accounts::SigningKey { key_id: new.id, private, created_at }
 }
 
 /// Problems that have been logged and persist, so that one that recurs every second is logged once.
