@@ -9,6 +9,7 @@ let stored: Map<string, StoredDraft>;
 let devices: Device[];
 let [versions, messages, isEncrypted] = [0, [] as string[], false];
 let refusal: Refusal | undefined;
+let incarnation = 1;
 const pass = (ms = PAUSE_MS + ECHO_MS) => vi.advanceTimersByTimeAsync(ms);
 const texts = () => [...stored.values()].map(({ body }) => body["text"]);
 
@@ -35,7 +36,7 @@ class Device {
   readonly requests: Rest["drafts"] = {
     list: (room) => this.#request("GET", () => {
       if (refusal?.status === 404) throw refusal;
-      return { items: [...stored.values()].filter((draft) => draft.room === (room ?? draft.room)) };
+      return { items: [...stored.values()].filter((draft) => draft.room === (room ?? draft.room)), incarnation };
     }),
     save: (room, { thread, base, body }) => this.#request("PUT", () => change(room, thread, base, body)),
     delete: (room, base, thread) => this.#request("DELETE", () => void change(room, thread, base)),
@@ -232,4 +233,26 @@ test("a text that continues the other one replaces it, and a body of another app
   expect(merged({ text: "Good" }, { text: "Good morning", reply }, BLANK)).toEqual({ text: "Good morning", reply });
   expect(merged({ text: "Good morning" }, { text: "Good" }, BLANK).text).toBe("Good morning");
   expect([{ text: 7 }, { text: "a", reply: "b" }, { text: "a", reply }].map(contentOf)).toEqual([BLANK, { text: "a" }, { text: "a", reply }]);
+});
+
+test.each([
+  ["lacks the draft", undefined, "Dear all, the plan"],
+  ["has its beginning", "Dear all,", "Dear all, the plan"],
+  ["has another text", "Hi", "Dear all, the plan\n\nHi"],
+  ["has the same draft", "Dear all, the plan", "Dear all, the plan"],
+])("a draft survives the restore of a backup that %s, and still disappears when it is sent", async (_, backedUp, expected) => {
+  if (backedUp) desk.type(backedUp);
+  await pass();
+  const backup = new Map(stored);
+  desk.type("Dear all, the plan");
+  await pass();
+  stored = backup;
+  incarnation++;
+  for (const device of devices) device.reload();
+  await pass();
+  expect([desk.text(), phone.text(), ...texts()]).toEqual([expected, expected, expected]);
+
+  desk.send();
+  await pass();
+  expect([phone.text(), ...texts()]).toEqual([""]);
 });

@@ -18,7 +18,7 @@ export type Offer = Content & { after: Seq };
 
 export interface Synced {
   /** The server's draft, as last seen. It stays after the text was sent, until the server has deleted its draft. */
-  base?: (Content & { version: string }) | undefined;
+  base?: (Content & { version: string; incarnation: number }) | undefined;
   offer?: Offer | undefined;
 }
 
@@ -46,8 +46,6 @@ export const isSaved = (local: Local): boolean => isSame(local, local.synced?.ba
 const isFinal = (error: unknown): error is Refusal =>
   error instanceof Refusal && (error.code === "encrypted" || [400, 403, 404, 405, 409, 410, 413, 422].includes(error.status));
 
-const baseOf = ({ body, version }: StoredDraft): Synced["base"] => ({ ...contentOf(body), version });
-
 export class DraftSync {
   /** `unsupported`: the server of this connection has no drafts. */
   #state: "offline" | "online" | "unsupported" = "offline";
@@ -63,6 +61,8 @@ export class DraftSync {
   readonly #refused = new Map<string, Content>();
   #retry: ReturnType<typeof setTimeout> | undefined;
   #failures = 0;
+  /** From the last list, with which each connection begins. It changes when the server is restored from a backup. */
+  #incarnation = 0;
 
   constructor(private readonly sources: Sources) {}
 
@@ -119,6 +119,10 @@ export class DraftSync {
     return this.sources.get(place).synced?.base?.version;
   }
 
+  #baseOf({ body, version }: StoredDraft): Synced["base"] {
+    return { ...contentOf(body), version, incarnation: this.#incarnation };
+  }
+
   async #run(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -146,7 +150,9 @@ export class DraftSync {
     const before = new Map(places().map((place) => [place, this.#versionAt(place)]));
     let stored: Map<string, StoredDraft>;
     try {
-      stored = new Map((await this.sources.requests.list(room)).items.map((draft) => [placeOf(draft), draft]));
+      const { items, incarnation } = await this.sources.requests.list(room);
+      stored = new Map(items.map((draft) => [placeOf(draft), draft]));
+      this.#incarnation = incarnation;
     } catch (error) {
       if (!isFinal(error)) throw error;
       if (this.#state === "online") this.#state = "unsupported";
@@ -168,11 +174,14 @@ export class DraftSync {
     // Another tab has been faster, and may have seen a newer version.
     if (this.#versionAt(place) !== before) return void (this.#versionAt(place) !== stored?.version && this.#toLoad.add(room));
     this.#toSave.add(place);
-    if (stored?.version === before && !offer) return;
+    const wasRestored = !!base && base.incarnation !== this.#incarnation;
+    if (stored?.version === before && !offer && !wasRestored) return;
     if (this.#typing.has(place)) return void this.#outdated.add(place);
 
-    const [own, other, common] = [sources.get(place), stored ? contentOf(stored.body) : BLANK, (wasOfferTaken ? offer : base) ?? BLANK];
-    const synced = stored && { base: baseOf(stored) };
+    // After a restore, a missing or different draft may be an older state, which must not replace this one.
+    const known = wasRestored && stored?.version !== before ? BLANK : base;
+    const [own, other, common] = [sources.get(place), stored ? contentOf(stored.body) : BLANK, (wasOfferTaken ? offer : known) ?? BLANK];
+    const synced = stored && { base: this.#baseOf(stored) };
     if (wasDropped || isSame(other, common) || isSame(other, own)) return sources.put(place, { synced });
     const { text, reply } = isSame(own, common) ? other : merged(own, other, common);
     sources.put(place, { text, reply, synced, ...(stored && { at: stored.updated_at }) });
@@ -196,7 +205,7 @@ export class DraftSync {
       if (!(await sources.mayStore(field.room))) return void this.#refused.set(place, content);
       sources.put(place, { synced: { base, offer: { ...content, after: sources.head(field.room) } } });
       const stored = await sources.requests.save(field.room, { ...(field.thread && { thread: field.thread }), body: content, ...(base && { base: base.version }) });
-      sources.put(place, { synced: { base: baseOf(stored) } });
+      sources.put(place, { synced: { base: this.#baseOf(stored) } });
     } catch (error) {
       if (!isFinal(error)) throw error;
       sources.put(place, { synced: base && { base } });

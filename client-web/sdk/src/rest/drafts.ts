@@ -18,8 +18,8 @@ export type DraftChange = Pick<StoredDraft, "thread" | "body"> & { base?: string
 
 /** With the client's option `drafts`, each change causes the frame `draft` on all of the user's devices. Servers up to 0.3.0 respond with 404. */
 export const draftRequests = (ask: Ask) => ({
-  /** All drafts of the user, or those of one room, newest first. */
-  list: (room?: Id) => ask<List<StoredDraft>>("GET", `/v1/me/drafts${room ? `?room=${room}` : ""}`),
+  /** All drafts of the user, or those of one room, newest first. `incarnation` changes when a backup is restored. */
+  list: (room?: Id) => ask<List<StoredDraft> & { incarnation: number }>("GET", `/v1/me/drafts${room ? `?room=${room}` : ""}`),
   /** Refused with `conflict` if the server's version is not `base`, and with `encrypted` in an encrypted room. */
   save: (room: Id, change: DraftChange) => ask<StoredDraft>("PUT", `/v1/rooms/${room}/draft`, change),
   /** Sending a message does not delete its draft. Refused with `conflict` if the server has another version than `base`. */

@@ -8,7 +8,7 @@ use operations::{
 };
 use protocol::{Body, Millis, RoomId, Seq};
 use serde::{Deserialize, Serialize};
-use store::rules::programs::integrations::RecordId;
+use store::{rules::programs::integrations::RecordId, traits::log::DURABLE_INCARNATION};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::rest::{
@@ -17,7 +17,6 @@ use crate::rest::{
     guard::Checked,
     problem::Problem,
     routes::{Access, Permission, route},
-    views::All,
 };
 
 pub(super) fn routes() -> Routes {
@@ -86,16 +85,26 @@ impl DraftView {
     }
 }
 
+/// Drafts of a user.
+#[derive(Serialize, ToSchema)]
+struct DraftList {
+    /// The newest first.
+    items: Vec<DraftView>,
+    /// It changes when a backup is restored. A draft that is missing or older then may have been lost, and not sent or changed.
+    incarnation: u64,
+}
+
 /// List your drafts, the newest first. Drafts in rooms that you are no longer in, or that are encrypted now, are deleted instead.
 #[utoipa::path(get, path = "/v1/me/drafts", tag = "entries", operation_id = "list_drafts",
-    params(DraftFilter), responses((status = 200, body = All<DraftView>)))]
+    params(DraftFilter), responses((status = 200, body = DraftList)))]
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
     Query(DraftFilter { room }): Query<DraftFilter>,
-) -> Result<Answer<All<DraftView>>, Problem> {
+) -> Result<Answer<DraftList>, Problem> {
     let drafts = rest.drafts(caller.user, room).await?;
-    Ok(Answer(All { items: drafts.into_iter().map(|(room, draft)| DraftView::new(room, draft)).collect() }))
+    let items = drafts.into_iter().map(|(room, draft)| DraftView::new(room, draft)).collect();
+    Ok(Answer(DraftList { items, incarnation: DURABLE_INCARNATION.0 + rest.store.incarnation_offset() }))
 }
 
 /// Store your draft for a room or a thread. Not in encrypted rooms.
