@@ -5,6 +5,7 @@
 //!
 //! * what is repeated: this file for the server's own documents; `accounts` for users and bots; `rooms` for messages and webhooks;
 //!   `members` for the members and settings of a room, on top of `logs`; `withdrawals` for profiles and reports; `imports` for lost and undone imports;
+//!   `team` for user groups, emoji and drafts;
 //! * what is reported: `differences`, between the `facts` of both databases;
 //! * `single_use`: what is left to do if there is no replaced database.
 
@@ -16,6 +17,7 @@ mod logs;
 mod members;
 mod rooms;
 mod single_use;
+mod team;
 mod withdrawals;
 
 use std::{
@@ -96,6 +98,7 @@ impl Operations {
         comparison.check_origin().await?;
         comparison.repeat_on_server().await?;
         Box::pin(comparison.prepare_accounts()).await?;
+        Box::pin(comparison.repeat_for_team()).await?;
         // Before the erasures, which visit the rooms of their users.
         Box::pin(comparison.repeat_in_rooms()).await?;
         Box::pin(comparison.repeat_for_accounts()).await?;

@@ -14,6 +14,7 @@ use crate::support::{
     programs::{ask_until_done, ask_with, create_bot, create_key, say},
     sign_in::add_totp,
     until,
+    uploads::{self, GIF},
 };
 
 fn id(user: &Rest) -> String {
@@ -391,4 +392,43 @@ async fn a_mute_a_pause_and_a_removed_job_title_are_repeated() {
         json!(["nothing", tomorrow])
     );
     assert!(done(&ada, "GET /v1/me", Value::Null).await["title"].is_null());
+}
+
+#[tokio::test]
+async fn changes_of_drafts_groups_and_emoji_are_repeated() {
+    let mut server = Server::start(&[]);
+    let ada = server.user("ada").await;
+    server.admin(&["appoint", "ada"], "");
+    let (sent, unsent) =
+        (private_room(&server, &ada, "sent", &[]).await, private_room(&server, &ada, "unsent", &[]).await);
+    let draft = done(&ada, &format!("PUT {sent}/draft"), json!({ "body": { "text": "Sent" } })).await;
+    done(&ada, "PUT /v1/admin/user-groups/old", json!({ "members": [id(&ada)] })).await;
+    let token = format!("Bearer {}", ada.session().access_token);
+    let add_emoji = async |name: &str| {
+        let path = format!("/v1/admin/emoji/{name}");
+        let emoji = uploads::ask(&server, ("POST", &path), &[("authorization", &token)], GIF).await.json();
+        format!("/v1/emoji-pictures/{}", emoji["picture"].as_str().unwrap())
+    };
+    let deleted = add_emoji("rude").await;
+    server.admin(&["backup", "backup.db"], "");
+    let (added, newcomer) = (add_emoji("rook").await, server.user("bob").await);
+    done(&ada, "DELETE /v1/admin/emoji/rude", Value::Null).await;
+    done(&ada, "DELETE /v1/admin/user-groups/old", Value::Null).await;
+    done(&ada, "PUT /v1/admin/user-groups/new", json!({ "members": [id(&ada), id(&newcomer)] })).await;
+    done(&ada, &format!("DELETE {sent}/draft?base={}", draft["version"].as_str().unwrap()), Value::Null)
+        .await;
+    done(&ada, &format!("PUT {unsent}/draft"), json!({ "body": { "text": "Unsent" } })).await;
+    let before = done(&ada, "GET /v1/me/drafts", Value::Null).await;
+    restore(&mut server);
+
+    let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
+    let after = done(&ada, "GET /v1/me/drafts", Value::Null).await;
+    assert_eq!(after["items"], before["items"]);
+    assert_ne!(after["incarnation"], before["incarnation"]);
+    let groups = done(&ada, "GET /v1/user-groups", Value::Null).await;
+    assert_eq!(groups["items"], json!([{ "name": "new", "description": "", "members": [id(&ada)] }]));
+    assert_eq!(done(&ada, "GET /v1/emoji", Value::Null).await["items"][0]["name"], "rook");
+    for (picture, status) in [(deleted, 404), (added, 200)] {
+        assert_eq!(uploads::ask(&server, ("GET", &picture), &[], &[]).await.status, status);
+    }
 }

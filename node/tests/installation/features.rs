@@ -17,8 +17,6 @@ use crate::{
     support::{PASSWORD, programs::create_key, sign_in::add_totp, socket, uploads},
 };
 
-/// A GIF with one pixel.
-const PICTURE: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0colour\x2c\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0\x3b";
 /// A valid P-256 public key.
 const PUSH_KEY: &str =
     "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
@@ -153,7 +151,8 @@ pub(crate) async fn personal_data(site: &mut Installation, name: &str) -> Vec<St
     site.send("olga", &group, json!({ "members": [site.id(name)] })).await;
     let token = format!("Bearer {}", site.sessions[name].session().access_token);
     let avatar =
-        uploads::ask(&site.server, ("PUT", "/v1/me/avatar"), &[("authorization", &token)], PICTURE).await;
+        uploads::ask(&site.server, ("PUT", "/v1/me/avatar"), &[("authorization", &token)], uploads::GIF)
+            .await;
     assert_eq!(avatar.status, 200, "{}", avatar.json());
 
     site.send(name, "PUT /v1/me/email", json!({ "email": email, "password": PASSWORD })).await;
@@ -277,7 +276,7 @@ async fn team(site: &mut Installation) {
     site.send("olga", "PUT /v1/admin/user-groups/design", group).await;
     let token = format!("Bearer {}", site.sessions["olga"].session().access_token);
     let request = ("POST", "/v1/admin/emoji/rook");
-    let emoji = uploads::ask(&site.server, request, &[("authorization", &token)], PICTURE).await.json();
+    let emoji = uploads::ask(&site.server, request, &[("authorization", &token)], uploads::GIF).await.json();
     site.model.invariants.extend([
         Probe::Serves(format!("/v1/emoji-pictures/{}", text(&emoji["picture"]))),
         Probe::shows("ann", "/v1/user-groups", &site.id("gus")),

@@ -20,6 +20,10 @@ use super::{POLL, Server, within};
 /// The status with which a server asks to try again, for example while its database is slow or a room moves.
 const UNAVAILABLE: u16 = 503;
 
+/// A picture with one pixel.
+pub(crate) const GIF: &[u8] =
+    b"GIF89a\x01\0\x01\0\x80\0\0colour\x2c\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0\x3b";
+
 /// An answer.
 #[derive(Debug)]
 pub(crate) struct HttpAnswer {

@@ -68,6 +68,7 @@ impl Comparison<'_> {
                 if !later.is_erased() {
                     Box::pin(self.replace_credentials(&account, &later)).await?;
                     self.repeat_sign_outs(account.user).await?;
+                    self.mirror_drafts(account.user).await?;
                     Box::pin(self.repeat_in_profile(&account, &later)).await?;
                 }
                 let is_erased = matches!(later.state, AccountState::Erasing | AccountState::Erased);
@@ -430,7 +431,7 @@ impl Comparison<'_> {
     }
 
     /// The keys of a parent's documents in either database.
-    async fn keys_in_either(&self, kind: Kind, parent: u128) -> Result<Vec<(u128, u128)>, Error> {
+    pub(super) async fn keys_in_either(&self, kind: Kind, parent: u128) -> Result<Vec<(u128, u128)>, Error> {
         let mut documents = self.restored.store.documents(kind.name(), parent, 0).await?;
         documents.extend(self.replaced.documents(kind.name(), parent, 0).await?);
         Ok(documents.into_iter().map(|(id, _)| (parent, id)).collect())

@@ -44,6 +44,10 @@ impl Record for CustomEmoji {
 }
 
 impl CustomEmoji {
+    pub(crate) fn picture_key(&self) -> (u128, u128) {
+        picture_key(self.picture)
+    }
+
     /// A name in lower case. Webhooks and imports replace the names of standard emoji, so those could not show a picture.
     pub(crate) fn checked_name(name: &str) -> Result<String, Error> {
         let name = name.to_ascii_lowercase();
@@ -156,7 +160,7 @@ impl Operations {
     }
 
     async fn remove_emoji(&self, emoji: &CustomEmoji) -> Result<(), Error> {
-        self.records::<EmojiPicture>().delete(picture_key(emoji.picture)).await?;
+        self.records::<EmojiPicture>().delete(emoji.picture_key()).await?;
         self.records().delete_if(emoji.key(), |stored: CustomEmoji| stored == *emoji).await?;
         Ok(())
     }
