@@ -184,7 +184,36 @@ async fn an_agent_with_the_role_admin_deletes_messages_but_lets_in_only_colleagu
     ] {
         request.by(&ann).send().await.refused("forbidden");
     }
+    shop.done("PUT rooms/ticket", json!({ "data": { "state": "open" } })).await;
+    server.post(&path("invites")).json(json!({})).by(&bob).send().await.refused("forbidden");
 
     server.operations.remove_staff(Operator, "shop", ann.id).await.unwrap();
     assert_eq!(column(&shop.get("rooms/ticket/members").await["items"], "/staff"), ["bob"]);
+}
+
+#[tokio::test]
+async fn staff_have_all_rights_of_a_role_from_an_administrator_until_they_are_dismissed() {
+    let server = server().await;
+    let (shop, boss, ann) =
+        (server.backend("shop").await, server.administrator("boss").await, server.sign_up("ann").await);
+    let room = shop.room("ticket", &["42"]).await;
+    server.operations.add_staff(Operator, "shop", ann.id).await.unwrap();
+    shop.done("PUT rooms/ticket/staff/ann", json!({ "role": "admin" })).await;
+    shop.done("DELETE rooms/ticket/staff/ann", Value::Null).await;
+    // A former owner becomes an administrator.
+    for owner in [&ann, &boss] {
+        server.operations.transfer_room(Operator, room, owner.id).await.unwrap();
+    }
+    server
+        .post(&format!("/v1/rooms/{room}/hooks"))
+        .json(json!({ "name": "Hook" }))
+        .by(&ann)
+        .send()
+        .await
+        .expect(201);
+
+    server.operations.transfer_room(Operator, room, ann.id).await.unwrap();
+    server.operations.remove_staff(Operator, "shop", ann.id).await.unwrap();
+    server.get(&format!("/v1/rooms/{room}/entries")).by(&ann).send().await.refused("not_a_member");
+    shop.done("PUT rooms/ticket/members/43", json!({})).await;
 }

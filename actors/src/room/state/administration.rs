@@ -31,7 +31,7 @@ impl RoomState {
             AdminCommand::Admit if self.member(by).is_known() => Ok(false),
             AdminCommand::Admit => self.may_add(record, by),
             AdminCommand::Assign(user) | AdminCommand::Add(user) => self.may_add(record, user),
-            AdminCommand::Remove(user) => self.may_remove(user),
+            AdminCommand::Remove(user) => self.may_remove(by, user),
             AdminCommand::SetRole { user, role } => self.may_set_role(user, role),
             AdminCommand::SetArchived(archived) => Ok(record.archived != archived),
             AdminCommand::Announce | AdminCommand::Delete => Ok(true),
@@ -52,8 +52,10 @@ impl RoomState {
         }
     }
 
-    fn may_remove(&self, user: UserId) -> Result<bool, Refusal> {
+    fn may_remove(&self, by: UserId, user: UserId) -> Result<bool, Refusal> {
+        let backend_remains_owner = is_system_user(by) && self.member(by).role == Role::Owner;
         match self.member(user).state {
+            MemberState::Joined if backend_remains_owner => Ok(true),
             // That refuses the last owner.
             MemberState::Joined => self.may_set_role(user, Role::Member).map(|_| true),
             MemberState::Invited => Ok(true),

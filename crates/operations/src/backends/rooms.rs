@@ -253,9 +253,10 @@ impl Operations {
     ) -> Result<(OwnData, bool), Error> {
         let mut own = OwnData::default();
         let apply = |stored: Option<RoomDetails>| {
-            let old = stored.map(|details| details.own);
-            own = old.clone().unwrap_or_default().changed(change);
-            (old.as_ref() != Some(&own)).then(|| RoomDetails { room, id: id.to_owned(), own: own.clone() })
+            let is_new = stored.is_none();
+            let old = stored.unwrap_or_else(|| RoomDetails::new(room, id.to_owned(), OwnData::default()));
+            own = old.own.clone().changed(change);
+            (is_new || old.own != own).then(|| RoomDetails { own: own.clone(), ..old })
         };
         let is_changed = self.records().change(RoomDetails::key_of(room), apply).await?.is_some();
         Ok((own, is_changed))

@@ -6,7 +6,7 @@ use actors::rooms::AdminCommand;
 use protocol::{ErrorCode, RoomId, UserId, entry::Role};
 use store::{
     rules::programs::{
-        backends::{Backend, BackendId, ExternalId},
+        backends::{Backend, BackendId, ExternalId, RoomDetails},
         staff::{Staff, Standing},
     },
     traits::{
@@ -14,6 +14,7 @@ use store::{
         documents::Record,
         members::revoke_invites_of,
         paging::{Pager, joined_rooms},
+        updates::{Release, require_finalised},
     },
 };
 
@@ -75,9 +76,17 @@ impl Operations {
         {
             self.tell_backend_if_unattended(&joined.room, Some(user), joined.room.applied_seq.into()).await?;
             match self.unassign(backend, joined.room.room, user).await {
-                // The room is deleted, or an administrator has made the account its owner.
-                Err(Error::Refused(refusal))
-                    if matches!(refusal.code, ErrorCode::NotFound | ErrorCode::Conflict) => {}
+                // The room is deleted.
+                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {}
+                // An administrator has made the account the only owner.
+                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::Conflict => {
+                    let (room, owner) = (joined.room.room, backend.system_user());
+                    self.rooms.administer(room, owner, AdminCommand::Add(owner)).await?;
+                    self.rooms
+                        .administer(room, owner, AdminCommand::SetRole { user: owner, role: Role::Owner })
+                        .await?;
+                    self.unassign(backend, room, user).await?;
+                }
                 removed => removed?,
             }
         }
@@ -158,7 +167,7 @@ impl Operations {
         self.unassign(backend.id, backend.room(room), self.known_staff(backend.id, staff).await?).await
     }
 
-    /// Adds a colleague to the caller's room, who finds its messages unread, and becomes an administrator of it if the caller is one.
+    /// Adds a colleague to the caller's room, who finds its messages unread, and becomes a moderator of it if the caller is one.
     pub async fn bring_in_colleague(
         &self,
         caller: SignedIn,
@@ -166,7 +175,7 @@ impl Operations {
         colleague: UserId,
     ) -> Result<(), Error> {
         let backend = self.require_staff(&access).await?;
-        let role = (access.member.role == Role::Admin).then_some(Role::Admin);
+        let role = self.is_moderator(access.id(), caller.user).await?.then_some(Role::Admin);
         self.assign(backend, access.id(), caller.user, colleague, role, true).await
     }
 
@@ -181,16 +190,31 @@ impl Operations {
         }
     }
 
-    /// Refuses staff who are administrators of a backend's room. They moderate it, but the backend decides who has access.
+    /// Refuses the [moderators](RoomDetails::moderators) of a backend's room, because the backend decides who has access.
     pub async fn refuse_agent(&self, room: RoomId, user: UserId) -> Result<(), Error> {
-        let Some(backend) = BackendId::of_room(room) else { return Ok(()) };
-        if self.is_staff(backend, user).await? && self.access(room, user).await?.member.role == Role::Admin {
+        if self.is_moderator(room, user).await? {
             return Err(Error::new(
                 ErrorCode::Forbidden,
                 "agents can bring only colleagues into a backend's room",
             ));
         }
         Ok(())
+    }
+
+    async fn is_moderator(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
+        let is_listed =
+            self.room_details(room).await?.is_some_and(|details| details.moderators.contains(&user));
+        Ok(is_listed && self.access(room, user).await?.member.role == Role::Admin)
+    }
+
+    async fn set_moderator(&self, room: RoomId, user: UserId, is_moderator: bool) -> Result<(), Error> {
+        let change = |stored: Option<RoomDetails>| {
+            let mut details = stored?;
+            let moderators = &mut details.moderators;
+            let is_changed = if is_moderator { moderators.insert(user) } else { moderators.remove(&user) };
+            is_changed.then_some(details)
+        };
+        Ok(self.records().change(RoomDetails::key_of(room), change).await.map(drop)?)
     }
 
     async fn assign(
@@ -208,9 +232,17 @@ impl Operations {
         if !self.person(user).await?.may_act() {
             return Err(Error::new(ErrorCode::Conflict, "this account is disabled or suspended"));
         }
+        // The restriction is stored before the role and removed after it, so a crash leaves no unrestricted administrator.
+        if role == Some(Role::Admin) {
+            require_finalised(&*self.store, Release::V0_4, "giving staff the role admin").await?;
+            self.set_moderator(room, user, true).await?;
+        }
         self.add_to_backend_room(room, by, user, unread).await?;
         if let Some(role) = role {
             self.rooms.administer(room, backend.system_user(), AdminCommand::SetRole { user, role }).await?;
+        }
+        if role == Some(Role::Member) {
+            self.set_moderator(room, user, false).await?;
         }
         // A removal from the staff may have listed the account's rooms meanwhile.
         if !self.is_staff(backend, user).await? {
@@ -221,6 +253,7 @@ impl Operations {
 
     async fn unassign(&self, backend: BackendId, room: RoomId, user: UserId) -> Result<(), Error> {
         self.rooms.administer(room, backend.system_user(), AdminCommand::Remove(user)).await?;
+        self.set_moderator(room, user, false).await?;
         Ok(revoke_invites_of(&*self.store, room, user, self.clock.now()).await?)
     }
 

@@ -55,7 +55,7 @@ async fn shop_with_room(id: &str) -> Shop {
     let (room, seller) = (backend.room(id), scene.create_account(backend.user("seller").as_u128()).await);
     let shop = Shop { scene, backend, room, seller };
     shop.put(shop.backend.clone()).await;
-    shop.put(RoomDetails { room, id: id.to_owned(), own: OwnData::default() }).await;
+    shop.put(RoomDetails::new(room, id.to_owned(), OwnData::default())).await;
     shop.set_credentials(1, PROJECT).await;
     shop.scene.create(room, seller, None, Visibility::Public).await;
     shop

@@ -5,7 +5,7 @@
 //!   48 bits: user or room │ 16 bits: the backend │ 64 bits: keyed hash of the product's own id
 //! ```
 
-use std::{fmt, ops::Deref};
+use std::{collections::BTreeSet, fmt, ops::Deref};
 
 use futures_util::future::try_join_all;
 use protocol::{Entry, Millis, RoomId, UserId, WriterId};
@@ -431,9 +431,17 @@ pub struct RoomDetails {
     pub id: String,
     /// The product's data.
     pub own: OwnData,
+    /// The staff whom the backend has made administrators of the room. Unlike other administrators, they can't let others in.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub moderators: BTreeSet<UserId>,
 }
 
 impl RoomDetails {
+    /// The record of a new room.
+    pub const fn new(room: RoomId, id: String, own: OwnData) -> Self {
+        Self { room, id, own, moderators: BTreeSet::new() }
+    }
+
     /// The key of a room's record.
     pub const fn key_of(room: RoomId) -> (u128, u128) {
         (room.as_u128(), 0)

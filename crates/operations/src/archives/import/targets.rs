@@ -269,7 +269,7 @@ impl Import<'_> {
             seat.role = MemberRole::Admin;
         }
         target.members.insert(by, Seat { role: MemberRole::Owner, reads_from: 0, is_active: true });
-        target.details = Some(RoomDetails { room: target.new.room, id: id.to_string(), own });
+        target.details = Some(RoomDetails::new(target.new.room, id.to_string(), own));
         self.unless_origin(room, target)
     }
 
