@@ -95,3 +95,21 @@ async fn the_secrets_of_a_leaver_are_listed_until_they_are_replaced() {
     assert_eq!(column(&server.entries_of_kind(&bob, room, "message").await.into(), "/body/text"), ["new"]);
     assert_eq!(health().await["problems"], json!([]));
 }
+
+#[tokio::test]
+async fn the_incoming_webhook_of_a_user_who_was_removed_from_its_room_is_listed() {
+    let (server, source): (_, Arc<dyn HealthSource>) = (server().await, Arc::new(HealthyCluster));
+    server.operations.set_health_source(Arc::downgrade(&source));
+    let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    let _integrations = one_of_each(&server, &ann, room).await;
+    server
+        .administer(&boss, &format!("PUT rooms/{room}/owner"), json!({ "user": boss.id }))
+        .await
+        .expect(204);
+    assert_eq!(kinds_in(&server.admin_get(&boss, "health").await), [""; 0]);
+    server
+        .administer(&boss, &format!("DELETE rooms/{room}/members/{}", ann.id), Value::Null)
+        .await
+        .expect(204);
+    assert_eq!(kinds_in(&server.admin_get(&boss, "health").await), ["incoming_webhook"]);
+}

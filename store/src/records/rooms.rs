@@ -125,6 +125,13 @@ pub enum MemberState {
     Banned,
 }
 
+impl MemberState {
+    /// Whether the user was kicked or banned.
+    pub const fn is_removed(self) -> bool {
+        matches!(self, Self::Kicked | Self::Banned)
+    }
+}
+
 /// A user's membership in a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemberRecord {

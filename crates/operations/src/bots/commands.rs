@@ -63,7 +63,7 @@ impl Operations {
     pub async fn takes_answers(&self, run: &CommandRun) -> Result<bool, StoreError> {
         match self.records::<Command>().get(Command::key_of(run.room, &run.name)).await? {
             Some(command) if command.bot == run.bot && !command.switched_off => {
-                Issued::Command(command.bot).is_valid(&*self.store, command.created_by).await
+                Ok(self.reason_for_pause(&command).await?.is_none())
             }
             Some(_) | None => Ok(false),
         }
@@ -77,14 +77,22 @@ impl Operations {
         Ok(run)
     }
 
-    /// Refuses a command as `forbidden` while its creator, whose program receives what users type, is suspended or disabled.
+    /// Refuses a command as `forbidden` while its creator, whose program receives what users type, is suspended, disabled, or removed
+    /// from the room.
     pub async fn require_valid_creator(&self, command: &Command) -> Result<(), Error> {
-        if Issued::Command(command.bot).is_valid(&*self.store, command.created_by).await? {
-            return Ok(());
-        }
+        let Some(reason) = self.reason_for_pause(command).await? else { return Ok(()) };
         Err(Error::new(
             ErrorCode::Forbidden,
-            "this command is paused, because its creator's account is not active: ask an administrator",
+            format!("this command is paused, because {reason}: ask an administrator"),
         ))
+    }
+
+    async fn reason_for_pause(&self, command: &Command) -> Result<Option<&'static str>, StoreError> {
+        if !Issued::Command(command.bot).is_valid(&*self.store, command.created_by).await? {
+            return Ok(Some("its creator's account is not active"));
+        }
+        let creator = self.store.member(command.room, command.created_by).await?;
+        let was_removed = creator.is_some_and(|member| member.state.is_removed());
+        Ok(was_removed.then_some("its creator was removed from the room"))
     }
 }

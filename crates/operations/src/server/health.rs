@@ -174,7 +174,7 @@ problems! {
     OpenRegistration = "open_registration", "Anybody can register with a password, although an identity provider limits who may enter.", "In the settings, allow registration only by invitation, or require single sign-on.";
     SsoUnenforced = "sso_unenforced", "Single sign-on is required, but no identity provider is configured, so accounts that are not linked sign in with a password.", "Configure the provider again, or switch the requirement off.";
     ProviderRemoved = "provider_removed", "Accounts are linked to an identity provider that is no longer configured, so their users can't sign in.", "Configure the provider again, or unlink or disable these accounts.";
-    WorkingSecrets = "working_secrets", "Disabled or erased users have secrets of integrations that still work.", "Renew the URLs of the incoming webhooks. Revoke the old tokens of the bots, and switch the outgoing webhooks and commands off.";
+    WorkingSecrets = "working_secrets", "Users who are disabled, erased or removed from a room have secrets of integrations that still work.", "Renew the URLs of the incoming webhooks. Revoke the old tokens of the bots, and switch the outgoing webhooks and commands off.";
     Unreachable = "server_unreachable", "The server does not answer.", "Check that it runs, and that the other servers can reach it.";
     Outdated = "outdated_server", "The server runs the previous release.", "Update it.";
     OldServerVanished = "old_server_vanished", "The server vanished while it ran the previous release, so the update can't be finalised.", "Start it with this version, or make sure that it has stopped and run `rookery admin confirm-stopped NAME`.";

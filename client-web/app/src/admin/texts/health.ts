@@ -16,7 +16,7 @@ const en = {
       advice: "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder.",
     },
     working_secrets: {
-      text: "Disabled or erased accounts have secrets that still work.",
+      text: "Accounts that are disabled, erased or removed from a room have secrets that still work.",
       advice: "Renew the addresses of the incoming webhooks below, and switch the rest off.",
     },
     provider_removed: {
@@ -127,7 +127,7 @@ const de: typeof en = {
       advice: "Stoppe dann den Server und führe `rookery admin --offline expire-sessions` aus. Andernfalls nutzt ein anderer Server eine Kopie dieses Datenordners.",
     },
     working_secrets: {
-      text: "Gesperrte oder gelöschte Konten haben Secrets, die noch gelten.",
+      text: "Gesperrte, gelöschte oder aus einem Raum entfernte Konten haben Secrets, die noch gelten.",
       advice: "Erneuere unten die Adressen der eingehenden Webhooks, und schalte den Rest aus.",
     },
     provider_removed: {
