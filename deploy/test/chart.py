@@ -1,12 +1,15 @@
 """Checks the Helm chart without a cluster, and that it renders the same resources as the Kustomize overlays."""
 
 import base64
+import contextlib
+import http.server
 import json
 import os
 import re
 import shutil
 import subprocess
 import tempfile
+import threading
 import tomllib
 import unittest
 from pathlib import Path
@@ -41,8 +44,9 @@ OPERATORS = PRODUCTION | {
     "httpRoute": {"parentRefs": [{"name": "public", "namespace": "gateways"}]},
     "networkPolicy": {"clients": namespaces("gateways", "envoy-gateway-system"), "identityProvider": {"to": namespaces("keycloak")}},
 }
+CHECKED = {"check": {"enabled": True}}
 # Has every kind of pod.
-GROWING = PRODUCTION | {"cluster": {"fromSingleServer": True}, "config": {"files": {"store": "s3"}}}
+GROWING = PRODUCTION | CHECKED | {"cluster": {"fromSingleServer": True}, "config": {"files": {"store": "s3"}}}
 
 
 class CommandError(Exception):
@@ -62,6 +66,41 @@ def parse(text):
 
 def render(values, *options, release="rookery", namespace="rookery", chart=CHART):
     return parse(run("helm", "template", release, chart, "--namespace", namespace, "--values", "-", *options, stdin=json.dumps(values)))
+
+
+@contextlib.contextmanager
+def kubernetes(*paths):
+    """Runs an API server that has only the objects at these paths, such as secrets/rookery. Yields the options with which Helm uses it."""
+    kinds = {"v1": ["Secret", "ConfigMap", "Service", "ServiceAccount", "PersistentVolumeClaim"], "apps/v1": ["StatefulSet"]}
+    responses = {"/api/v1/namespaces/rookery/serviceaccounts": {"apiVersion": "v1", "kind": "ServiceAccountList", "items": []}}
+    responses |= {f"/api/v1/namespaces/rookery/{path}": {"apiVersion": "v1", "kind": "Secret"} for path in paths}
+    apps = {"groupVersion": "apps/v1", "version": "v1"}
+    responses |= {
+        "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
+        "/api": {"versions": ["v1"]},
+        "/apis": {"groups": [{"name": "apps", "versions": [apps], "preferredVersion": apps}]},
+    }
+    for version, names in kinds.items():
+        resources = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in names]
+        responses[f"/api{'s' * ('/' in version)}/{version}"] = {"groupVersion": version, "resources": resources}
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            found = responses.get(self.path.partition("?")[0])
+            self.send_response(200 if found else 404)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(found or {}).encode())
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield ["--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}", "--disable-openapi-validation"]
+        finally:
+            server.shutdown()
 
 
 def one(resources, kind):
@@ -234,7 +273,6 @@ class Rendering(unittest.TestCase):
             "fullnameOverride=1st": "fullnameOverride",
             "config.listen.address=0.0.0.0:80": "config.listen.address",
             "config.sso.work.client_secret=x": "config.sso.work.client_secret_file",
-            "config.opensearch.url=https://ada:x@search.example": "config.opensearch.url",
             "config.backup.to=/data": "config.backup.to",
             "backup.to=bucket/prefix": "/backup/to",
             "backup.to=s3://bucket": "backup.to is for a single server",
@@ -261,16 +299,26 @@ class Rendering(unittest.TestCase):
             with self.subTest(folder), self.assertRaisesRegex(CommandError, "volume of its own"):
                 render(mounted | {"backup": {"to": folder}})
 
-    def test_the_password_of_a_proxy_is_only_in_secrets(self):
-        url = "http://ada:hidden@proxy.example:3128"
-        values = GROWING | {"config": GROWING["config"] | {"outbound": {"proxy": url}}}
+    def test_urls_with_credentials_are_only_in_secrets(self):
+        url, override = "http://ada:hidden@service.example:3128", {"secretRef": {"name": "mine"}}
+        config = {"outbound": {"proxy": url}, "telemetry": {"endpoint": url, "ratio": 0.5}, "sso": {"my_work": {"issuer": url}}}
+        values = GROWING | {"config": GROWING["config"] | config, "extraEnvFrom": [override]}
         resources = render(values)
         self.assertNotIn("hidden", json.dumps(resources))
-        for component in ["server", "check", "migration", "copy"]:
-            variables = {variable["name"]: variable for variable in pods(resources)[component]["spec"]["containers"][0]["env"]}
-            self.assertEqual(secret(resources, **variables["ROOKERY__OUTBOUND__PROXY"]["valueFrom"]["secretKeyRef"]), url)
+        self.assertEqual(configuration(resources)["telemetry"], {"ratio": 0.5})
+        source, later = pods(resources)["server"]["spec"]["containers"][0]["envFrom"]
+        self.assertEqual(later, override)
+        for key in ["OUTBOUND__PROXY", "TELEMETRY__ENDPOINT", "SSO__MY_WORK__ISSUER"]:
+            self.assertEqual(secret(resources, source["secretRef"]["name"], f"ROOKERY__{key}"), url)
+        of_jobs = tomllib.loads(secret(resources, "rookery-hooks", "rookery.toml"))
+        self.assertEqual({section: of_jobs[section] for section in config}, config)
         changed = render(values, f"--set=config.outbound.proxy={url}0")
         self.assertNotEqual(pods(changed)["server"]["metadata"], pods(resources)["server"]["metadata"])
+
+    def test_the_notes_warn_while_every_pod_can_forge_an_address(self):
+        for setting, warns in {"maintenance=false": False, "networkPolicy.clients=[]": True, "networkPolicy.enabled=false": True}.items():
+            command = ["helm", "install", "rookery", CHART, "--dry-run=client", "--values", "-", "--set-json", setting]
+            self.assertEqual("forge a client's IP address" in run(*command, stdin=json.dumps(SINGLE)), warns, setting)
 
     def test_values_reach_the_pods_that_the_manual_names(self):
         of_rookery = {"server", "check", "migration", "copy"}
@@ -313,13 +361,34 @@ class Rendering(unittest.TestCase):
 class Hooks(unittest.TestCase):
     def test_the_check_sees_what_a_server_will_see(self):
         for values in [SINGLE, PRODUCTION]:
-            resources = render(values, "--set=secrets.extra={more}")
+            resources = render(values | CHECKED, "--set=secrets.extra={more}")
             self.assertEqual(tomllib.loads(secret(resources, "rookery-hooks", "rookery.toml")), configuration(resources))
             check, server = (pods(resources)[component]["spec"] for component in ["check", "server"])
             for field in ["image", "volumeMounts", "securityContext"]:
                 self.assertEqual(check["containers"][0][field], server["containers"][0][field])
             for volume in server["volumes"]:
                 self.assertTrue(volume["name"] in ["config", "data"] or volume in check["volumes"], volume)
+
+    def test_by_default_the_check_never_waits_for_a_resource_that_may_come_later(self):
+        self.assertNotIn("check", pods(render(SINGLE)))
+        parent = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (parent / "Chart.yaml").write_text("{apiVersion: v2, name: parent, version: 1.0.0}")
+        shutil.copytree(CHART, parent / "charts/rookery")
+        options = self.enterContext(kubernetes("secrets/rookery"))
+        plain = SINGLE | {"ingress": {"enabled": False}, "networkPolicy": {"enabled": False}}
+        self.assertIn("check", pods(render(plain, *options)))
+        self.assertIn("check", pods(render({"rookery": plain}, *options, "--is-upgrade", chart=parent)))
+        for name, more in {
+            "Secret later": {"secrets": {"existing": "later"}},
+            "ConfigMap later": {"extraEnvFrom": [{"configMapRef": {"name": "later"}}]},
+        }.items():
+            with self.subTest(name):
+                values = plain | more
+                self.assertNotIn("check", pods(render(values, *options)))
+                self.assertNotIn("check", pods(render({"rookery": values}, *options, "--is-upgrade", chart=parent)))
+                for refused in [(values, "--is-upgrade"), (values | CHECKED,)]:
+                    with self.assertRaisesRegex(CommandError, f"{name} is missing"):
+                        render(*refused, *options)
 
     def test_the_copy_follows_the_check_and_the_migration_and_reaches_the_bucket(self):
         resources = render(GROWING)

@@ -54,8 +54,9 @@ maintenance: false
 
 # A Job that checks the image, the configuration and the Secrets before each installation and upgrade.
 check:
-  # Switch it off if the release itself creates a Secret that the servers need, for example in a parent chart.
-  enabled: true
+  # null: it is skipped without access to Kubernetes (helm template, Argo CD), and while a Secret that it needs may still be created: at an
+  # installation, or by a parent chart. Under Argo CD, set it to true if the Secrets exist before the synchronisation.
+  enabled: null
   # The check fails if its pod has not finished by then.
   timeoutSeconds: 240
 

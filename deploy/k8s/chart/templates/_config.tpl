@@ -44,35 +44,55 @@ cluster: {secret_file: /secrets/cluster.secret}
       {{- include "rookery.toml" (list (print $path ".") $value) }}
     {{- else if and $value (has $key (list "password" "client_secret" "secret_key" "headers")) }}
       {{- fail (printf "config.%s would be readable in a ConfigMap: use secrets.extra and config.%s_file" $path $path) }}
-    {{- else if regexMatch `://[^/@"]*:[^/@"]*@` (toJson $value) }}
-      {{- fail (printf "the password in config.%s would be readable in a ConfigMap: set the key in extraEnv, from a Secret" $path) }}
     {{- else if not (kindIs "invalid" $value) }}
       {{- printf "%s = %s\n" $path (toJson $value) }}
     {{- end }}
   {{- end }}
 {{- end }}
 
-{{/* The text of rookery.toml. */}}
-{{- define "rookery.config" }}
-  {{- $fixed := include "rookery.fixedConfig" . | fromYaml }}
-  {{- range $section, $table := .Values.config }}
+{{/*
+Takes a prefix, a table and a map. Moves each value that has a URL with credentials from the table into the map, under the name of its
+environment variable. The server can't read these keys from files.
+*/}}
+{{- define "rookery.moveCredentials" }}
+  {{- $table := index . 1 }}
+  {{- range $key, $value := $table }}
+    {{- $variable := print (first $) "__" (upper $key) }}
+    {{- if kindIs "map" $value }}
+      {{- include "rookery.moveCredentials" (list $variable $value (last $)) }}
+    {{- else if regexMatch `://[^/"]*@` (toJson $value) | or (and (eq $key "proxy") (contains "@" (toJson $value))) }}
+      {{- $_ := set (last $) $variable (kindIs "slice" $value | ternary (join "," $value) $value) }}
+      {{- $_ := unset $table $key }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* Those variables, as YAML. Empty if there are none. */}}
+{{- define "rookery.credentials" }}
+  {{- $variables := dict }}
+  {{- include "rookery.moveCredentials" (list "ROOKERY" (deepCopy .Values.config) $variables) }}
+  {{- with $variables }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* Takes the context and a table like `config`, and writes the text of rookery.toml. */}}
+{{- define "rookery.configWith" }}
+  {{- $fixed := include "rookery.fixedConfig" (first .) | fromYaml }}
+  {{- range $section, $table := (first .).Values.config }}
     {{- range $key, $_ := $table }}
       {{- if hasKey (get $fixed $section | default dict) $key }}
         {{- fail (printf "config.%s.%s is set by the chart: see its values.yaml" $section $key) }}
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- $config := mergeOverwrite (include "rookery.defaultConfig" . | fromYaml) (deepCopy .Values.config) $fixed }}
-  {{- if include "rookery.secretProxy" . }}
-    {{- $_ := unset $config.outbound "proxy" }}
-  {{- end }}
+  {{- $config := mergeOverwrite (include "rookery.defaultConfig" (first .) | fromYaml) (deepCopy (last .)) $fixed }}
   {{- include "rookery.toml" (list "" $config) | trim }}
 {{- end }}
 
-{{/* The proxy's URL if it has credentials. The server can't read that key from a file, so it gets a variable from a Secret. */}}
-{{- define "rookery.secretProxy" }}
-  {{- $proxy := dig "outbound" "proxy" "" .Values.config | toString }}
-  {{- if contains "@" $proxy }}{{ $proxy }}{{ end }}
+{{/* The text of rookery.toml for a ConfigMap: without credentials. */}}
+{{- define "rookery.config" }}
+  {{- $public := deepCopy .Values.config }}
+  {{- include "rookery.moveCredentials" (list "ROOKERY" $public (dict)) }}
+  {{- include "rookery.configWith" (list . $public) }}
 {{- end }}
 
 {{/* The configuration that opens a single server's volume. If its files were in the bucket already, the folder has none to copy. */}}

@@ -54,14 +54,58 @@ metadata:
 data-{{ include "rookery.name" . }}-0
 {{- end }}
 
+{{/*
+The resources that the values name, that the check's pod needs, and that don't exist, such as "Secret database, ConfigMap ca". Needs
+access to Kubernetes.
+*/}}
+{{- define "rookery.missingResources" }}
+  {{- $values := .Values }}
+  {{- $needed := list (list "Secret" $values.secrets.existing) }}
+  {{- if $values.database.contactPoints }}{{ $needed = list "Secret" $values.secrets.existingLink | append $needed }}{{ end }}
+  {{- range $values.secrets.extra }}{{ $needed = list "Secret" . | append $needed }}{{ end }}
+  {{- if not (include "rookery.createsServiceAccount" .) }}
+    {{- $needed = list "ServiceAccount" $values.serviceAccount.name | append $needed }}
+  {{- end }}
+  {{- /* A pod may start without these, so they are no reason to refuse an upgrade. */}}
+  {{- if include "rookery.mayGetResourcesLater" . }}
+    {{- range $values.image.pullSecrets }}{{ $needed = list "Secret" . | append $needed }}{{ end }}
+  {{- end }}
+  {{- range concat ($values.extraEnv | default list) ($values.extraEnvFrom | default list) ($values.extraVolumes | default list) }}
+    {{- with (.valueFrom).secretKeyRef | default .secretRef | default .secret }}
+      {{- if not .optional }}{{ $needed = .name | default .secretName | list "Secret" | append $needed }}{{ end }}
+    {{- end }}
+    {{- with (.valueFrom).configMapKeyRef | default .configMapRef | default .configMap }}
+      {{- if not .optional }}{{ $needed = list "ConfigMap" .name | append $needed }}{{ end }}
+    {{- end }}
+    {{- $needed = list "PersistentVolumeClaim" (.persistentVolumeClaim).claimName | append $needed }}
+  {{- end }}
+  {{- $missing := list }}
+  {{- range $needed }}
+    {{- if and (last .) (not (lookup "v1" (first .) $.Release.Namespace (last . | default ""))) }}
+      {{- $missing = join " " . | append $missing }}
+    {{- end }}
+  {{- end }}
+  {{- uniq $missing | join ", " }}
+{{- end }}
+
 {{/* The following are "true" or empty. */}}
+
+{{/* Hooks run before a parent chart's resources exist, and at an installation, no running server is harmed by waiting for a resource. */}}
+{{- define "rookery.mayGetResourcesLater" }}
+  {{- if or .Release.IsInstall (contains "/charts/" .Template.BasePath) }}true{{ end }}
+{{- end }}
 
 {{- define "rookery.createsServiceAccount" }}
   {{- if dig "create" true (.Values.serviceAccount | default dict) }}true{{ end }}
 {{- end }}
 
+{{/* Unless check.enabled decides, the check runs only where it can't wait in vain for a resource that is created after the hooks. */}}
 {{- define "rookery.hasCheck" }}
-  {{- if dig "enabled" true (.Values.check | default dict) }}true{{ end }}
+  {{- if kindIs "bool" (.Values.check).enabled }}
+    {{- if .Values.check.enabled }}true{{ end }}
+  {{- else if include "rookery.seesKubernetes" . }}
+    {{- if not (and (include "rookery.mayGetResourcesLater" .) (include "rookery.missingResources" .)) }}true{{ end }}
+  {{- end }}
 {{- end }}
 
 {{/* Whether `lookup` works. An API server returns a list object even if it has no items. */}}

@@ -104,11 +104,6 @@ securityContext: {{ include "rookery.override" (list $security .Values.container
 {{- else if .root.Values.database.contactPoints }}
 - {name: ROOKERY__CLUSTER__ENABLED, value: "false"}
 {{- end }}
-{{- if include "rookery.secretProxy" .root }}
-- name: ROOKERY__OUTBOUND__PROXY
-  valueFrom:
-    secretKeyRef: {name: {{ include "rookery.name" .root }}-{{ eq .component "server" | ternary "proxy" "hooks" }}, key: outbound.proxy}
-{{- end }}
 {{- range .root.Values.extraEnv }}
 - {{ toJson . }}
 {{- end }}
@@ -121,7 +116,12 @@ image: {{ include "rookery.image" .root | quote }}
 env:
   {{- nindent 2 . }}
 {{- end }}
-{{- with .root.Values.extraEnvFrom }}
+{{- $sources := .root.Values.extraEnvFrom | default list }}
+{{- /* First, so that other variables override them like the rest of `config`. The Jobs have them in their configuration file. */}}
+{{- if and (eq .component "server") (include "rookery.credentials" .root) }}
+  {{- $sources = prepend $sources (dict "secretRef" (dict "name" (print (include "rookery.name" .root) "-url-credentials"))) }}
+{{- end }}
+{{- with $sources }}
 envFrom: {{ toJson . }}
 {{- end }}
 {{ include "rookery.containerSecurity" .root }}

@@ -57,20 +57,8 @@
 
 {{- /* The check's pod would only wait for these. */}}
 {{- if include "rookery.hasCheck" . }}
-  {{- $secrets := concat (list .Values.secrets.existing ($isCluster | ternary .Values.secrets.existingLink "")) .Values.secrets.extra }}
-  {{- $claims := list }}
-  {{- range concat (.Values.extraEnv | default list) (.Values.extraEnvFrom | default list) (.Values.extraVolumes | default list) }}
-    {{- with (.valueFrom).secretKeyRef | default .secretRef | default .secret }}
-      {{- if not .optional }}{{ $secrets = .name | default .secretName | append $secrets }}{{ end }}
-    {{- end }}
-    {{- $claims = (.persistentVolumeClaim).claimName | append $claims }}
-  {{- end }}
-  {{- range $kind, $names := dict "Secret" $secrets "PersistentVolumeClaim" $claims }}
-    {{- range compact $names }}
-      {{- if not (lookup "v1" $kind $namespace .) }}
-        {{- fail (printf "the %s %s is missing in the namespace %s: create it first" $kind . $namespace) }}
-      {{- end }}
-    {{- end }}
+  {{- with include "rookery.missingResources" . }}
+    {{- fail (printf "the %s is missing in the namespace %s: create it first" (splitList ", " . | first) $namespace) }}
   {{- end }}
 {{- end }}
 

@@ -4,11 +4,13 @@ kind: ConfigMap
 data:
   rookery.toml: |
     {{- include "rookery.config" . | nindent 4 }}
-{{- with include "rookery.secretProxy" . }}
+{{- with include "rookery.credentials" . }}
 ---
 apiVersion: v1
 kind: Secret
-{{ include "rookery.metadata" (dict "root" $ "suffix" "-proxy") }}
+{{ include "rookery.metadata" (dict "root" $ "suffix" "-url-credentials") }}
 data:
-  outbound.proxy: {{ b64enc . }}
+  {{- range $variable, $value := fromYaml . }}
+  {{ $variable }}: {{ b64enc $value }}
+  {{- end }}
 {{- end }}

@@ -63,17 +63,14 @@ kind: ServiceAccount
 automountServiceAccountToken: false
 {{- end }}
 ---
-# Not a ConfigMap: until the check has passed, a password may hide under a misspelt key.
+# Not a ConfigMap: it includes URLs with credentials, and until the check has passed, a password may hide under a misspelt key.
 apiVersion: v1
 kind: Secret
 {{ include "rookery.metadata" $prerequisite }}
 data:
-  rookery.toml: {{ include "rookery.config" . | b64enc }}
+  rookery.toml: {{ include "rookery.configWith" (list . .Values.config) | b64enc }}
   {{- if $copies }}
   volume.toml: {{ include "rookery.volumeConfig" . | b64enc }}
-  {{- end }}
-  {{- with include "rookery.secretProxy" . }}
-  outbound.proxy: {{ b64enc . }}
   {{- end }}
 {{- end }}
 

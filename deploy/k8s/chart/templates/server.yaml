@@ -63,7 +63,7 @@ spec:
       {{- include "rookery.serverLabels" . | nindent 6 }}
   template:
     metadata:
-      {{- $checksum := print (include "rookery.config" .) (include "rookery.secretProxy" .) | sha256sum }}
+      {{- $checksum := print (include "rookery.config" .) (include "rookery.credentials" .) | sha256sum }}
       {{- $annotations := merge (dict "checksum/config" $checksum) (.Values.podAnnotations | default dict) }}
       {{- include "rookery.labelsAndAnnotations" (dict "root" . "component" "server" "labels" .Values.podLabels "annotations" $annotations) | nindent 6 }}
     spec:
