@@ -23,6 +23,10 @@ const MAX_FILE_BYTES: u64 = 2_047 * 1024 * 1024;
 /// With `AlertExceedsMax yes`, it "finds" this, and the name of a limit, in a file that it has not read to the end. Without that setting it
 /// answers `OK`.
 const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
+/// Its answer for a file in which it has found nothing.
+const CLEAN: &str = "stream: OK";
+/// How deeply the archives of the probe are nested. `MaxRecursion` is 17 by default, and ClamAV accepts at most 100.
+const PROBE_DEPTH: usize = 128;
 
 trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -70,7 +74,13 @@ impl Scan {
     }
 
     /// Whether the file may be given to others.
-    pub(crate) async fn verdict(mut self) -> Result<(), FileError> {
+    pub(crate) async fn verdict(self) -> Result<(), FileError> {
+        let answer = self.answer().await?;
+        if answer == CLEAN { Ok(()) } else { Err(refusal(&answer)) }
+    }
+
+    /// Ends the file, and returns what the scanner says about it.
+    async fn answer(mut self) -> Result<String, FileError> {
         if self.refused.is_none() {
             self.refused = within(WRITE_TIMEOUT, self.connection.write_all(&[0; 4])).await.err();
         }
@@ -79,12 +89,43 @@ impl Scan {
             within(VERDICT_TIMEOUT, self.connection.take(MAX_ANSWER_BYTES).read_to_end(&mut answer)).await;
         let answer = String::from_utf8_lossy(&answer);
         match (answer.trim_end_matches('\0').trim(), self.refused) {
-            ("stream: OK", None) => Ok(()),
-            ("", Some(error)) => Err(error),
+            ("" | CLEAN, Some(error)) => Err(error),
             ("", None) => Err(read.err().unwrap_or_else(|| unavailable("it gave no answer"))),
-            (answer, _) => Err(refusal(answer)),
+            (answer, _) => Ok(answer.to_owned()),
         }
     }
+}
+
+impl ScannerAddress {
+    /// Whether the scanner reports a file as clean although it has stopped at one of its limits, as `clamd` does by default.
+    ///
+    /// One setting decides that for all limits, so the probe exceeds the limit that costs least: it is 13 KB of nested archives.
+    ///
+    /// # Errors
+    /// [`FileError::Unavailable`] if the scanner gives no verdict.
+    pub async fn passes_unscanned(&self) -> Result<bool, FileError> {
+        let probe = (0..PROBE_DEPTH)
+            .fold(b"Rookery tests the limits of this scanner.".to_vec(), |inner, _| zip(&inner));
+        let mut scan = Scan::begin(self, probe.len() as u64).await?;
+        scan.write(&probe).await;
+        match scan.answer().await?.as_str() {
+            CLEAN => Ok(true),
+            answer if answer.ends_with(" FOUND") => Ok(false),
+            answer => Err(unavailable(answer)),
+        }
+    }
+}
+
+/// A ZIP archive with one uncompressed member of less than 4 GiB, named `a`.
+fn zip(content: &[u8]) -> Vec<u8> {
+    let size = |bytes: &[u8]| (bytes.len() as u32).to_le_bytes();
+    // The needed version; no flags, compression or time; checksum and sizes; the length of the name, and no extra field.
+    let checksum = crc32fast::hash(content).to_le_bytes();
+    let header = [&[10, 0][..], &[0; 8], &checksum, &size(content), &size(content), &[1, 0, 0, 0]].concat();
+    let member = [&b"PK\x03\x04"[..], &header, b"a", content].concat();
+    let directory = [&b"PK\x01\x02\x0a\0"[..], &header, &[0; 14], b"a"].concat();
+    let end = [&b"PK\x05\x06\0\0\0\0\x01\0\x01\0"[..], &size(&directory), &size(&member), &[0; 2]].concat();
+    [member, directory, end].concat()
 }
 
 fn refusal(answer: &str) -> FileError {

@@ -184,6 +184,21 @@ async fn a_file_that_the_scanner_has_skipped_or_given_up_is_refused() {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
+async fn the_probe_tells_the_default_settings_from_the_documented_ones() {
+    let deepest = format!("{}MaxRecursion 100\n", documented_limits());
+    for (limits, passes) in [(String::new(), true), (documented_limits(), false), (deepest, false)] {
+        let mut scanner = Scanner::with(&limits).await;
+        // The second answer may come from the scanner's cache.
+        for _ in 0..2 {
+            assert_eq!(scanner.address().passes_unscanned().await, Ok(passes), "{limits}");
+        }
+        scanner.stop();
+        assert!(matches!(scanner.address().passes_unscanned().await, Err(FileError::Unavailable(_))));
+    }
+}
+
+#[tokio::test]
 async fn a_file_that_no_scanner_can_read_is_refused_without_asking() {
     let nobody = tempfile::tempdir().unwrap();
     let (storage, folder) = storage(ScannerAddress::Unix(nobody.path().join("socket"))).await;
