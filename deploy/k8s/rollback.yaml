@@ -38,7 +38,7 @@ spec:
         - name: restore
           # Set this to the new version.
           image: rookery:0.4.0
-          args: [admin, restore, /data/newer/$(COPY)]
+          args: [admin, restore, /data/newer/$(COPY), --compare-with, /data/newer, --allow-missing]
           env: *copy
           securityContext: *rights
           volumeMounts: *data

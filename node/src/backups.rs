@@ -1,13 +1,14 @@
 //! Backups that a server with SQLite makes by itself.
 //!
 //! In reading order: this file, with the schedule and the steps of one backup; `series`: what is stored where, and what is removed;
-//! `catalog`: finds the backup to restore; `uploads`: copies people's files.
+//! `catalog`: finds the backup to restore; `uploads`: copies people's files; `problems`: what is left to do after a restore.
 //!
 //! ```text
 //!   copy and check the database ─▶ upload it ─▶ add the missing files ─▶ write the manifest ─▶ remove what is no longer kept
 //! ```
 
 pub(crate) mod catalog;
+pub(crate) mod problems;
 pub(crate) mod series;
 pub(crate) mod uploads;
 
@@ -38,11 +39,18 @@ use store::{
     },
 };
 use telemetry::metrics::Counter;
-use tokio::{sync::Mutex, task::spawn_blocking, time::sleep};
+use tokio::{
+    sync::{Mutex, watch},
+    task::spawn_blocking,
+    time::sleep,
+};
 
-use self::series::{Backup, DATABASE, Manifest, Series};
+use self::{
+    problems::{RecoveryProblem, RecoveryProblems},
+    series::{Backup, DATABASE, Manifest, SERIES, Series},
+};
 use crate::{
-    config::{BackupLocation, Config},
+    config::{BackupLocation, Config, StoreKind},
     context::NodeContext,
     disk_space, file_storage,
 };
@@ -83,14 +91,15 @@ pub(crate) struct Backups {
     /// Held during a backup.
     turn: Mutex<()>,
     is_failing: AtomicBool,
-    has_found_later_backup: AtomicBool,
+    /// A copy of the stored problems, because metrics are read without waiting.
+    problems: watch::Sender<RecoveryProblems>,
     pub(crate) failures: Counter,
 }
 
 impl Backups {
     pub(crate) fn new(node: &NodeContext) -> Arc<Self> {
-        let (turn, is_failing, has_found_later_backup, failures) = Default::default();
-        Arc::new(Self { node: node.clone(), turn, is_failing, has_found_later_backup, failures })
+        let (turn, is_failing, problems, failures) = Default::default();
+        Arc::new(Self { node: node.clone(), turn, is_failing, problems, failures })
     }
 
     /// Whether the last attempt has failed.
@@ -98,9 +107,41 @@ impl Backups {
         self.is_failing.load(Relaxed)
     }
 
-    /// Whether this process has found a backup of a later state of its database, as it does after a snapshot was put back.
-    pub(crate) fn has_found_later_backup(&self) -> bool {
-        self.has_found_later_backup.load(Relaxed)
+    /// The problems that the operator has neither resolved nor dismissed. Empty before [`Self::load_problems`].
+    pub(crate) fn problems(&self) -> RecoveryProblems {
+        self.problems.borrow().clone()
+    }
+
+    pub(crate) async fn load_problems(&self) -> Result<()> {
+        if self.node.config.store.kind == StoreKind::Sqlite {
+            self.problems.send_replace(problems::read(&*self.node.store).await?);
+        }
+        Ok(())
+    }
+
+    /// Stores or dismisses a problem.
+    pub(crate) async fn set_problem(&self, problem: RecoveryProblem, is_present: bool) -> Result<()> {
+        let mut all = problems::read(&*self.node.store).await?;
+        let has_changed = if is_present { all.insert(problem) } else { all.remove(&problem) };
+        if has_changed {
+            problems::write(&*self.node.store, all).await?;
+        }
+        self.load_problems().await
+    }
+
+    /// Whether `backup.to` has other series that are no longer needed. They are needed until this database's own series has
+    /// `backup.keep` backups: until then, a rotation would have kept some of theirs, too.
+    pub(crate) async fn has_obsolete_series(&self) -> Result<bool> {
+        let NodeContext { config, store, .. } = &self.node;
+        let Some(root) = config.backup.to() else { return Ok(false) };
+        let Some(own) = notes::read::<OwnSeries>(&**store).await? else { return Ok(false) };
+        ensure_exists(&root)?;
+        let names = open(config, &root).await?.folders().await?;
+        if !names.iter().any(|name| name.starts_with(SERIES) && *name != own.name) {
+            return Ok(false);
+        }
+        let backups = Series::open(config, root.join(&own.name)).await?.backups().await?;
+        Ok(backups.len() >= config.backup.keep && backups.iter().any(|one| self.is_complete(&one.manifest)))
     }
 
     /// Makes each backup when it is due.
@@ -181,7 +222,8 @@ impl Backups {
             if own.knows(series.newest().await?.as_ref()) {
                 return Ok((own, series));
             }
-            self.has_found_later_backup.store(true, Relaxed);
+            // Before the new series is noted, after which nothing would find that backup again.
+            self.set_problem(RecoveryProblem::LaterBackup, true).await?;
             tracing::warn!(
                 series = own.name,
                 "the series has a backup that this database does not know. If a snapshot of the data folder was put back, stop \

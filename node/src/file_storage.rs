@@ -138,16 +138,19 @@ pub(crate) fn s3(config: &S3Config) -> Result<S3Options> {
     })
 }
 
-fn processing_options(config: &FilesConfig) -> ProcessingOptions {
-    let scanner = match config.scanner.as_str() {
+pub(crate) fn scanner(config: &FilesConfig) -> Option<ScannerAddress> {
+    match config.scanner.as_str() {
         "" => None,
         path if path.starts_with('/') => Some(ScannerAddress::Unix(PathBuf::from(path))),
         address => Some(ScannerAddress::Tcp(address.to_owned())),
-    };
+    }
+}
+
+fn processing_options(config: &FilesConfig) -> ProcessingOptions {
     ProcessingOptions {
         max_pixels: u64::from(config.max_megapixels) * 1_000_000,
         threads: config.threads,
-        scanner,
+        scanner: scanner(config),
     }
 }
 

@@ -16,13 +16,18 @@ use operations::{
 use protocol::Millis;
 use store::drivers::folder;
 use telemetry::LoggedProblem;
+use tokio::time::timeout;
 
-use crate::{cluster_view::own_load, config::StoreKind, mail, metrics::Metrics};
+use crate::{
+    backups::problems::RecoveryProblem, cluster_view::own_load, config::StoreKind, mail, metrics::Metrics,
+};
 
 /// The log statements in a report.
 const ERRORS: usize = 50;
 /// How long a mail or a notification that was given up counts as a problem.
 const DROPS_SHOWN: Duration = Duration::from_secs(24 * 60 * 60);
+/// Time limit for listing the backups, so that an unreachable bucket does not hold the page up.
+const LISTING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Lets the operations and the other servers ask this one, as long as `metrics` exists.
 pub(crate) fn offer(metrics: &Arc<Metrics>) {
@@ -42,7 +47,10 @@ impl HealthSource for Metrics {
             (self.node.config.store.kind == StoreKind::Sqlite, self.node.config.store.folder.clone());
         let last_backup =
             tokio::task::spawn_blocking(move || folder::last_backup(&data).filter(|_| is_embedded));
-        let (servers, update) = tokio::join!(self.servers(), self.cluster.finalisation.status());
+        let listing = timeout(LISTING_TIMEOUT, Box::pin(self.backups.has_obsolete_series()));
+        let (servers, update, has_obsolete_series) =
+            tokio::join!(self.servers(), self.cluster.finalisation.status(), listing);
+        let recovery = self.backups.problems();
         ClusterHealth {
             is_embedded,
             servers,
@@ -55,7 +63,12 @@ impl HealthSource for Metrics {
                 .interval()
                 .map(|interval| interval.as_millis() as Millis),
             is_backup_failing: self.backups.is_failing(),
-            has_later_backup: self.backups.has_found_later_backup(),
+            has_later_backup: recovery.contains(&RecoveryProblem::LaterBackup),
+            was_restored_at_start: recovery.contains(&RecoveryProblem::RestoredAtStart),
+            lacks_restored_files: recovery.contains(&RecoveryProblem::FilesNotRestored),
+            // An unreachable destination shows as a failed backup.
+            has_obsolete_backups: matches!(has_obsolete_series, Ok(Ok(true))),
+            backs_up_unencrypted_keys: self.node.config.backs_up_unencrypted_keys(),
             ..ClusterHealth::default()
         }
     }
@@ -126,6 +139,7 @@ impl Metrics {
             is_mail_failing: mail.is_some_and(|mail| mail.is_failing.load(Ordering::Relaxed)),
             has_dropped_mail: mail.is_some_and(|mail| mail.last_drop.is_within(DROPS_SHOWN)),
             has_dropped_notifications: push.is_some_and(|push| push.last_drop.is_within(DROPS_SHOWN)),
+            scanner_passes_unscanned: self.scanner_check.passes_unscanned(),
             disks: self.disks.latest(),
             errors: self.repeats.problems().into_iter().take(ERRORS).map(error).collect(),
         }

@@ -10,7 +10,7 @@
 //!   operators and metrics, and `cluster_recovery`: continues without servers that are gone;
 //! * `advice`: which server clients should use; `rebalancing`: moves clients to emptier servers;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
-//!   `web_client`: the files of the web client;
+//!   `scanner_check`: tests the virus scanner's settings; `web_client`: the files of the web client;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
 //! * `cleanup`: deletes old records; `migration`: updates the tables; `finalisation`: ends an update from the previous release;
 //! * `backups`: those that the server makes itself; `recovery`: starts with a restored or copied database; `disk_space`: room for
@@ -49,6 +49,7 @@ mod preflight;
 mod public_surface;
 mod rebalancing;
 mod recovery;
+mod scanner_check;
 mod serve;
 mod service_manager;
 mod settings;

@@ -40,7 +40,7 @@ use tokio::{
 pub(crate) use self::disks::Disks;
 use crate::{
     backups::Backups, clock_check::ClockCheck, cluster_view::ClusterView, context::NodeContext,
-    settings::CertificateFile, stores::OpenStore,
+    scanner_check::ScannerCheck, settings::CertificateFile, stores::OpenStore,
 };
 
 /// Time limit for the last export when the server stops. Short, because rooms and clients need the time.
@@ -51,6 +51,7 @@ pub(crate) struct Metrics {
     pub(crate) node: NodeContext,
     pub(crate) clock_check: Arc<ClockCheck>,
     pub(crate) backups: Arc<Backups>,
+    pub(crate) scanner_check: ScannerCheck,
     pub(crate) meter: Meter,
     pub(crate) read_counters: Arc<QueueCounters>,
     pub(crate) operations: Arc<Operations>,
@@ -109,7 +110,7 @@ impl Metrics {
         };
         let last = ::store::drivers::folder::last_backup(&config.store.folder);
         let age = last.map(|at| Duration::from_millis(clock.now().saturating_sub(at)));
-        backups::read(age, config.backup.interval(), self.backups.failures.get())
+        backups::read(age, config.backup.interval(), self.backups.failures.get(), &self.backups.problems())
     }
 
     /// Exports the metrics to a collector at this interval, and a last time when the server stops.

@@ -160,6 +160,13 @@ impl Preflight<'_> {
 
     fn backups(&mut self) -> Result<()> {
         let config @ Config { backup, s3, .. } = self.config;
+        if config.backs_up_unencrypted_keys() {
+            self.warnings.push(
+                "backup.to is set, but auth.seal_secret_file is not, so whoever reads a backup can forge access tokens: see \
+                 docs/operate/secrets.md"
+                    .to_owned(),
+            );
+        }
         // It is not created, because a disk that is not mounted would go unnoticed.
         if let Some(BackupLocation::Folder(folder)) = backup.to() {
             self.with_files(&[("backup.to", &folder)], || {

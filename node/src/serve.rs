@@ -42,6 +42,7 @@ use crate::{
     metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files, rebalancing, recovery,
+    scanner_check::ScannerCheck,
     service_manager::ServiceManager,
     settings,
     signals::{self, ReloadSignal, StopSignals},
@@ -94,6 +95,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     server.start_digests()?;
     server.start_deliveries();
     let metrics = server.start_metrics(&gateway, repeats, clock_check)?;
+    metrics.backups.load_problems().await?;
     health::offer(&metrics);
     server.open_admin(metrics.clone()).await?;
     server.start_maintenance(repeats);
@@ -274,6 +276,7 @@ impl Server {
             node: self.node.clone(),
             clock_check,
             backups: Backups::new(&self.node),
+            scanner_check: ScannerCheck::start(&self.node),
             meter: gateway.meter(),
             read_counters: self.read_counters.clone(),
             operations: self.operations.clone(),

@@ -10,7 +10,7 @@ use serde_json::Value;
 use store::rules::programs::backends::KeyScope;
 
 use super::activity_filter::ActivityFilter;
-use crate::console::is_pipe;
+use crate::{backups::problems::RecoveryProblem, console::is_pipe};
 
 /// An admin command.
 #[derive(Debug, Clone, Subcommand, Serialize, Deserialize)]
@@ -302,6 +302,11 @@ pub(crate) enum AdminRequest {
     },
     /// Create the embedded database from a backup, copy people's files back, and sign everybody out. No server may run.
     Restore(RestoreArguments),
+    /// Remove a problem that a restore or a snapshot has left in Health, after you have dealt with it.
+    DismissProblem {
+        /// Code of the problem.
+        problem: RecoveryProblem,
+    },
     /// Replace keys in the database by new ones, because their encryption secret is lost or they have leaked. Needs --offline. Can't
     /// be undone.
     DiscardKeys {
@@ -322,7 +327,7 @@ pub(crate) enum AdminRequest {
     },
     /// Show the activity log, newest first: sign-ins, changes to rooms and roles, actions of administrators.
     Audit(ActivityFilter),
-    /// The same for people: with names of users and rooms, and readable times. Shows, for example, who has deleted a room.
+    /// Show the activity log with names of users and rooms, and readable times. Shows, for example, who has deleted a room.
     Activity {
         /// Only entries about this room, which may be deleted: its name or id.
         #[arg(long)]
@@ -608,6 +613,15 @@ pub(crate) struct RestoreArguments {
     #[arg(long, requires = "in_place", conflicts_with = "except")]
     #[serde(skip)]
     pub(super) skip_revocations: bool,
+    /// For a rollback: print the rights and protections that differ from those in this data folder, but repeat nothing, and migrate
+    /// neither database.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "comparison")]
+    #[serde(skip)]
+    pub(super) compare_with: Option<PathBuf>,
+    /// Succeed although uploaded files are missing or damaged.
+    #[arg(long)]
+    #[serde(skip)]
+    pub(super) allow_missing: bool,
     /// Change nothing, and print the report. A server may be running.
     #[arg(long)]
     #[serde(skip)]
@@ -635,8 +649,9 @@ pub(crate) struct HandOverArguments {
 /// The database that a restore replaces.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct Replaced {
-    /// Repeat all revocations, erasures and deletions since the backup, and keep the tokens of bots. PATH is the data folder that you have
-    /// moved away, or a configuration file that names the replaced database.
+    /// Repeat the revocations, erasures and deletions since the backup, and take over what was granted since: passwords, roles,
+    /// memberships, API keys and the tokens of bots. Don't use it if an intruder has changed the replaced database. PATH is the data
+    /// folder that you have moved away, or a configuration file that names that database.
     #[arg(long, value_name = "PATH", group = "comparison")]
     pub(crate) replaced: Option<PathBuf>,
     /// Id of a user or room that stays as in the backup, for example because it was deleted by mistake. Can be repeated.

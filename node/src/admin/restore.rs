@@ -24,11 +24,16 @@ use store::{
 use super::{
     backup::{ProgressPrinter, ensure_embedded, folder_of},
     request::RestoreArguments,
-    restoring::{COMES_BACK, Outcome},
+    restoring::{self, COMES_BACK, Outcome},
     stream,
 };
 use crate::{
-    backups::{self, catalog, open_folder, series::DATABASE, uploads},
+    backups::{
+        self, catalog, open_folder,
+        problems::{self, RecoveryProblem},
+        series::DATABASE,
+        uploads,
+    },
     config::{BackupLocation, Config, FileStore},
     console::{self, is_pipe, warn},
     environment::SteadyClock,
@@ -54,7 +59,7 @@ struct Fetched {
 }
 
 pub(super) async fn run(config: &Config, arguments: &RestoreArguments) -> Result<()> {
-    let &RestoreArguments { ref file, ref files, ref replaced, in_place, skip_revocations, dry_run } =
+    let &RestoreArguments { ref file, ref files, ref replaced, in_place, skip_revocations, dry_run, .. } =
         arguments;
     ensure_embedded(config)?;
     let (data, mut replaced) = (&config.store.folder, replaced.clone());
@@ -72,8 +77,7 @@ pub(super) async fn run(config: &Config, arguments: &RestoreArguments) -> Result
     let outcome = match opened {
         Some(opened) => {
             backups::ensure_undamaged(&name, restored.damaged_entries).context("nothing was restored")?;
-            let staged = config.with_database_in(restore.staging.folder().to_owned());
-            let repeated = replaced.repeat_in_copy(&staged, opened).await;
+            let repeated = replaced.repeat_in_copy(&restore.staged(), opened).await;
             repeated.context(
                 "nothing was restored. If the replaced database is damaged, leave out --replaced, or add --skip-revocations to \
                  --in-place",
@@ -85,12 +89,43 @@ pub(super) async fn run(config: &Config, arguments: &RestoreArguments) -> Result
         "restored": name, "folder": std::path::absolute(data)?, "backed_up_at": restored.made_at,
         "files": restored.contents.len() - missing_files, "missing_files": missing_files,
     });
+    let comparison = match &arguments.compare_with {
+        Some(folder) => Some(Box::pin(restoring::compare(config, &restore.staged(), folder)).await),
+        None => None,
+    };
     match (dry_run, in_place) {
         (true, _) => line["dry_run"] = true.into(),
         (false, true) => line["replaced_database"] = json!(restore.staging.replace(now())?),
         (false, false) => restore.staging.finish()?,
     }
     warn_of_other_owner(data);
+    warn_of_missing_files(config, missing_files);
+    match comparison {
+        Some(Ok(comparison)) => comparison.print(&mut line)?,
+        // A rollback has to work also if the newer database is damaged, or the disk has no room for the copies.
+        Some(Err(error)) => {
+            warn(&format!("can't compare the databases, so no differences are listed: {error:#}"))
+        }
+        None => {}
+    }
+    outcome.print(line, dry_run)?;
+    backups::ensure_undamaged("the database is restored, but it", restored.damaged_entries)?;
+    let state =
+        if dry_run { "nothing was changed. The backup" } else { "the database is restored, but the backup" };
+    ensure!(
+        arguments.allow_missing || !lacks_too_many(config, missing_files),
+        "{state} lacks {missing_files} uploaded files. To accept that, add --allow-missing, or set backup.allowed_missing_files"
+    );
+    Ok(())
+}
+
+/// An operator who has switched files off does not expect any.
+fn lacks_too_many(config: &Config, missing_files: usize) -> bool {
+    missing_files as u64 > config.backup.allowed_missing_files
+        && !matches!(config.file_store(), FileStore::Off { .. })
+}
+
+fn warn_of_missing_files(config: &Config, missing_files: usize) {
     if missing_files > 0 && matches!(config.file_store(), FileStore::Off { .. }) {
         warn(&format!("{missing_files} uploaded files were not restored, because files.store is off"));
     } else if missing_files > 0 {
@@ -99,8 +134,6 @@ pub(super) async fn run(config: &Config, arguments: &RestoreArguments) -> Result
              --in-place and --files FOLDER"
         ));
     }
-    outcome.print(line, dry_run)?;
-    backups::ensure_undamaged("the database is restored, but it", restored.damaged_entries)
 }
 
 /// A server that runs as the folder's owner can't open what another user has created in it.
@@ -142,6 +175,15 @@ async fn at_start(config: &Config, location: &BackupLocation, has_database: bool
         Restore { config, staging, storage: file_storage::open_objects(config).await?, is_dry_run: false };
     let Fetched { name, restored, missing_files } = restore.fetch_scheduled(location).await?;
     backups::ensure_undamaged(&name, restored.damaged_entries)?;
+    let lost_files = lacks_too_many(config, missing_files).then_some(RecoveryProblem::FilesNotRestored);
+    // Before the database is in place, so that no crash lets a server start without these warnings.
+    let staged = OpenStore::open(&restore.staged()).await?;
+    problems::write(
+        &*staged.store(),
+        lost_files.into_iter().chain([RecoveryProblem::RestoredAtStart]).collect(),
+    )
+    .await?;
+    staged.close().await;
     if has_database {
         restore.staging.replace(now())?;
     } else {
@@ -159,6 +201,11 @@ async fn at_start(config: &Config, location: &BackupLocation, has_database: bool
 }
 
 impl Restore<'_> {
+    /// The configuration that opens the database before it is in its place.
+    fn staged(&self) -> Config {
+        self.config.with_database_in(self.staging.folder().to_owned())
+    }
+
     async fn fetch(&self, file: &Path, files: Option<&Path>) -> Result<Fetched> {
         let Some(folder) = folder_of(file, files)? else {
             console::ensure_piped_input()?;

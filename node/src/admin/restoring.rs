@@ -1,20 +1,25 @@
 //! What follows a restore of any database: repeats the revocations since the backup, or says what has come back.
 
+use std::path::Path;
+
 use anyhow::{Context, Result, ensure};
 use operations::{Operations, Principal::Operator, Revocations, auth::unreadable_keys};
 use protocol::UserId;
 use serde_json::{Value, json};
 use store::{
+    Store,
     drivers::scratch::Scratch,
     rules::recovery::{
         copy::{ensure_distinct, marks},
         restores,
     },
+    traits::paging::Pager,
 };
 
 use super::{
     offline::{self, Access},
     request::Replaced,
+    service::PAGE,
 };
 use crate::{
     config::{Config, StoreKind},
@@ -35,34 +40,38 @@ pub(super) struct OpenReplaced {
     _copy: Option<Scratch>,
 }
 
+impl OpenReplaced {
+    /// `path` is a data folder or a configuration file. With `copies`, a SQLite database is neither locked nor migrated.
+    async fn open(config: &Config, path: &Path, copies: bool) -> Result<Self> {
+        let mut replaced = config.clone();
+        if path.is_dir() {
+            (replaced.store.kind, replaced.store.folder) = (StoreKind::Sqlite, path.to_owned());
+        } else {
+            ensure!(
+                path.extension().is_none_or(|end| end != "db"),
+                "name the data folder, not the database file"
+            );
+            // The environment describes the restored database.
+            replaced = Config::of_file(path)?;
+        }
+        ensure!(stores::folder_without_database(&replaced).is_none(), "there is no database");
+        let mut copy = None;
+        if copies && replaced.store.kind == StoreKind::Sqlite {
+            let (scratch, moved) = stores::temporary_copy(&replaced, config.backup_scratch())?;
+            (copy, replaced) = (Some(scratch), moved);
+        } else {
+            stores::warn_of_migration(&replaced);
+        }
+        let store = OpenStore::open(&replaced).await.map_err(|error| replaced.redaction.error(error))?;
+        Ok(Self { store, _copy: copy })
+    }
+}
+
 impl Replaced {
     /// Opens the replaced database, if the operator has named one. A dry run copies a SQLite database, which a server may be using.
     pub(super) async fn open(&self, config: &Config, is_dry_run: bool) -> Result<Option<OpenReplaced>> {
         let Some(path) = &self.replaced else { return Ok(None) };
-        let open = async {
-            let mut replaced = config.clone();
-            if path.is_dir() {
-                (replaced.store.kind, replaced.store.folder) = (StoreKind::Sqlite, path.clone());
-            } else {
-                ensure!(
-                    path.extension().is_none_or(|end| end != "db"),
-                    "name the data folder, not the database file"
-                );
-                // The environment describes the restored database.
-                replaced = Config::of_file(path)?;
-            }
-            ensure!(stores::folder_without_database(&replaced).is_none(), "there is no database");
-            let mut copy = None;
-            if is_dry_run && replaced.store.kind == StoreKind::Sqlite {
-                let (scratch, moved) = stores::temporary_copy(&replaced, config.backup_scratch())?;
-                (copy, replaced) = (Some(scratch), moved);
-            } else {
-                stores::warn_of_migration(&replaced);
-            }
-            let store = OpenStore::open(&replaced).await.map_err(|error| replaced.redaction.error(error))?;
-            Ok(Some(OpenReplaced { store, _copy: copy }))
-        };
-        open.await.with_context(|| {
+        OpenReplaced::open(config, path, is_dry_run).await.map(Some).with_context(|| {
             format!(
                 "can't use the replaced database {}, so nothing was done. If it is unreadable, leave out --replaced, or add \
                  --skip-revocations to --in-place",
@@ -111,6 +120,62 @@ async fn take_over_unreadable_keys(staged: &Config, replaced: &OpenStore) -> Res
     }
     opened.close().await;
     Ok(())
+}
+
+/// How a restored database differs from a later one whose changes were not repeated.
+pub(super) struct Comparison(Revocations);
+
+/// Compares temporary copies of a staged database and of the later one in `folder`, so that both keep their schemas.
+pub(super) async fn compare(config: &Config, staged: &Config, folder: &Path) -> Result<Comparison> {
+    let later = OpenReplaced::open(config, folder, true).await?;
+    let (_scratch, copy) = stores::temporary_copy(staged, &staged.store.folder)?;
+    fill_in_unreadable_keys(&copy).await?;
+    // Nothing is repeated for an excepted user or room, so each of its changes is reported as a difference.
+    let except = users_and_rooms(&*later.store.store()).await?;
+    let (revocations, opened) =
+        offline::run(&copy, Access::Restore { needs_index: false }, async |service| {
+            let revocations = Box::pin(service.repeat_revocations(&*later.store.store(), &except)).await?;
+            Ok((revocations, service.node.opened.clone()))
+        })
+        .await?;
+    opened.close().await;
+    later.store.close().await;
+    Ok(Comparison(revocations))
+}
+
+/// Lets a temporary copy be opened without the encryption secret. A comparison uses none of these keys.
+async fn fill_in_unreadable_keys(copy: &Config) -> Result<()> {
+    let opened = OpenStore::open(copy).await?;
+    let store = opened.store();
+    for name in unreadable_keys(&*store, settings::auth(copy)?.seal.as_ref()).await? {
+        store.replace_server_key(name, store.server_key(name).await?.as_deref(), &[0; 32]).await?;
+    }
+    opened.close().await;
+    Ok(())
+}
+
+/// The ids of all users and rooms.
+async fn users_and_rooms(store: &dyn Store) -> Result<Vec<u128>> {
+    let (mut ids, mut users, mut rooms) = (Vec::new(), Pager::default(), Pager::default());
+    while users.has_more() {
+        let page = users.advance(store.all_users(users.cursor(), PAGE).await?);
+        ids.extend(page.iter().map(|record| record.user.as_u128()));
+    }
+    while rooms.has_more() {
+        let page = rooms.advance(store.all_rooms(rooms.cursor(), PAGE).await?);
+        ids.extend(page.iter().map(|record| record.room.as_u128()));
+    }
+    Ok(ids)
+}
+
+impl Comparison {
+    /// Prints the differences, and counts them in the command's last line. Changes that belong to no user or room, such as those of
+    /// API keys and settings, are only counted.
+    pub(super) fn print(self, line: &mut Value) -> Result<()> {
+        let Revocations { repeated, differences, .. } = self.0;
+        (line["differences"], line["also_changed"]) = (differences.len().into(), json!(repeated));
+        differences.iter().try_for_each(|difference| print(&json!(difference)))
+    }
 }
 
 /// What the operator has to know after a restore.

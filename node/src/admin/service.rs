@@ -179,6 +179,7 @@ impl AdminService {
             | AdminRequest::Restore(_) => {
                 bail!("this command opens the database itself: run it with `rookery admin`")
             }
+            AdminRequest::DismissProblem { problem } => self.backups.set_problem(problem, false).await,
             AdminRequest::BackUpNow => self.back_up_now(output).await,
             AdminRequest::Import(arguments) => self.import_archive(arguments, output).await,
             AdminRequest::ClaimLinks { users, mail: false } => self.claim_links(&users, output).await,

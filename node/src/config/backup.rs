@@ -107,6 +107,13 @@ impl BackupConfig {
 }
 
 impl Config {
+    /// Whether scheduled backups contain the keys that sign access tokens, without encryption.
+    pub(crate) fn backs_up_unencrypted_keys(&self) -> bool {
+        self.backup.to().is_some()
+            && self.auth.seal_secret_file.as_os_str().is_empty()
+            && self.auth.signing_key_files.is_empty()
+    }
+
     /// Where the temporary copy of the database is made for a backup.
     pub(crate) fn backup_scratch(&self) -> &Path {
         let chosen = &self.backup.scratch_folder;

@@ -37,7 +37,7 @@ fn all() -> Vec<Family> {
         vec![sockets::proofs(&AuthCounters::default())],
         mail::read(&MailCounters::default()),
         jobs::read(0, 0, 0),
-        super::backups::read(Some(Default::default()), Some(Default::default()), 0),
+        super::backups::read(Some(Default::default()), Some(Default::default()), 0, &Default::default()),
         files::read(&FileCounters::default()),
         rooms::read(&RoomCounters::default(), MailboxDepth::default(), 0),
         notifications::read(&push::PushCounters::default(), 0),

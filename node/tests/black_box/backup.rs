@@ -110,10 +110,17 @@ fn a_restore_says_that_files_are_missing_and_refuses_a_wrong_folder() {
 
     assert!(server.admin_error(&["restore", "x.db", "--files", "uplaods"], "").contains("no folder uplaods"));
     assert!(server.admin_error(&["restore", "x.db", "--files", "before"], "").contains("none of the files"));
+    let rehearsal = ["admin", "restore", "x.db", "--dry-run"];
+    assert!(!server.output(&rehearsal, "").status.success());
+    assert!(server.output(&[&rehearsal[..], &["--allow-missing"]].concat(), "").status.success());
+    let mut tolerant = server.command(&rehearsal);
+    assert!(tolerant.env("ROOKERY__BACKUP__ALLOWED_MISSING_FILES", "100").output().unwrap().status.success());
     let output = server.output(&["admin", "restore", "x.db"], "");
     let restored: Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert!(output.status.success() && restored["missing_files"].as_u64() > Some(0), "{restored}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("uploaded files were not restored"));
+    assert!(!output.status.success() && restored["missing_files"].as_u64() > Some(0), "{restored}");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("the database is restored, but the backup lacks")
+    );
     let (incomplete, note) =
         (server.output(&["admin", "backup", "y.db"], ""), server.data().join("last-backup"));
     assert!(!incomplete.status.success() && server.folder().join("y.db").exists() && !note.exists());

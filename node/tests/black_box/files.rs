@@ -4,11 +4,18 @@ use std::{fs, path::Path, time::UNIX_EPOCH};
 
 use client::rest::HttpMethod;
 use rookery_test_s3::{ACCESS_KEY, BUCKET, S3Server, SECRET_KEY};
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+};
 
 use crate::support::{
-    PASSWORD, Server, until,
+    PASSWORD, Server,
+    administrators::done,
+    until,
     uploads::{Upload, ask, link, open, send_file, upload},
+    within,
 };
 
 const MIB: usize = 1024 * 1024;
@@ -157,4 +164,24 @@ async fn a_client_that_has_only_post_names_the_method_of_an_upload_in_a_header()
     assert_eq!(upload.post_as(&server, "DELETE", b"").await.status, 204);
     let gone = upload.post_as(&server, "HEAD", b"").await;
     assert_eq!((gone.status, gone.headers["content-length"].as_str()), (404, "0"));
+}
+
+/// `crates/files/tests/scanner.rs` sends the same probe to the real scanner.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_scanner_that_passes_unscanned_files_is_reported() {
+    let scanner = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = Server::start(&[("FILES__SCANNER", &scanner.local_addr().unwrap().to_string())]);
+    let alice = server.administrator("alice").await;
+    let is_reported = async || {
+        let health = done(&alice, "GET /v1/admin/health", Value::Null).await;
+        health["problems"].to_string().contains("scanner_incomplete")
+    };
+    assert!(!is_reported().await);
+
+    let (mut probe, _) = within("the probe", scanner.accept()).await.unwrap();
+    probe.write_all(b"stream: OK\0").await.unwrap();
+    probe.shutdown().await.unwrap();
+    within("the end of the probe", probe.read_to_end(&mut Vec::new())).await.unwrap();
+    until("the warning", || server.log().contains("deploy/clamd.conf")).await;
+    assert!(is_reported().await);
 }

@@ -17,6 +17,7 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
     let (mut server, told) = released::prepare("a36f68c", &[]);
     server.run();
     server.user("newcomer").await;
+    server.admin(&["disable", "ada"], "");
     server.signal("TERM");
     assert!(server.ended().await.0.success());
 
@@ -25,9 +26,19 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
     };
     // Readers use the name of their release's copy, too.
     let rollback = rollback.replace("schema-9", "schema-4");
-    let restored: Value = serde_json::from_str(&paste(&server.data(), &rollback)).unwrap();
-    assert_eq!(restored["missing_files"], 0);
+    let report = paste(&server.data(), &rollback);
+    let mut lines: Vec<Value> = report.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let restored = lines.pop().unwrap();
+    assert!(restored["missing_files"] == 0 && restored["differences"] == lines.len(), "{report}");
+    let is_revived = |line: &Value| {
+        line["user_name"] == "ada" && line["before"] == "disabled" && line["after"] == "active"
+    };
+    assert!(lines.iter().any(is_revived), "{report}");
+    // Only a database that still has the old schema is copied before its migration.
+    let copy = server.data().join("rookery.schema-4.db");
+    assert!(!copy.exists());
     server.run();
+    assert!(copy.exists());
     server.rest().sign_in("ada", told["users"]["ada"]["password"].as_str().unwrap()).await.unwrap();
     assert!(server.rest().sign_in("newcomer", PASSWORD).await.is_err());
 }

@@ -54,6 +54,12 @@ fn backing_up_to(folder: &Path, more: &[(&str, &str)]) -> Server {
     )
 }
 
+/// Whether `rookery_recovery_problem` is 1 for this problem.
+async fn has_metric(server: &Server, problem: &str) -> bool {
+    let (_, metrics) = server.ask_listener(None, "/metrics").await;
+    metrics.contains(&format!("\nrookery_recovery_problem{{problem=\"{problem}\"}} 1\n"))
+}
+
 fn back_up(server: &Server) -> PathBuf {
     server.admin(&["back-up-now"], "")[0]["backup"].as_str().unwrap().into()
 }
@@ -62,7 +68,14 @@ fn backups(server: &Server) -> Vec<PathBuf> {
     server.admin(&["list-backups"], "").iter().map(|line| line["backup"].as_str().unwrap().into()).collect()
 }
 
+/// The codes in Health, except `unencrypted_keys`, which every server without an encryption secret has.
 async fn problems(administrator: &Rest) -> Vec<Value> {
+    let mut codes = all_problems(administrator).await;
+    codes.retain(|code| code != "unencrypted_keys");
+    codes
+}
+
+async fn all_problems(administrator: &Rest) -> Vec<Value> {
     let health = done(administrator, "GET /v1/admin/health", Value::Null).await;
     health["problems"].as_array().unwrap().iter().map(|problem| problem["code"].clone()).collect()
 }
@@ -111,6 +124,63 @@ async fn backups_happen_by_themselves_and_an_empty_server_restores_them_once() {
     third.run();
     third.rest().sign_in("bob", PASSWORD).await.unwrap();
     assert!(shared.is_on(&third).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn health_shows_what_a_restore_at_the_start_has_left_until_it_is_resolved() {
+    let destination = tempfile::tempdir().unwrap();
+    let mut server = backing_up_to(destination.path(), &[]);
+    server.run();
+    let shared = Shared::by(&server, &server.administrator("alice").await, b"lost").await;
+    let series = back_up(&server).parent().unwrap().to_owned();
+    server.kill();
+    fs::remove_file(shared.path(&series)).unwrap();
+
+    let settings = [("BACKUP__RESTORE_FROM", destination.path().to_str().unwrap()), ("BACKUP__KEEP", "3")];
+    let mut new = backing_up_to(destination.path(), &settings);
+    new.run();
+    new.kill();
+    new.admin(&["--offline", "expire-sessions"], "");
+    new.set_variable("ROOKERY__BACKUP__ALLOWED_MISSING_FILES", "1");
+    new.run();
+    back_up(&new);
+    let alice = new.rest().sign_in("alice", PASSWORD).await.unwrap();
+    assert_eq!(problems(&alice).await, ["restored_at_start", "files_not_restored"]);
+    for problem in ["restored_at_start", "files_not_restored"] {
+        assert!(has_metric(&new, problem).await);
+        new.admin(&["dismiss-problem", problem], "");
+    }
+
+    // The earlier series is needed until the new one is full.
+    back_up(&new);
+    back_up(&new);
+    assert_eq!(problems(&alice).await, ["obsolete_backups"]);
+    fs::remove_dir_all(series).unwrap();
+    new.kill();
+    new.run();
+    assert_eq!(problems(&new.rest().sign_in("alice", PASSWORD).await.unwrap()).await, [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backups_with_unencrypted_keys_are_reported() {
+    let destination = tempfile::tempdir().unwrap();
+    let mut server = backing_up_to(destination.path(), &[]);
+    fs::write(server.folder().join("empty.toml"), "").unwrap();
+    fs::write(server.folder().join("seal.secret"), "s".repeat(32)).unwrap();
+    let warns = |server: &Server| {
+        let output = server.output(&["check-config", "empty.toml"], "");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap().contains("forge access tokens")
+    };
+    server.run();
+    let alice = server.administrator("alice").await;
+    assert!(warns(&server) && all_problems(&alice).await.contains(&json!("unencrypted_keys")));
+
+    server.kill();
+    server.set_variable("ROOKERY__AUTH__SEAL_SECRET_FILE", "seal.secret");
+    server.run();
+    let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
+    assert!(!warns(&server) && !all_problems(&alice).await.contains(&json!("unencrypted_keys")));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -172,8 +242,10 @@ async fn a_damaged_file_replaces_no_good_one_and_counts_as_missing() {
         back_up(&server);
     }
     assert!(shared.is_on(&server).await);
-    let restored =
-        |from| Server::prepare(&[]).admin(&["restore", from], "").pop().unwrap()["missing_files"].clone();
+    let restored = |from| {
+        Server::prepare(&[]).admin(&["restore", from, "--allow-missing"], "").pop().unwrap()["missing_files"]
+            .clone()
+    };
     assert_eq!([restored(first.to_str().unwrap()), restored(location)], [1, 0]);
 }
 
@@ -254,8 +326,15 @@ async fn no_other_database_removes_backups_or_is_restored_in_their_place() {
         assert_ne!(back_up(other).parent(), real.parent());
     }
     assert!(backups(&server).contains(&real) && server.log().contains("expire-sessions"));
+    server.kill();
+    server.run();
     let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
-    assert_eq!(problems(&alice).await, ["later_backup"]);
+    assert_eq!(problems(&alice).await, ["later_backup", "obsolete_backups"]);
+    assert!(has_metric(&server, "later_backup").await);
+    server.kill();
+    server.admin(&["--offline", "expire-sessions"], "");
+    server.run();
+    assert!(!has_metric(&server, "later_backup").await);
 
     let restoring = |from: &Path| Server::prepare(&[("BACKUP__RESTORE_FROM", from.to_str().unwrap())]);
     let refusal = |from: &Path| {

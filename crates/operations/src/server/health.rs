@@ -34,6 +34,14 @@ pub struct ClusterHealth {
     pub is_backup_failing: bool,
     /// Whether the server has found a backup of a later state of its database.
     pub has_later_backup: bool,
+    /// Whether the server has restored a backup when it started, which repeats no revocations.
+    pub was_restored_at_start: bool,
+    /// Whether uploaded files were missing in that backup.
+    pub lacks_restored_files: bool,
+    /// Whether the destination of backups has series that this database no longer needs.
+    pub has_obsolete_backups: bool,
+    /// Whether scheduled backups contain unencrypted signing keys.
+    pub backs_up_unencrypted_keys: bool,
     /// The servers, by name.
     pub servers: Vec<ServerHealth>,
     /// The update from the previous release.
@@ -115,6 +123,8 @@ pub struct ServerReport {
     pub has_dropped_mail: bool,
     /// The same for push notifications.
     pub has_dropped_notifications: bool,
+    /// Whether its virus scanner reports files as clean that it has not read completely.
+    pub scanner_passes_unscanned: bool,
     /// The file systems that it writes to.
     pub disks: Vec<Disk>,
     /// Its latest warnings and errors, the newest first.
@@ -168,7 +178,12 @@ problems! {
     NoBackup = "no_backup", "No backup has been made.", "Set `backup.to` in the configuration to a bucket, or to a folder on another disk.";
     OldBackup = "old_backup", "The last backup is too old.", "Check `backup.to` in the configuration, or the scheduled task that runs `rookery admin backup`.";
     BackupFailing = "backup_failing", "The last backup has failed.", "The server tries again by itself. To see the reason, run `rookery admin back-up-now`.";
-    LaterBackup = "later_backup", "There is a backup that is newer than this database, so a snapshot may have been put back.", "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder.";
+    LaterBackup = "later_backup", "There is a backup that is newer than this database, so a snapshot may have been put back.", "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder: stop it, and run `rookery admin dismiss-problem later_backup`.";
+    RestoredAtStart = "restored_at_start", "The server has started from a backup, so everything that was erased or revoked after that backup is back.", "Repeat those erasures, and disable accounts, remove members and revoke keys again. Then run `rookery admin dismiss-problem restored_at_start`.";
+    FilesNotRestored = "files_not_restored", "Uploaded files were missing or damaged in the backup from which the server has started.", "Restore another backup. If the files are lost for good, run `rookery admin dismiss-problem files_not_restored`.";
+    ObsoleteBackups = "obsolete_backups", "There are earlier series of backups, which are never removed and still contain erased data.", "Once you no longer need them, delete their folders in `backup.to`: `rookery admin list-backups` shows them. If another server writes there, give it a location of its own.";
+    UnencryptedKeys = "unencrypted_keys", "The backups contain unencrypted keys, so whoever reads one can forge access tokens.", "Set `auth.seal_secret_file` in the configuration, and keep a copy of that secret apart from the backups.";
+    ScannerIncomplete = "scanner_incomplete", "The virus scanner reports large files as clean without scanning all of them.", "Start clamd with the settings in `deploy/clamd.conf`. The server tests it again within a minute.";
     FailingWebhooks = "failing_webhooks", "Outgoing webhooks are failing.", "Ask their creators to repair the receivers, or switch the webhooks off.";
     ProviderDown = "provider_down", "An identity provider is unreachable or refuses this server, so its users can't sign in.", "Test it in the settings. Its client secret may have expired. Its users' sessions last for 24 more hours at most.";
     OpenRegistration = "open_registration", "Anybody can register with a password, although an identity provider limits who may enter.", "In the settings, allow registration only by invitation, or require single sign-on.";
@@ -197,6 +212,10 @@ impl ClusterHealth {
             (Problem::OldBackup, self.last_backup.is_some_and(|at| at + max_backup_age < now)),
             (Problem::BackupFailing, self.is_backup_failing),
             (Problem::LaterBackup, self.has_later_backup),
+            (Problem::RestoredAtStart, self.was_restored_at_start),
+            (Problem::FilesNotRestored, self.lacks_restored_files),
+            (Problem::ObsoleteBackups, self.has_obsolete_backups),
+            (Problem::UnencryptedKeys, self.backs_up_unencrypted_keys),
             (Problem::FailingWebhooks, has_failing_webhooks),
             (Problem::ProviderDown, !self.providers_down.is_empty()),
             (Problem::OpenRegistration, self.is_open_beside_provider),
@@ -237,6 +256,7 @@ impl ServerHealth {
             (Problem::MailDropped, report.has_dropped_mail),
             (Problem::NotificationsDropped, report.has_dropped_notifications),
             (Problem::ClockUntrusted, report.is_clock_ahead),
+            (Problem::ScannerIncomplete, report.scanner_passes_unscanned),
         ])
     }
 }

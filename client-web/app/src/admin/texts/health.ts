@@ -13,7 +13,27 @@ const en = {
     backup_failing: { text: "The last backup has failed.", advice: "The server tries again by itself. To see the reason, run `rookery admin back-up-now`." },
     later_backup: {
       text: "There is a backup that is newer than this database, so a snapshot may have been put back.",
-      advice: "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder.",
+      advice: "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder: stop it, and run `rookery admin dismiss-problem later_backup`.",
+    },
+    restored_at_start: {
+      text: "The server has started from a backup, so everything that was erased or revoked after that backup is back.",
+      advice: "Repeat those erasures, and disable accounts, remove members and revoke keys again. Then run `rookery admin dismiss-problem restored_at_start`.",
+    },
+    files_not_restored: {
+      text: "Uploaded files were missing or damaged in the backup from which the server has started.",
+      advice: "Restore another backup. If the files are lost for good, run `rookery admin dismiss-problem files_not_restored`.",
+    },
+    obsolete_backups: {
+      text: "There are earlier series of backups, which are never removed and still contain erased data.",
+      advice: "Once you no longer need them, delete their folders in `backup.to`: `rookery admin list-backups` shows them. If another server writes there, give it a location of its own.",
+    },
+    unencrypted_keys: {
+      text: "The backups contain unencrypted keys, so whoever reads one can forge access tokens.",
+      advice: "Set `auth.seal_secret_file` in the configuration, and keep a copy of that secret apart from the backups.",
+    },
+    scanner_incomplete: {
+      text: "The virus scanner reports large files as clean without scanning all of them.",
+      advice: "Start clamd with the settings in `deploy/clamd.conf`. The server tests it again within a minute.",
     },
     working_secrets: {
       text: "Accounts that are disabled, erased or removed from a room have secrets that still work.",
@@ -124,7 +144,27 @@ const de: typeof en = {
     backup_failing: { text: "Die letzte Sicherung ist fehlgeschlagen.", advice: "Der Server versucht es von selbst wieder. Den Grund zeigt `rookery admin back-up-now`." },
     later_backup: {
       text: "Eine Sicherung ist neuer als diese Datenbank. Vielleicht wurde ein Snapshot zurückgespielt.",
-      advice: "Stoppe dann den Server und führe `rookery admin --offline expire-sessions` aus. Andernfalls nutzt ein anderer Server eine Kopie dieses Datenordners.",
+      advice: "Stoppe dann den Server und führe `rookery admin --offline expire-sessions` aus. Andernfalls nutzt ein anderer Server eine Kopie dieses Datenordners: Stoppe ihn und führe `rookery admin dismiss-problem later_backup` aus.",
+    },
+    restored_at_start: {
+      text: "Der Server ist von einer Sicherung gestartet. Alles, was nach dieser Sicherung gelöscht oder widerrufen wurde, ist wieder da.",
+      advice: "Wiederhole diese Löschungen, sperre die Konten, entferne die Mitglieder und widerrufe die Schlüssel erneut. Führe dann `rookery admin dismiss-problem restored_at_start` aus.",
+    },
+    files_not_restored: {
+      text: "In der Sicherung, von der der Server gestartet ist, fehlten hochgeladene Dateien oder waren beschädigt.",
+      advice: "Spiele eine andere Sicherung zurück. Sind die Dateien endgültig verloren, führe `rookery admin dismiss-problem files_not_restored` aus.",
+    },
+    obsolete_backups: {
+      text: "Es gibt frühere Serien von Sicherungen. Sie werden nie entfernt und enthalten noch gelöschte Daten.",
+      advice: "Lösche ihre Ordner in `backup.to`, sobald du sie nicht mehr brauchst: `rookery admin list-backups` zeigt sie. Schreibt ein anderer Server dorthin, gib ihm einen eigenen Ort.",
+    },
+    unencrypted_keys: {
+      text: "Die Sicherungen enthalten unverschlüsselte Schlüssel. Wer eine Sicherung liest, kann Zugriffstokens fälschen.",
+      advice: "Setze `auth.seal_secret_file` in der Konfiguration und bewahre eine Kopie dieses Secrets getrennt von den Sicherungen auf.",
+    },
+    scanner_incomplete: {
+      text: "Der Virenscanner meldet große Dateien als sauber, ohne sie vollständig zu prüfen.",
+      advice: "Starte clamd mit den Einstellungen aus `deploy/clamd.conf`. Der Server testet ihn innerhalb einer Minute erneut.",
     },
     working_secrets: {
       text: "Gesperrte, gelöschte oder aus einem Raum entfernte Konten haben Secrets, die noch gelten.",
