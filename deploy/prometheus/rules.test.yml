@@ -215,3 +215,18 @@ tests:
           - { labels: '{alertname="RookeryBackupOverdue",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryBackupOverdue",instance="never"}', value: 1 }
           - { labels: '{alertname="RookeryBackupFails",instance="bad"}', value: 1 }
+
+  # On `good`, a job succeeds after some attempts, and the operator has dealt with a restore.
+  - name: a job keeps failing, and a snapshot was put back
+    interval: 1m
+    input_series:
+      - { series: 'rookery_jobs_backlog{instance="good"}', values: "1x40 0x10 2x30" }
+      - { series: 'rookery_jobs_backlog{instance="bad"}', values: "1x30 0 1x50" }
+      - { series: 'rookery_recovery_problem{instance="good",problem="restored_at_start"}', values: "1x20 0x60" }
+      - { series: 'rookery_recovery_problem{instance="bad",problem="later_backup"}', values: "1x80" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"}) by (alertname, instance)
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="RookeryJobsStuck",instance="bad"}', value: 1 }
+          - { labels: '{alertname="RookeryRecoveryUnfinished",instance="bad"}', value: 1 }

@@ -98,6 +98,11 @@ groups:
           or max by (instance) (rookery_backup_failures_total * 0)
       - record: instance:rookery_backup_failures:increase1h
         expr: sum by (instance) (increase(rookery_backup_failures_total[1h]))
+      - record: instance:rookery_recovery_problem:now
+        expr: max by (instance, problem) (rookery_recovery_problem)
+      # A failing job is not counted while its next attempt runs.
+      - record: instance:rookery_jobs_backlog:max5m
+        expr: max by (instance) (max_over_time(rookery_jobs_backlog[5m]))
       - record: instance:rookery_link_up:now
         expr: min by (instance, peer) (rookery_link_up)
       - record: job:rookery_cluster_ready:spread
@@ -250,6 +255,19 @@ groups:
         annotations:
           summary: "A backup of {{ $labels.instance }} has failed"
           action: "Its log has the reason. Check the destination and the free disk space, then run `rookery admin back-up-now`."
+      - alert: RookeryRecoveryUnfinished
+        expr: instance:rookery_recovery_problem:now == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} runs with an earlier state of its data: {{ $labels.problem }}"
+          action: "Revoked access may work again, or files may be missing. Health on the administrators' page and docs/operate/backup.md have the steps."
+      - alert: RookeryJobsStuck
+        expr: instance:rookery_jobs_backlog:max5m > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Background jobs on {{ $labels.instance }} have been overdue or failing for an hour"
+          action: "An erasure may be unfinished. Look for `a job has failed` in the log, which names the job and the reason."
       - alert: RookeryBusy
         expr: instance:rookery_runtime_busy:ratio5m > 0.9
         for: 10m
@@ -290,7 +308,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} does not trust its clock, and deletes nothing for age"
-          action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/operate/running.md."
+          action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/operate/retention.md."
       - alert: RookeryMailsDropped
         expr: instance:rookery_mails_dropped:increase15m > 0
         labels: { severity: ticket }
