@@ -203,3 +203,27 @@ def test_a_bot_whose_check_value_fails_returns_to_the_stored_position_and_dates_
     with serving(handle) as url, running(Bot(url, "token").listen, lambda one: keys.append(one.key), include_bots=True, interval=0.01):
         until(lambda: {"after": {"r": 5}, "checks": {"r": 100}} in asked)
     assert keys == ["bot-r-4", "bot-r-5-100"]
+
+
+@pytest.mark.parametrize("may_read", [True, False])
+def test_a_bot_sends_no_text_to_an_encrypted_room(may_read):
+    bodies = []
+
+    def handle(exchange):
+        bodies.append(exchange.body)
+        if exchange.command == "GET":
+            exchange.respond(*((200, {"encrypted": True}) if may_read else (403, {"code": "forbidden"})))
+        else:
+            exchange.respond(409, {"code": "encrypted" if exchange.command == "POST" else "conflict"})
+
+    with serving(handle) as url:
+        for content in ("secret", iter(["secret"])):
+            with pytest.raises(Refusal, match="encrypted"):
+                Bot(url, "token").send("r", content)
+    assert b"secret" not in b"".join(bodies)
+
+
+def test_a_token_that_may_only_write_sends(ada):
+    id, _ = ada.create_bot()
+    room, token = ada.create_room(id), ada.request("POST", f"/bots/{id}/tokens", {"scopes": ["write"]})["token"]
+    assert ada.say(room, "one") + 1 == Bot(ada.url, token).send(room, "two")

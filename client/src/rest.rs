@@ -334,6 +334,27 @@ impl Rest {
         Ok(())
     }
 
+    /// Whether the server says that a room is encrypted. Ask before you send plaintext: the server refuses it there, but has seen it.
+    /// This also works with a bot token that has only the scope `write`.
+    ///
+    /// # Errors
+    /// As [`Self::fetch`].
+    pub async fn is_encrypted(&self, room: RoomId) -> Result<bool> {
+        let path = format!("/v1/rooms/{room}");
+        match self.fetch::<Value>(Method::GET, &path, None).await {
+            Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 403) => {}
+            found => return Ok(found?["encrypted"] == true),
+        }
+        // The token may not read. Every room refuses a reaction to no entry, and an encrypted room does so with its own code.
+        let probe = json!({ "kind": "reaction", "target": 0, "body": {} });
+        let sent = self.fetch::<Value>(Method::POST, &format!("{path}/entries"), Some(probe)).await;
+        match sent.as_ref().err().and_then(|error| error.downcast_ref::<Refusal>()?.code) {
+            Some(ErrorCode::Encrypted) => Ok(true),
+            Some(ErrorCode::NotFound) => Ok(false),
+            _ => sent.map(|_| false),
+        }
+    }
+
     /// A page of a room's log, beginning with the first entry after `after`.
     ///
     /// # Errors

@@ -21,6 +21,7 @@ from uuid import uuid4
 from .errors import Refusal, Stopped
 from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
 from .models import Json, TextStream, text_of
+from .plain_rooms import PlainRooms
 from .process import PerProcess
 from .staleness import Staleness
 from .transport import Transport, backoff, path
@@ -73,17 +74,20 @@ class Bot:
     def __init__(self, server: str, token: str, *, timeout: float = 30, ssl_context: ssl.SSLContext | None = None) -> None:
         self._transport = Transport(server, token, timeout, ssl_context)
         self._additions = PerProcess(partial(Additions, self._transport, path("streams"), ADDITIONS_INTERVAL))
+        self._plain = PlainRooms(self._transport)
 
     def send(self, room: str, content: str | TextStream | Json) -> int | None:
         """Sends a text or a body. Returns its `seq`, unless the server only knows that an earlier attempt was stored.
 
         A generator is streamed as in `Backend.send`. If it yields no text, the result is `None`.
+        In an encrypted room, it sends nothing and raises the refusal `encrypted`.
         """
         body = _body(content)
-        if not is_text_stream(text := body.get("text")):
-            return self._post(room, body)
-        to = _destination(self._transport, room, uuid4().hex, body, partial(self._post, room))
-        return write_once(self._additions.get(), to, text, self._transport.timeout)
+        with self._plain.required(room):
+            if not is_text_stream(text := body.get("text")):
+                return self._post(room, body)
+            to = _destination(self._transport, room, uuid4().hex, body, partial(self._post, room))
+            return write_once(self._additions.get(), to, text, self._transport.timeout)
 
     def _post(self, room: str, body: Json) -> int | None:
         entry = {"kind": "message", "body": body, "writer": uuid4().hex, "n": 1}
@@ -115,7 +119,7 @@ class Bot:
         check_concurrency(concurrency)
         stop = stop or Flag()
         with closing(Runner()) as runner, closing(_Workers(concurrency, stop)) as workers:
-            _Listener(self._transport, self._additions.get(), runner, workers, handler, include_bots).run(interval, stop)
+            _Listener(self._transport, self._plain, self._additions.get(), runner, workers, handler, include_bots).run(interval, stop)
 
 
 class _Position(NamedTuple):
@@ -185,8 +189,16 @@ class _Workers:
 
 class _Listener:
     def __init__(
-        self, transport: Transport, additions: Additions, runner: Runner, workers: _Workers, handler: BotHandler, include_bots: bool
+        self,
+        transport: Transport,
+        plain: PlainRooms,
+        additions: Additions,
+        runner: Runner,
+        workers: _Workers,
+        handler: BotHandler,
+        include_bots: bool,
     ) -> None:
+        self._plain = plain
         self._transport, self._additions, self._runner, self._workers = transport, additions, runner, workers
         self._handler, self._include_bots = with_signal(handler), include_bots
         self._me = ""
@@ -255,6 +267,8 @@ class _Listener:
         if (gap := page.get("gap")) and gap["upto"] > room.handled:
             log.warning("room %s: the entries %d to %d can't be read", room.id, room.handled + 1, gap["upto"])
             room.writer = None
+        if any(entry["kind"] == "commit" for entry in page["entries"]):
+            self._plain.forget(room.id)
         for entry in page["entries"]:
             if entry["seq"] <= room.handled or self._workers.stop.is_set():
                 continue
@@ -311,11 +325,13 @@ class _Listener:
         in_thread = {"thread": True} if entry["kind"] == "reply" and body.get("thread") is True else {}
         reply, target = _body(answer) | in_thread, entry["target"] if in_thread else seq
         try:
-            if is_text_stream(text := reply.get("text")):
-                to = _destination(self._transport, room, f"answer-{seq}", reply, put, reply_to=target, question=seq)
-                with self._staleness.streaming():
-                    return writer.write(to, text, stopped)
-            put(reply)
+            # The message may be from before the room was encrypted.
+            with self._plain.required(room):
+                if is_text_stream(text := reply.get("text")):
+                    to = _destination(self._transport, room, f"answer-{seq}", reply, put, reply_to=target, question=seq)
+                    with self._staleness.streaming():
+                        return writer.write(to, text, stopped)
+                put(reply)
         except (Refusal, InvalidItem) as error:
             if isinstance(error, Refusal) and error.code not in FINAL_CODES:
                 raise

@@ -227,7 +227,11 @@ impl<'a> RoomBot<'a> {
 
     /// Sends an answer, sealed if the room is encrypted. The server keeps the first one, whatever later ones contain.
     async fn deliver(&self, entry: &Entry, draft: &Draft) -> Result<()> {
-        let Some(encryption) = &self.bot.encryption else { return self.put(entry, draft, &draft.body).await };
+        let Some(encryption) = &self.bot.encryption else {
+            // The message may be from before the room was encrypted.
+            self.repeat(Some(entry.seq), || self.bot.writer.require_plain(self.room)).await?;
+            return self.put(entry, draft, &draft.body).await;
+        };
         if !encryption.is_known_encrypted(self.room) {
             match self.put(entry, draft, &draft.body).await {
                 Err(error) if has_code(&error, ErrorCode::Encrypted) => {

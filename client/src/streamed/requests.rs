@@ -165,7 +165,7 @@ async fn call_once(
     timeout(limit, rest.call(method, path, Some(body))).await.context("no response in time")??.parse()
 }
 
-async fn repeat<T, F: Future<Output = Result<T>>>(request: impl Fn() -> F) -> Result<T> {
+pub(super) async fn repeat<T, F: Future<Output = Result<T>>>(request: impl Fn() -> F) -> Result<T> {
     let (begun, mut waits) = (Instant::now(), ReconnectBackoff::new(WAITS, random_writer().as_u128() as u64));
     loop {
         let error = match request().await {

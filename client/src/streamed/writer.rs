@@ -1,13 +1,14 @@
 //! Takes a streamed message from its start to its end: writes it, or waits while another writer does.
 
 use std::{
+    collections::HashSet,
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
 
 use anyhow::{Error, Result, anyhow};
 use futures_util::{Stream, StreamExt};
-use protocol::{ErrorCode, LeaseId, Seq, WriterId, limits::BODY_BYTES, streamed::EndReason};
+use protocol::{ErrorCode, LeaseId, RoomId, Seq, WriterId, limits::BODY_BYTES, streamed::EndReason};
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 use tokio::{
@@ -18,7 +19,7 @@ use tokio::{
 use super::{
     message::{NewStream, SentStream, Source, StreamItem, source_of},
     outgoing::OutgoingText,
-    requests::{Added, Requests, Started},
+    requests::{Added, Requests, Started, repeat},
 };
 use crate::{
     builder::random_writer,
@@ -48,7 +49,8 @@ pub(crate) enum OnFailure {
     Repeat,
 }
 
-/// Sends streamed messages, without encryption. Use one for all messages of a token, because they share its requests.
+/// Sends streamed messages. Use one for all messages of a token, because they share its requests. It has no keys, so it refuses an
+/// encrypted room before it sends any content.
 ///
 /// ```no_run
 /// use futures_util::stream;
@@ -64,17 +66,27 @@ pub(crate) enum OnFailure {
 pub struct StreamWriter {
     requests: Requests,
     is_backend: bool,
+    /// The rooms that were not encrypted when they were looked up.
+    plain_rooms: Mutex<HashSet<RoomId>>,
 }
 
 impl StreamWriter {
     /// The writer of a bot, from [`Rest::sign_in_with_token`]. Call it within a tokio runtime.
     pub fn new(rest: Rest) -> Self {
-        Self { requests: Requests::new(rest, "/v1", Duration::from_millis(100)), is_backend: false }
+        Self {
+            requests: Requests::new(rest, "/v1", Duration::from_millis(100)),
+            is_backend: false,
+            plain_rooms: Mutex::default(),
+        }
     }
 
     /// The writer of a backend, from [`Rest::with_token`] with its API key. Call it within a tokio runtime.
     pub fn for_backend(rest: Rest) -> Self {
-        Self { requests: Requests::new(rest, "/v1/backend", Duration::from_millis(50)), is_backend: true }
+        Self {
+            requests: Requests::new(rest, "/v1/backend", Duration::from_millis(50)),
+            is_backend: true,
+            plain_rooms: Mutex::default(),
+        }
     }
 
     /// Writes a message, and returns when it has ended. `items` is polled only once this writer holds the message, and is dropped
@@ -98,6 +110,9 @@ impl StreamWriter {
         source: Source<'_>,
         on_failure: OnFailure,
     ) -> Result<Result<SentStream>> {
+        if let Some(room) = self.encryptable_room(message) {
+            Box::pin(repeat(|| self.require_plain(room))).await?;
+        }
         let lease = LeaseId::from_u128(random_writer().as_u128());
         let mut attempt = Attempt {
             writer: self,
@@ -120,8 +135,46 @@ impl StreamWriter {
         }
     }
 
+    /// A backend's rooms are never encrypted.
+    fn encryptable_room(&self, message: &NewStream) -> Option<RoomId> {
+        message.room.parse().ok().filter(|_| !self.is_backend)
+    }
+
+    /// Fails with [`ErrorCode::Encrypted`] if the room is encrypted. A room that is not encrypted is looked up only once.
+    pub(crate) async fn require_plain(&self, room: RoomId) -> Result<()> {
+        if self.plain_rooms().contains(&room) {
+            return Ok(());
+        }
+        if self.requests.rest.is_encrypted(room).await? {
+            let (code, detail) = (
+                Some(ErrorCode::Encrypted),
+                "the room is encrypted, so the plaintext was not sent".to_owned(),
+            );
+            return Err(Refusal {
+                status: 409,
+                code,
+                detail,
+                retry_after: None,
+                seq: None,
+                second_factors: None,
+            }
+            .into());
+        }
+        self.plain_rooms().insert(room);
+        Ok(())
+    }
+
+    fn plain_rooms(&self) -> MutexGuard<'_, HashSet<RoomId>> {
+        self.plain_rooms.lock().expect("no holder panics")
+    }
+
     /// Stores a text as an ordinary message, once for its id.
     async fn send_whole(&self, part: &NewStream, text: &str) -> Result<Option<Seq>> {
+        if let Some(room) = self.encryptable_room(part) {
+            // The room may have become encrypted. Unlike a start, this request has the text.
+            self.plain_rooms().remove(&room);
+            repeat(|| self.require_plain(room)).await?;
+        }
         let NewStream { room, id, fields } = part;
         let mut body = fields["body"].as_object().cloned().unwrap_or_default();
         body.insert("text".to_owned(), text.into());

@@ -3,11 +3,7 @@
 use std::collections::HashMap;
 
 use anyhow::{Context, Result};
-use client::{
-    Client, ClientBuilder, Encryption, Rest,
-    net::Server,
-    rest::{HttpMethod, Refusal},
-};
+use client::{Client, ClientBuilder, Encryption, Rest, net::Server, rest::HttpMethod};
 use protocol::{RoomId, UserId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -92,13 +88,7 @@ impl Session {
     pub(crate) async fn encryption_of(&self, room: RoomId) -> Result<Option<&Encryption>> {
         let is_encrypted = match &self.encryption {
             Some(encryption) => encryption.is_encrypted(room).await?,
-            None => match self.call::<Value>(HttpMethod::GET, &format!("/v1/rooms/{room}"), None).await {
-                // A token that may only write can't find out.
-                Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 403) => {
-                    false
-                }
-                found => found?["encrypted"] == true,
-            },
+            None => self.rest.is_encrypted(room).await?,
         };
         is_encrypted.then(|| self.encryption()).transpose()
     }

@@ -1,5 +1,5 @@
 /** The routes with which a bot streams messages. */
-import { Refusal } from "../protocol/refusal.js";
+import { hasStatus, Refusal } from "../protocol/refusal.js";
 import type { Body, Id, Seq } from "../protocol/wire.js";
 import type { Rookery } from "../rookery.js";
 import { defined } from "../runtime/defined.js";
@@ -36,6 +36,22 @@ export function additionsOf(rookery: Rookery): Additions {
   return additions;
 }
 
+/** Asks the server, because `rookery.isEncrypted` does not for a room outside the list of a client without keys. */
+async function isEncryptedNow({ rest }: Rookery, room: Id): Promise<boolean> {
+  try {
+    return !!(await rest.room(room)).encrypted;
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+  }
+  // The token may not read. Every room refuses a reaction to no entry, and an encrypted room does so with its own code.
+  return rest.post(room, { kind: "reaction", target: 0, body: {} }).then(() => false, (error: Refusal) => {
+    if (error.code !== "encrypted" && error.code !== "not_found") throw error;
+    return error.code === "encrypted";
+  });
+}
+
+const encryptedRoom = (): Refusal => new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
+
 /** Only the first part has the body's mentions. */
 export function botDestination(
   rookery: Rookery, room: Id, id: string, fields: { reply_to?: Seq; question?: Seq; body: Body }, sendWhole: Destination["sendWhole"],
@@ -43,10 +59,15 @@ export function botDestination(
   const bodyOf = (part: string) => wellFormed(part === id ? fields.body : { ...fields.body, mentions: undefined });
   const start: Destination["start"] = async (part, lease) => {
     // The server is not trusted to refuse plain text.
-    if (await rookery.isEncrypted(room)) throw new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
+    if (await rookery.isEncrypted(room)) throw encryptedRoom();
     return rookery.auth.request("PUT", `/v1/rooms/${room}/streams/${part}`, { ...fields, body: bodyOf(part), lease });
   };
-  return { id, sendWhole, start };
+  const sendIfPlain: Destination["sendWhole"] = async (text, own) => {
+    // Unlike a start, this request has the text.
+    if (await isEncryptedNow(rookery, room)) throw encryptedRoom();
+    return sendWhole(text, own);
+  };
+  return { id, sendWhole: sendIfPlain, start };
 }
 
 /**

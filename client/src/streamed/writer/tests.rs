@@ -13,10 +13,10 @@ type Log = Arc<Mutex<Vec<(String, Value)>>>;
 async fn read_request(connection: &mut BufReader<DuplexStream>) -> (String, Value) {
     let mut head = String::new();
     while connection.read_line(&mut head).await.unwrap() > 2 {}
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap_or("0");
     let mut body = vec![0; length.parse().unwrap()];
     connection.read_exact(&mut body).await.unwrap();
-    (head.split(' ').nth(1).unwrap().to_owned(), serde_json::from_slice(&body).unwrap())
+    (head.split(' ').nth(1).unwrap().to_owned(), serde_json::from_slice(&body).unwrap_or_default())
 }
 
 /// A writer whose server calls `respond` for each addition and each other request. After a null, it does not respond.
@@ -145,6 +145,19 @@ async fn a_server_that_cannot_stream_gets_an_ordinary_answer() {
         assert_eq!(writer.send(&message(), stream::iter(["a", "b"])).await.unwrap().seqs, [2]);
         let answer = json!({ "kind": "reply", "body": { "text": "ab" } });
         assert_eq!(log.lock().unwrap()[1], ("/v1/rooms/r/entries/1/answer".to_owned(), answer));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_encrypted_room_gets_no_text_even_if_the_server_cannot_stream() {
+    let (plain, encrypted) = (json!({}), json!({ "encrypted": true }));
+    let conflict = json!({ "status": 409, "code": "conflict" });
+    for responses in [vec![encrypted.clone()], vec![plain, conflict, encrypted]] {
+        let (writer, log) = scripted(responses);
+        let message = NewStream::new(RoomId::from_u128(1), "answer-1");
+        let error = writer.send(&message, stream::iter(["secret"])).await.unwrap_err();
+        assert_eq!(error.downcast_ref::<Refusal>().unwrap().code, Some(ErrorCode::Encrypted));
+        assert!(!format!("{log:?}").contains("secret"));
     }
 }
 

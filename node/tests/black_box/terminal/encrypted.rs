@@ -2,6 +2,9 @@
 
 use std::{fs, thread};
 
+use client::rest::HttpMethod;
+use serde_json::{Value, json};
+
 use super::Terminal;
 use crate::support::{CANARY, PASSWORD};
 
@@ -79,4 +82,29 @@ async fn keys_outlast_a_restore_also_with_a_newer_recovery_code_than_the_backup(
     assert!(terminal.run(&["logout"], "no\n").1.contains("`rookery login` would keep them"));
     terminal.done(&["login", terminal.server.url(), "--name", "ada"], &format!("{PASSWORD}\n"));
     assert!(terminal.done(&["history", "notes"], "").contains(CANARY));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_that_may_only_write_finds_out_whether_a_room_is_encrypted() {
+    let terminal = Terminal::start();
+    terminal.sign_in("ada");
+    let ada = terminal.server.rest().sign_in("ada", PASSWORD).await.unwrap();
+    let ask = async |method, path: &str, body| ada.fetch::<Value>(method, path, body).await.unwrap();
+    let text = |value: Value, field: &str| value[field].as_str().unwrap().to_owned();
+    let private = json!({ "name": "notes", "visibility": "private" });
+    let room = text(ask(HttpMethod::POST, "/v1/rooms", Some(private)).await, "id");
+    let bot = text(ask(HttpMethod::POST, "/v1/bots", Some(json!({ "name": "clerk" }))).await, "id");
+    ask(HttpMethod::PUT, &format!("/v1/bots/{bot}/rooms/{room}"), None).await;
+    let grant = Some(json!({ "scopes": ["write"] }));
+    let token = text(ask(HttpMethod::POST, &format!("/v1/bots/{bot}/tokens"), grant).await, "token");
+    let (clerk, id) =
+        (terminal.server.rest().sign_in_with_token(&token).await.unwrap(), room.parse().unwrap());
+    let send = ["send", &room, "hello", "--server", terminal.server.url(), "--token", &token];
+
+    let head = ada.log(id).await.unwrap().last().unwrap().seq;
+    assert!(!clerk.is_encrypted(id).await.unwrap());
+    assert_eq!(terminal.done(&send, ""), (head + 1).to_string(), "the question adds no entry");
+    terminal.done(&["encrypt", "notes"], "yes\nyes\n");
+    assert!(clerk.is_encrypted(id).await.unwrap());
+    assert_eq!(terminal.run(&send, "").0, 7);
 }
