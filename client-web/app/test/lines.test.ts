@@ -30,6 +30,16 @@ const pending = (local: string, kind: string, more: Partial<PendingMessage> = {}
 });
 
 describe("the lines of a room", () => {
+  test("the messages and reactions of a user go when the user is erased", () => {
+    const reaction = entry(4, bob, "", { kind: "reaction", target: 1, body: { emoji: "👍" } });
+    const shown = show(null, timeline([entry(1, ada, "Mine"), entry(2, bob, "Secret"), entry(3, bob, "Secret, too", { kind: "edit", target: 2 }), reaction]));
+    const lines = build([]);
+    lines.update(shown);
+    lines.update(shown, { me: ada, unread: null, direct: false, erased: new Set([bob]) });
+    expect(messages(lines)).toMatchObject([{ text: "Mine", reactions: [] }, { masked: "erased" }]);
+    expect(JSON.stringify(lines.list)).not.toContain("Secret");
+  });
+
   test("a change by the operator names no user", () => {
     const body = { user: bob, change: "role", role: "owner", by_administrator: true };
     const line = build([entry(1, OPERATOR, "", { kind: "membership", body })]).list.at(-1) as EventsLine;

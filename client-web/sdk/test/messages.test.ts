@@ -29,6 +29,15 @@ beforeEach(async () => {
 });
 
 describe("what others do", () => {
+  test("the messages and reactions of a user go when the profile says that the user was erased", async () => {
+    say("bob", { emoji: "👋" }, "reaction", say("carol", { text: "hello" }));
+    say("bob", { text: "secret" });
+    await until(() => messages()[1]?.from.name === "Bob", "the message with its name");
+    alice.people.learn([{ ...alice.people.profile(id("bob"))!, display_name: "(erased)", disabled: true }]);
+    await until(() => last().masked === "erased", "the erasure");
+    expect(messages()).toMatchObject([{ text: "hello", reactions: [] }, { text: "" }]);
+  });
+
   test("edits, reactions and deletions are part of the message", async () => {
     const seq = say("bob", { text: "helo", mood: "hasty" });
     say("bob", { text: "hello" }, "edit", seq);

@@ -15,6 +15,7 @@
   import { estimateHeight } from "../lib/timeline/estimates.js";
   import { focusedElement, isEmbedded } from "../lib/page/host.js";
   import { dayName, t } from "../lib/settings/language.svelte.js";
+  import { erasedUsers } from "../lib/state/people.svelte.js";
   import { intentOf, Lines, type DayLine, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/timeline/lines.js";
   import { AIMING_MS, ListPointer } from "../lib/timeline/listpointer.svelte.js";
   import type { Quotation } from "../lib/timeline/log.svelte.js";
@@ -102,7 +103,7 @@
   const blockedIds = $derived(isEmbedded ? blocked.ids : undefined);
   const options = (): LineOptions => ({
     me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined,
-    isFlat: isEmbedded, isDrawn, blocked: blockedIds, zone: clock.zone, remarkOn: chat.encryption?.remarkOn,
+    isFlat: isEmbedded, isDrawn, blocked: blockedIds, erased: erasedUsers(), zone: clock.zone, remarkOn: chat.encryption?.remarkOn,
   });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({
@@ -145,7 +146,7 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption, isDrawn, blockedIds, clock.zone];
+    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption, isDrawn, blockedIds, erasedUsers(), clock.zone];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });

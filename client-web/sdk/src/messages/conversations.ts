@@ -2,6 +2,7 @@
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
 import { History } from "./history.js";
 import type { TimelinePage, TimelineQuery } from "./pages.js";
+import { isErasedProfile } from "../protocol/erasure.js";
 import type { People } from "../people.js";
 import type { Refusal } from "../protocol/refusal.js";
 import type { Rest } from "../rest/rest.js";
@@ -72,6 +73,7 @@ export class Conversations {
     const timeline = timelines.get(room);
     const { messages, missing } = buildMessages({
       me: me(), system: conversation.system, pages: conversation.history?.pages ?? [], timeline, pending: pending(room), quoted: conversation.quoted, person, filter,
+      isErased: (user) => user !== me() && isErasedProfile(this.sources.people.profile(user)),
       keys: new Map([...conversation.sent].map(([local, seq]) => [seq, local])),
     });
     conversation.messages = keepSame(conversation.messages, messages);

@@ -5,6 +5,7 @@
 import type { UserFilter } from "../filter.js";
 import { bodyOf, isMessage, writtenAt, type Mentions } from "../protocol/bodies.js";
 import { isObject } from "../protocol/decode.js";
+import { maskErased } from "../protocol/erasure.js";
 import type { FileInfo } from "../files/fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
 import { mentionsOf } from "../protocol/mentions.js";
@@ -95,13 +96,15 @@ export interface MessageSources {
   /** The keys of messages that were sent from here. */
   keys: ReadonlyMap<Seq, string>;
   person(user: Id): Person;
+  /** The loaded entries of such a user still have their content. */
+  isErased?(user: Id): boolean;
   /** The messages and reactions of its users are left out, and quotes of them are empty. */
   filter?: Pick<UserFilter, "hides"> | undefined;
 }
 
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
 export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
-  const { me, system, pages, timeline, pending, quoted, keys, person, filter } = sources;
+  const { me, system, pages, timeline, pending, quoted, keys, person, isErased, filter } = sources;
   const isShown = ({ from }: Entry) => !filter?.hides(from);
   const fold = new MessageFold();
   const paged = new Map(pages.flatMap(({ root, quoted, items }) => items.concat(quoted, root ?? [])).map((item) => [item.seq, item]));
@@ -113,7 +116,7 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
   // The user's own changes count at once, unless they have failed.
   const folded = (said: Said) => {
     const own = changes.filter(({ target }) => target === said.seq);
-    return { ...fold.of(said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)), failed: own.filter(isFailed) };
+    return { ...fold.of(isErased?.(said.from) ? maskErased(said) : said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)), failed: own.filter(isFailed) };
   };
   const quote = (seq: Seq): Quote => {
     const entry = timeline.entries[seq - timeline.base - 1] ?? paged.get(seq) ?? quoted.get(seq);
@@ -132,7 +135,8 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
       ...({ ...(isObject(data) && { data }), ...(isObject(trusted) && { trusted }) } as WithOwnData<"message">),
       ...(said.from === system && { system: true }), ...(verdict && { verdict }),
       key, seq: said.seq ?? null, state, local, at: writtenAt(said), from: person(said.from), ...content, mentions: mentionsOf(said),
-      reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
+      reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].filter((user) => !isErased?.(user)).map(person) }))
+        .filter(({ people }) => people.length),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
       thread: threadOf(said), encryption: said.encryption,
     };

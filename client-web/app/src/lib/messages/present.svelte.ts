@@ -4,6 +4,7 @@
  */
 import { applyChange, isMessage, Refusal, textOf, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
 import { untrack } from "svelte";
+import { maskErased } from "../../../../sdk/src/protocol/erasure.js";
 
 /** Most messages of one request. */
 const AT_ONCE = 100;
@@ -200,9 +201,7 @@ export class PresentMessages {
 
   /** No entry announces an erasure: only the author's profile shows it. */
   #unlessErased(entry: Entry): Entry {
-    if (entry.masked || !this.around.isErased(entry.from)) return entry;
-    const { body: _, sealed: __, ...bare } = entry;
-    return { ...bare, masked: "erased" };
+    return this.around.isErased(entry.from) ? maskErased(entry) : entry;
   }
 
   #apply(messages: RoomMessages, change: Entry, isPreview: boolean): void {

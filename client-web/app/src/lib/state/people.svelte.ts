@@ -1,34 +1,33 @@
 /** People as they are now: profiles, presence, and who is typing. */
 import { NOTICES_BOT, OPERATOR, type Id, type MyRoom, type PresenceStatus, type Profile, type StatusText } from "@rookery/sdk";
-import { SvelteMap, SvelteSet } from "svelte/reactivity";
+import { SvelteMap } from "svelte/reactivity";
+import { ERASED_NAME, isErasedProfile } from "../../../../sdk/src/protocol/erasure.js";
 import { authorName } from "../messages/author.js";
 import { t } from "../settings/language.svelte.js";
 import { clock } from "../time/clock.svelte.js";
 import { rookery } from "./client.js";
 import { session } from "./session.svelte.js";
 
-/** The server names erased users in English. */
-const ERASED = "(erased)";
-
 /** The getter follows a change of the language. */
-const translated = (profile: Profile): Profile => (profile.display_name === ERASED ? { ...profile, get display_name() { return t.erased; } } : profile);
+const translated = (profile: Profile): Profile => (profile.display_name === ERASED_NAME ? { ...profile, get display_name() { return t.erased; } } : profile);
 
 export const profiles = new SvelteMap<Id, Profile>();
 export const presence = new SvelteMap<Id, PresenceStatus>();
 export const typing = new SvelteMap<Id, Id[]>();
-const erased = new SvelteSet<Id>();
+let erased = $state.raw<ReadonlySet<Id>>(new Set());
 
 rookery.people.on("profiles", (loaded) => {
   for (const one of loaded) {
     profiles.set(one.id, translated(one));
-    // Anybody can choose that name, but only an administrator can disable an account.
-    if (one.disabled && one.display_name === ERASED) erased.add(one.id);
-    else erased.delete(one.id);
+    if (isErasedProfile(one) === erased.has(one.id)) continue;
+    erased = new Set(erased.has(one.id) ? [...erased].filter((id) => id !== one.id) : [...erased, one.id]);
   }
 });
 
 /** As far as the loaded profiles say. */
 export const isErased = (user: Id): boolean => erased.has(user);
+/** A new set after each change. */
+export const erasedUsers = (): ReadonlySet<Id> => erased;
 
 /** The present form of a profile that was part of a response. */
 export const person = (listed: Profile): Profile => (listed.id === session.me?.id ? session.me : (profiles.get(listed.id) ?? listed));

@@ -5,6 +5,7 @@ import {
   type MemberRun, type TimelineItem,
 } from "@rookery/sdk";
 import { streamedKey, streamedMarkOf, type Unfinished } from "@rookery/sdk/streamed";
+import { maskErased } from "../../../../sdk/src/protocol/erasure.js";
 import { midnight } from "../time/calendar.js";
 import { appearanceOf } from "../messages/cards.js";
 import { countReactions, withoutReactors, type ReactionCounts } from "./counts.js";
@@ -130,6 +131,8 @@ export interface LineOptions {
   isDrawn?: ((line: MessageLine) => boolean) | undefined;
   /** Nothing of these users is shown: no message, reaction or event. */
   blocked?: ReadonlySet<Id> | undefined;
+  /** The messages of these users are masked, and their reactions are not shown. Entries from before their erasure still have content. */
+  erased?: ReadonlySet<Id>;
   /** Replies in threads are shown among the other messages. */
   isFlat?: boolean;
   /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
@@ -288,7 +291,7 @@ export class Lines {
     this.#roots.clear();
     this.#streamed.clear();
     this.#fold = new MessageFold();
-    for (const change of changes) if (!this.#isBlocked(change)) this.#fold.add(change);
+    for (const change of changes) if (!this.#isLeftOut(change)) this.#fold.add(change);
     this.#counts.clear();
     for (const { head, items } of counts) {
       for (const { seq, reactions } of items) if (reactions?.some(({ count, users }) => count > users.length)) this.#counts.set(seq, { head, reactions: withoutReactors(reactions, this.#options.blocked) });
@@ -309,20 +312,20 @@ export class Lines {
 
   /** Changes come first, so that each message is folded once, however many it has. */
   #append(entries: readonly Entry[], later: readonly Entry[] = []): void {
-    const all = [...entries, ...later].filter((entry) => !this.#isBlocked(entry));
+    const all = [...entries, ...later].filter((entry) => !this.#isLeftOut(entry));
     for (const entry of all) {
       this.#fold.add(entry);
       this.#roots.add(threadOf(entry));
     }
     const changed = new Set(all.filter(isChange).map(({ target }) => target));
     for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
-    for (const entry of entries) if (!this.#isBlocked(entry)) this.#add(entry);
+    for (const entry of entries) if (!this.#isLeftOut(entry)) this.#add(entry);
     for (const entry of later) this.#countReply(entry);
   }
 
-  /** A deletion counts, whoever has made it. */
-  #isBlocked({ from, kind }: Entry): boolean {
-    return kind !== "deletion" && !!this.#options.blocked?.has(from);
+  /** Whether an entry is left out. A deletion counts, whoever has made it. */
+  #isLeftOut({ from, kind }: Entry): boolean {
+    return (kind !== "deletion" && !!this.#options.blocked?.has(from)) || (kind === "reaction" && !!this.#options.erased?.has(from));
   }
 
   #content(entry: TimelineItem): Content {
@@ -344,7 +347,7 @@ export class Lines {
     if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
     if (entry.sealed) return;
     this.#countReply(entry);
-    if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
+    if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(this.#options.erased?.has(entry.from) ? maskErased(entry) : entry);
     if (entry.kind === "deletion") this.#uncountReply(entry.target!);
     // An import does not know when people joined or pinned.
     const what = isImported(entry) && entry.kind !== "room" ? null : happening(entry);
@@ -479,7 +482,8 @@ const isEmoji = ({ emoji }: Reaction): boolean => !!emoji && emoji.length <= REA
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
   a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
-  && a.zone === b.zone && a.blocked === b.blocked && a.isDrawn === b.isDrawn && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+  && a.zone === b.zone && a.blocked === b.blocked && a.erased === b.erased && a.isDrawn === b.isDrawn
+  && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
