@@ -208,6 +208,20 @@ impl Client {
         Entries::new(Arc::clone(&self.shared), room, reader)
     }
 
+    /// As [`Self::entries`], with a check value: `check` is the time `at` of the entry `after`. If the room has another entry there,
+    /// as after a volume snapshot was put back, the first result is [`WaitError::Reset`](crate::WaitError::Reset).
+    /// The server compares the value when it opens the room, so call this while the room is not open.
+    pub fn entries_checked(&self, room: RoomId, after: Seq, check: Millis) -> Entries {
+        // Under one lock, because another thread may open the room at once.
+        let mut state = self.shared.state();
+        let reader = state.read(room, Some(after));
+        state.note_entry(room, after, check);
+        drop(state);
+        self.shared.wake.notify_one();
+        self.shared.notify_changed();
+        Entries::new(Arc::clone(&self.shared), room, reader)
+    }
+
     /// Stops receiving a room.
     pub fn close(&self, room: RoomId) {
         self.shared.state().close(room);

@@ -168,6 +168,15 @@ describe("entries", () => {
     expect([lenient.seqs, gaps]).toEqual([[10, 1, 2], [{ code: "reset", after: 10, upto: 0 }]]);
   });
 
+  test("a position with the check value of another entry is a reset", async () => {
+    say(10);
+    const alice = await world.tab();
+    const { at } = room.log[7]!;
+    const [right, wrong] = [read(alice, 8, { check: at }), read(alice, 8, { check: at - 1 })];
+    await until(() => right.seqs.length === 2 && !!wrong.end, "both loops");
+    expect([right, wrong]).toEqual([{ seqs: [9, 10], end: "" }, { seqs: [], end: "reset" }]);
+  });
+
   test("a room that can't be read and wrong arguments are errors", async () => {
     const alice = await world.tab();
     const loops = [read(alice, 0, {}, id("nowhere")), read(alice, 0, {}, "general"), read(alice, Number.NaN), read(alice, -1), read(alice, 0)];

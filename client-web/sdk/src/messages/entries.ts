@@ -28,6 +28,8 @@ export interface EntriesOptions {
   signal?: AbortSignal;
   /** With this, the loop goes on behind a gap. Without, it throws a `Refusal` with the gap's code. */
   onGap?(gap: EntriesGap): void;
+  /** The `at` of the entry `after`. If the room has another entry there, as after a volume snapshot was put back, the gap is a `reset`. */
+  check?: number | undefined;
 }
 
 /** What a loop needs of the client. */
@@ -69,6 +71,8 @@ class Reader {
   #page: Entry[] = [];
   /** Whether the server has said that the first position exists. */
   #isChecked = false;
+  /** The check value of the first position, until it is compared. */
+  #check: number | undefined;
   /** Where the log has begun anew. */
   #resetAt: Seq | null = null;
   #incarnation: number | null = null;
@@ -82,6 +86,7 @@ class Reader {
     const { timelines } = client;
     const wake = () => this.#wake();
     this.#position = after;
+    this.#check = after ? options.check : undefined;
     this.#incarnation = timelines.get(room).incarnation;
     this.#offs = [
       timelines.on("timeline", (event) => event.room === room && this.#changed(event.timeline)),
@@ -108,6 +113,10 @@ class Reader {
       const isCurrent = timeline.live || timelines.isParked(this.room);
       if (isCurrent) this.#position ??= timeline.head;
       const position = this.#position ?? Infinity;
+      if (isCurrent && this.#check !== undefined) {
+        await this.#compare(position, timeline);
+        continue;
+      }
       const entry = this.#page.shift() ?? (isCurrent ? timeline.entries[position - timeline.base] : undefined);
       if (entry?.encryption === "waiting" && !entry.masked) {
         await this.#awaitKey(entry);
@@ -142,21 +151,35 @@ class Reader {
     if (now!.encryption === "waiting") await this.#pause(KEY_AGAIN_MS);
   }
 
-  /** Reads the page behind `position`. */
-  async #read(position: Seq, { incarnation, base }: Timeline): Promise<void> {
+  /** Requests a page. Returns nothing, after a wait, if the request has to be repeated. */
+  async #request(after: Seq, limit: number | undefined, { incarnation }: Timeline): Promise<PageOfLog | void> {
     let page: PageOfLog;
     try {
-      page = await this.sources.requests.history(this.room, { after: position }, this.sources.client.connection.welcome?.limits.page_entries);
+      page = await this.sources.requests.history(this.room, { after }, limit);
     } catch (error) {
       const { code, retryAfterMs = AGAIN_MS } = error as Refusal;
       if (!TRANSIENT_CODES.has(code) && code !== "unreachable" && code !== "internal") throw error;
       return this.#pause(retryAfterMs);
     }
     // The timeline hears of a new log in a moment.
-    if (page.incarnation !== incarnation || this.#resetAt !== null) return this.#pause(AGAIN_MS);
+    return page.incarnation !== incarnation || this.#resetAt !== null ? this.#pause(AGAIN_MS) : page;
+  }
+
+  /** Compares the check value with the entry at `position`, if that entry can be read. */
+  async #compare(position: Seq, timeline: Timeline): Promise<void> {
+    const page = await this.#request(position - 1, 1, timeline);
+    if (!page) return;
+    if (page.entries.some(({ seq, at }) => seq === position && at !== this.#check)) this.#skip("reset", page.head);
+    this.#check = undefined;
+  }
+
+  /** Reads the page behind `position`. */
+  async #read(position: Seq, timeline: Timeline): Promise<void> {
+    const page = await this.#request(position, this.sources.client.connection.welcome?.limits.page_entries, timeline);
+    if (!page) return;
     this.#isChecked = true;
     if (position > page.head) return this.#skip("reset", page.head);
-    const before = page.entries[0] ? page.entries[0].seq - 1 : Math.max(position, base);
+    const before = page.entries[0] ? page.entries[0].seq - 1 : Math.max(position, timeline.base);
     // 0 stands for the oldest entry that can be read.
     if (before > position && position > 0) this.#skip("missing", before);
     this.#position = before;
@@ -166,6 +189,7 @@ class Reader {
   #skip(code: EntriesGap["code"], upto: Seq): void {
     const after = this.#position;
     this.#resetAt = null;
+    this.#check = undefined;
     this.#page = [];
     if (after === undefined) return;
     this.#position = upto;
