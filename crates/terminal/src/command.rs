@@ -15,7 +15,7 @@ use client::{
     net::Server,
     rest::{HttpMethod, Refusal},
 };
-use protocol::{RoomId, Seq, server::Page};
+use protocol::{Millis, RoomId, Seq, server::Page};
 use serde_json::{Value, json};
 use tokio::{runtime::Builder, time::Instant};
 
@@ -119,6 +119,9 @@ pub enum TerminalCommand {
         /// Begin behind this entry instead of the newest one.
         #[arg(long, value_name = "SEQ")]
         after: Option<Seq>,
+        /// The field `at` of that entry. With it, a log that a volume snapshot has replaced is reported.
+        #[arg(long, value_name = "AT", requires = "after")]
+        check: Option<Millis>,
         /// Print a JSON object for each entry, also for edits, reactions and joins.
         #[arg(long)]
         json: bool,
@@ -224,12 +227,22 @@ impl AccountChoice {
         Session::open(self.files.open()?.choose(self.account.as_deref())?)
     }
 
+    /// For a command that writes. The default among several accounts changes with each sign-in and chat, so this names it.
+    fn announced_session(&self) -> Result<Session> {
+        let session = self.session()?;
+        if self.account.is_none() && self.files.open()?.list()?.len() > 1 {
+            warn(&format!("using the account {}; --account chooses another one", session.account().label()));
+        }
+        Ok(session)
+    }
+
     async fn run(&self, task: Task) -> Result<()> {
-        task.run(&self.session()?, &Dialog::Console).await.map(drop)
+        task.run(&self.announced_session()?, &Dialog::Console).await.map(drop)
     }
 
     async fn run_in(&self, room: &str, task: impl FnOnce(RoomId) -> Task) -> Result<()> {
-        self.run(task(rooms::find(&self.session()?, room).await?)).await
+        let session = self.announced_session()?;
+        task(rooms::find(&session, room).await?).run(&session, &Dialog::Console).await.map(drop)
     }
 }
 
@@ -241,9 +254,9 @@ impl ScriptAccount {
         }
     }
 
-    /// The same, but it goes on trying for so long if the server has to be asked about a token.
+    /// The session for sending. It goes on trying for so long if the server has to be asked about a token.
     async fn session_within(&self, patience: Duration) -> Result<Session> {
-        let Some((server, token)) = self.bot()? else { return self.session().await };
+        let Some((server, token)) = self.bot()? else { return self.choice.announced_session() };
         send::repeat(Instant::now() + patience, || Session::with_token(&server, token)).await
     }
 
@@ -279,8 +292,7 @@ impl TerminalCommand {
         match done {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
-                // Nobody may read it.
-                let _ = writeln!(stderr(), "rookery: {}", inline(&format!("{error:#}")));
+                warn(&format!("{error:#}"));
                 status_of(&error)
             }
         }
@@ -324,8 +336,8 @@ impl TerminalCommand {
             Self::Download { room, seq, to, choice } => {
                 download(&choice.session().await?, &room, seq, &to).await
             }
-            Self::Tail { room, after, json, choice } => {
-                log::tail(choice.session().await?, &room, after, json).await
+            Self::Tail { room, after, check, json, choice } => {
+                log::tail(choice.session().await?, &room, after, check, json).await
             }
             Self::History { room, limit, before, after, json, choice } => {
                 log::history(&choice.session().await?, &room, log::Part { limit, before, after }, json).await
@@ -403,4 +415,9 @@ async fn download(session: &Session, room: &str, seq: Seq, folder: &Path) -> Res
 pub(crate) fn say(line: &str) -> Result<()> {
     let mut out = stdout().lock();
     writeln!(out, "{line}").and_then(|()| out.flush()).context("standard output is closed")
+}
+
+/// Prints a line on standard error, which may be closed.
+pub(crate) fn warn(line: &str) {
+    _ = writeln!(stderr(), "rookery: {}", inline(line));
 }

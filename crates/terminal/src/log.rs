@@ -86,8 +86,14 @@ pub(crate) async fn history(session: &Session, room: &str, part: Part, as_json: 
     Ok(())
 }
 
-/// Prints new entries until it is interrupted.
-pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_json: bool) -> Result<()> {
+/// Prints new entries until it is interrupted. `check` is the time of the entry `after`.
+pub(crate) async fn tail(
+    session: Session,
+    room: &str,
+    after: Option<Seq>,
+    check: Option<Millis>,
+    as_json: bool,
+) -> Result<()> {
     let room = rooms::find(&session, room).await?;
     let after = match after {
         Some(after) => after,
@@ -98,7 +104,10 @@ pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_js
         }
     };
     let client = session.client().start()?;
-    let mut entries = client.entries(room, Some(after));
+    let mut entries = match check {
+        Some(check) => client.entries_checked(room, after, check),
+        None => client.entries(room, Some(after)),
+    };
     let mut printer = Printer { session: &session, room, as_json, names: HashMap::new() };
     loop {
         let entry = tokio::select! {

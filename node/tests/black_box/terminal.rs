@@ -113,6 +113,34 @@ async fn a_reader_goes_on_after_a_restart_of_the_server() {
     tail.wait().unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_with_the_check_value_of_another_log_is_told_so() {
+    let terminal = Terminal::start();
+    terminal.sign_in("ada");
+    let ada = terminal.server.rest().sign_in("ada", PASSWORD).await.unwrap();
+    ada.create_room("Log").await.unwrap();
+    let seq = terminal.done(&["send", "Log", "after the snapshot"], "");
+    let mut tail = terminal.server.command(&["tail", "Log", "--after", &seq, "--check", "1"]);
+    let mut tail = tail.stderr(Stdio::piped()).spawn().unwrap();
+    let said = BufReader::new(tail.stderr.take().unwrap());
+    let line = within("the report", tokio::task::spawn_blocking(|| said.lines().next())).await;
+    tail.kill().unwrap();
+    tail.wait().unwrap();
+    assert!(line.unwrap().unwrap().unwrap().contains("log was replaced"));
+}
+
+#[test]
+fn a_command_that_writes_names_the_default_among_several_accounts() {
+    let terminal = Terminal::start();
+    terminal.sign_in("ada");
+    terminal.sign_in("bob");
+    let (code, _, notice) = terminal.run(&["send", "@ada", "hello"], "");
+    assert!(code == 0 && notice.starts_with("rookery: using the account bob@"), "{notice}");
+    assert_eq!(terminal.run(&["invite", "@ada", "nobody"], "").2.matches("using the account").count(), 1);
+    terminal.done(&["send", "@ada", "hello", "--account", "bob"], "");
+    terminal.done(&["rooms"], "");
+}
+
 #[test]
 fn the_exit_code_says_what_went_wrong() {
     let mut terminal = Terminal::start();
@@ -158,6 +186,9 @@ async fn a_script_sends_a_file_and_saves_it_again() {
     let without = terminal.done(&["send", &room, "nothing"], "");
     assert_eq!(terminal.run(&["download", &room, &without], "").0, 4);
     assert_eq!(terminal.run(&["send", &room, "--file", to], "").0, 1, "a folder is no file");
+    let photo = terminal.server.write_file("home.heic", "\0\0\0\x0cftypheic");
+    let (code, _, warning) = terminal.run(&["send", &room, "--file", photo.to_str().unwrap()], "");
+    assert!(code == 0 && warning.contains("home.heic may show where it was taken"), "{warning}");
     terminal.server.assert_quiet(&[ada]);
 }
 
