@@ -23,6 +23,7 @@
 mod cipher;
 mod download;
 mod encrypter;
+mod location;
 mod retries;
 mod upload;
 

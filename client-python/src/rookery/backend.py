@@ -1,5 +1,6 @@
 """The API of a product's backend: its users, rooms and messages, and their events."""
 
+import logging
 import ssl
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache, partial
@@ -34,11 +35,14 @@ from .models import (
     Webhook,
     parse,
 )
+from .photos import may_have_location
 from .process import PerProcess
 from .transport import Transport, given, path, text_of_id
 from .writing.additions import Additions
 from .writing.source import is_text_stream
 from .writing.writer import Destination, write_once
+
+log = logging.getLogger("rookery")
 
 # Seconds between two requests with additions to streamed messages.
 ADDITIONS_INTERVAL = 0.05
@@ -239,6 +243,8 @@ class Backend:
         """Stores a file for a message of the system, or of `from_`. The server deletes it after a day unless a message has it."""
         if not isinstance(file.content, bytes):
             raise TypeError(f"the content of a file must be bytes, not {type(file.content).__name__}")
+        if may_have_location(file.content):
+            log.warning("a photo for the room %s may show where it was taken: the server can't remove its location", room)
         query = {"name": file.name} | _author(from_)
         return parse(File, self._transport.transfer(path("backend", "rooms", room, "files"), file.content, query))
 

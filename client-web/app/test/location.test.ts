@@ -30,3 +30,8 @@ test("photos that can't be cleaned completely are reported, and other files are 
   for (const content of [photo.slice(0, 100), photo.slice(0, -1), `${photo}\0\0\0\x08mpvd`, photo.replace("iloc", "free"), "II*\0raw"]) expect((await cleaned(content))[1]).toBe(true);
   for (const content of ["", "text", "\0\0\0\x0cftypisom", "\xff\xd8\xff"]) expect(await cleaned(content)).toEqual([content, false]);
 });
+
+test("a picture that is too large for the server to clean is reported", async () => {
+  const large = new File([Buffer.from("\xff\xd8\xff", "latin1"), Buffer.alloc(32 * 1024 * 1024)], "panorama.jpg");
+  expect((await withoutLocation(large)).mayHaveLocation).toBe(true);
+});

@@ -1,4 +1,5 @@
 /** Messages with files, against a fake server in a world whose time the tests move. */
+import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { filesOf, type Rookery } from "@rookery/sdk";
 import { IN_ORDER_BYTES } from "../src/sending/outbox.js";
@@ -36,6 +37,17 @@ async function done<T>(promise: Promise<T>): Promise<T> {
 const isSent = (rookery: Rookery) => until(() => rookery.pending(room.id).length === 0, "the acknowledgement");
 
 describe("a message with files", () => {
+  test("has a HEIC photo without its location, and names a photo whose location stays", async () => {
+    const alice = await arrive();
+    const photo = new Blob([readFileSync(new URL("../../test/fixtures/located.heic", import.meta.url))]);
+    const flagged = new Set<string>();
+    alice.on("pending", ({ pending }) => pending[0]?.uploads?.forEach(({ name, mayHaveLocation }) => mayHaveLocation && flagged.add(name)));
+    alice.files.send(room.id, [photo, file("home.dng", "II*\0raw")]);
+    await isSent(alice);
+    expect([await photo.text(), files.text("u1") + files.text("u2")].map((text) => text.includes("Secret Street"))).toEqual([true, false]);
+    expect([...flagged]).toEqual(["home.dng"]);
+  });
+
   test("waits for them, and those behind it wait, too", async () => {
     const alice = await arrive();
     alice.files.send(room.id, [file("a.txt"), file("grüße.txt")], "two files");

@@ -18,6 +18,7 @@ use tokio::{
 use super::{
     FileInfo,
     encrypter::{Encrypter, Prepared, read_at},
+    location,
     retries::{LocalFile, Retries},
 };
 use crate::rest::{Refusal, Rest, RestRequest};
@@ -39,6 +40,8 @@ pub struct Upload<R = File> {
     name: String,
     size: u64,
     source: R,
+    /// The same as `size` unless the file is encrypted.
+    source_size: u64,
     encrypter: Option<Box<Encrypter>>,
     id: Option<FileId>,
     /// How much has arrived; `None` if only the server knows it.
@@ -105,6 +108,7 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
             name: name.to_owned(),
             size,
             source,
+            source_size: size,
             encrypter: None,
             id: None,
             offset: None,
@@ -131,6 +135,16 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
         let encrypter =
             Encrypter::new(Prepared::read(&mut self.source, self.size).await?, self.size, Array(key))?;
         Ok(Self { size: encrypter.length(), encrypter: Some(Box::new(encrypter)), ..self })
+    }
+
+    /// Whether the file is a photo or video from which neither this client nor the server removes the location, such as a HEIC photo.
+    /// Warn the user then. For an encrypted room, call this after [`Self::encrypted`].
+    ///
+    /// # Errors
+    /// When the file can't be read.
+    pub async fn may_have_location(&mut self) -> Result<bool> {
+        let head = read_at(&mut self.source, 0, self.source_size.min(location::HEAD_BYTES) as usize).await?;
+        Ok(location::may_remain(&head, self.source_size, self.encrypter.is_some()))
     }
 
     /// The bytes that are uploaded.

@@ -20,20 +20,25 @@ const SAME_NAME: usize = 1_000;
 /// Longest name that every file system takes, in bytes; some are left for a number.
 const NAME_BYTES: usize = 240;
 
-/// Uploads a file for a message. `tell` hears how many bytes have arrived, and of how many.
+/// Uploads a file for a message, and returns it with a warning for the user, if there is one. `tell` hears how many bytes have arrived,
+/// and of how many.
 pub(crate) async fn upload(
     session: &Session,
     room: RoomId,
     path: &Path,
     mut tell: impl FnMut(u64, u64) + Send + Sync + 'static,
-) -> Result<FileInfo> {
+) -> Result<(FileInfo, Option<String>)> {
     // Even a refused upload tells the server the file's name.
     let encryption = repeat(Instant::now() + LOOK_UP, || session.encryption_of(room)).await?;
     let upload = Upload::open(room, path).await?;
-    let upload = if encryption.is_some() { upload.encrypted().await? } else { upload };
+    let mut upload = if encryption.is_some() { upload.encrypted().await? } else { upload };
+    let may_have_location = upload.may_have_location().await?;
     let size = upload.size();
     tell(0, size);
-    upload.on_progress(move |sent| tell(sent, size)).finish(session.rest()).await
+    let file = upload.on_progress(move |sent| tell(sent, size)).finish(session.rest()).await?;
+    let warning = may_have_location
+        .then(|| format!("{} may show where it was taken: its location can't be removed", file.name));
+    Ok((file, warning))
 }
 
 /// Saves a file of a message in a folder, and returns where it is. It replaces no other one.

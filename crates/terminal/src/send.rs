@@ -23,6 +23,7 @@ use tokio::{
 };
 
 use crate::{
+    command::warn,
     encryption::missing_keys,
     exit_status::{Failure, may_pass},
     files, rooms,
@@ -124,7 +125,13 @@ async fn upload(session: &Session, room: RoomId, path: &Path, patience: Duration
     let uploading = files::upload(session, room, path, move |sent, _| _ = progress.send(sent));
     let stalled = async { while let Ok(Ok(())) = timeout(patience, changed.changed()).await {} };
     tokio::select! {
-        file = uploading => file,
+        uploaded = uploading => {
+            let (file, warning) = uploaded?;
+            if let Some(warning) = warning {
+                warn(&warning);
+            }
+            Ok(file)
+        }
         () = stalled => Err(Failure::Unreachable.into()),
     }
 }

@@ -1,6 +1,7 @@
 /** The API of a product's backend, with one method for each route. */
 import { serverUrl } from "../connection/address.js";
 import type { FileInfo } from "../files/fileinfo.js";
+import { cleanPhoto } from "../files/location.js";
 import type { TimelineQuery } from "../messages/pages.js";
 import type { List } from "../rest/resources.js";
 import { threadOf } from "../protocol/threads.js";
@@ -195,7 +196,9 @@ export class Backend {
   /** Stores a file for a message of the system, or of `from`. The server deletes it after a day unless a message has it. */
   async upload(room: ExternalId, file: NewFile, { from, signal }: { from?: ExternalId | undefined } & Abortable = {}): Promise<FileInfo> {
     const query = { name: file.name, from: from === undefined ? undefined : idText(from) };
-    return this.#transport.call("POST", path`rooms/${room}/files`, { body: blobOf(file), query, waitMs: TRANSFER_MS, signal });
+    const { content, mayHaveLocation } = await cleanPhoto(blobOf(file));
+    if (mayHaveLocation) console.warn(`Rookery: a photo for the room ${room} may show where it was taken: its location can't be removed`);
+    return this.#transport.call("POST", path`rooms/${room}/files`, { body: content, query, waitMs: TRANSFER_MS, signal });
   }
 
   /** The content of a file of the entry `seq`. `filesOf(event)` lists an entry's files. */

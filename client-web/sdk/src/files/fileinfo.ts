@@ -55,6 +55,8 @@ export interface Upload {
   readonly encrypted?: { serverId: string; encryption: FileEncryption };
   /** The stored file, once the upload is complete. */
   readonly file?: FileInfo;
+  /** Set when the upload begins, for a photo from which the location can't be removed. */
+  readonly mayHaveLocation?: boolean;
   /** The error code, if the file was refused. */
   readonly code?: string;
 }

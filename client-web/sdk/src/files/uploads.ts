@@ -1,5 +1,6 @@
 /** Uploads the files of messages that wait for them, and keeps these files until then. */
 import type { Upload } from "./fileinfo.js";
+import { cleanPhoto } from "./location.js";
 import type { Pending } from "../sending/pending.js";
 import { timeOfDay, type Platform } from "../runtime/platform.js";
 import { Refusal } from "../protocol/refusal.js";
@@ -84,7 +85,9 @@ export class Uploads {
     try {
       const file = await this.file(id);
       if (!file) throw new Refusal(GONE, "the file is gone", 0);
-      const stored = await transfer.run(file);
+      const { content, mayHaveLocation } = await cleanPhoto(file);
+      if (mayHaveLocation && !transfer.isStopped) this.tell(local, id, { mayHaveLocation });
+      const stored = await transfer.run(content);
       // From here on, `begin` starts it anew: its room may have become encrypted.
       transfer.stop();
       this.tell(local, id, { file: stored, sent: upload.size });

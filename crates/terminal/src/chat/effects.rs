@@ -175,7 +175,7 @@ impl Effects {
         self.uploads.spawn(async move {
             let uploaded = files::upload(&session, room, &files::path_of(&path), tell).await;
             let news = match uploaded {
-                Ok(file) => TransferNews::Uploaded { id, file },
+                Ok((file, warning)) => TransferNews::Uploaded { id, file, warning },
                 Err(error) => TransferNews::NotUploaded { id, reason: format!("{error:#}") },
             };
             let _ = answers.send(Answer::Transfer(news)).await;

@@ -425,7 +425,14 @@ fn an_uploaded_file_is_sent_to_where_it_was_chosen_and_quitting_asks_first() {
     screen.assert_shows("A file is still being sent.");
     assert!(!screen.outputs.iter().any(|output| matches!(output, Output::End(_))));
     let file = json!({ "id": "0".repeat(32), "name": "plan.pdf", "type": "application/pdf", "size": 4 });
-    screen.put(news(TransferNews::Uploaded { id: 1, file: serde_json::from_value(file.clone()).unwrap() }));
+    let warning = Some("A warning".to_owned());
+    screen.put(news(TransferNews::Uploaded {
+        id: 1,
+        file: serde_json::from_value(file.clone()).unwrap(),
+        warning,
+    }));
+    screen.assert_shows("A warning");
+    screen.state.end_notice();
     assert_eq!(
         screen.sent(),
         [(Kind::Reply, Some(1), json!({ "text": "", "files": [file], "thread": true }))]

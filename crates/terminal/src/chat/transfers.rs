@@ -38,7 +38,7 @@ impl Transfer {
 #[derive(Debug)]
 pub(crate) enum TransferNews {
     Progress { id: u64, sent: u64, size: u64 },
-    Uploaded { id: u64, file: FileInfo },
+    Uploaded { id: u64, file: FileInfo, warning: Option<String> },
     NotUploaded { id: u64, reason: String },
 }
 
@@ -59,8 +59,11 @@ impl ChatState {
                     (transfer.sent, transfer.size) = (sent, size);
                 }
             }
-            TransferNews::Uploaded { id, file } => {
+            TransferNews::Uploaded { id, file, warning } => {
                 let Some(Transfer { room, thread, .. }) = self.end_transfer(id) else { return };
+                if let Some(warning) = warning {
+                    self.notice(warning, now);
+                }
                 let body = body_with("", &[file]).and_then(|body| match thread {
                     Some(_) => in_thread(&body),
                     None => Ok(body),
