@@ -95,6 +95,21 @@ test("history, unsent messages and their files survive restarts without a networ
   expect(storedText(third)).not.toContain(rookery.auth.session!.access_token);
 });
 
+test("a read mark that is set without a network survives a restart, and reaches the server", async () => {
+  const { name, token, app, room } = await chatting();
+  const second = await restart(app);
+  const offline = launch(second, { token });
+  await offline.openExternal(name);
+  offline.markRead(room, offline.room(room)!.head);
+  const third = await restart(second);
+  const rookery = launch(third, { token });
+  await rookery.openExternal(name);
+  expect([rookery.roomTotals.unread, (await backend.unread(name)).length]).toEqual([0, 1]);
+  third.setOnline(true);
+  await until(async () => !(await backend.unread(name)).length, "the read mark");
+  await until(() => storedText(third).includes('"reads":{}'), "the record without the mark");
+});
+
 test("a blocked user stays hidden after a restart without a network", async () => {
   const { name, seller, token, app, rookery: first, room } = await chatting();
   await backend.send(name, "Order placed");

@@ -151,8 +151,11 @@ export class NativeRookery extends Rookery {
   }
 
   override markRead(room: Id, seq: Seq): void {
+    const listed = this.room(room);
+    // An ephemeral room reuses its positions, so a late mark could cover newer messages.
+    if (listed?.durability === "durable" && listed.read_seq < seq) this.#history.keepRead(room, Math.min(seq, listed.head));
     const rooms = this.#standIn?.rooms;
-    if (rooms?.some(({ id, read_seq }) => id === room && read_seq < seq)) this.#showRooms(rooms, (listed) => applyRead(listed, room, seq));
+    if (rooms?.some(({ id, read_seq }) => id === room && read_seq < seq)) this.#showRooms(rooms, (all) => applyRead(all, room, seq));
     super.markRead(room, seq);
   }
 
@@ -161,11 +164,14 @@ export class NativeRookery extends Rookery {
     const stored = this.#standIn?.rooms.map(({ id }) => id) ?? [];
     await super.loadRooms();
     // With the option `rooms`, the list may lack rooms that the user still has.
-    await this.includeRooms(stored.filter((room) => this.timelines.isOpen(room) || this.timeline(room).entries.length));
+    await this.includeRooms(stored.filter((room) => this.timelines.isOpen(room) || this.timeline(room).entries.length || this.#history.reads.has(room)));
     if (this.me !== user) return;
+    const reads = this.#loadedFor === user ? [] : this.#history.takeReads();
     this.#loadedFor = user;
     this.#stored = null;
     for (const room of stored) if (!this.room(room)) this.forgetRoom(room);
+    // A mark after the head is from before a restore.
+    for (const [room, seq] of reads) if (seq <= (this.room(room)?.head ?? 0)) this.markRead(room, seq);
     this.emit("rooms", this.rooms);
   }
 
@@ -200,7 +206,7 @@ export class NativeRookery extends Rookery {
     if (this.#running) this.restore(user.id).catch(() => {});
     if (this.#loadedFor === user.id) return;
     this.#history.show(snapshot);
-    this.#showRooms(snapshot.rooms);
+    this.#showRooms(snapshot.rooms, (rooms) => [...this.#history.reads].reduce((all, [room, seq]) => applyRead(all, room, seq), rooms));
   }
 
   #dropHistory(): void {

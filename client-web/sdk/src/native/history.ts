@@ -1,6 +1,6 @@
 /**
- * Keeps the list of rooms and their newest entries in storage, for a start without a network. This is only a cache, of one user. It is
- * one record, so that its parts always fit together.
+ * Keeps the list of rooms and their newest entries in storage, for a start without a network. Apart from unconfirmed read marks, this is
+ * only a cache, of one user. It is one record, so that its parts always fit together.
  */
 import { blocksOf } from "../blocks/index.js";
 import type { Client } from "../client.js";
@@ -42,6 +42,8 @@ export interface Snapshot {
   profiles: Profile[];
   /** Only if the client hides blocked users. The timelines have their entries, too. */
   blocked?: Profile[];
+  /** The read marks that the server has not confirmed, by room. */
+  reads?: Record<Id, Seq>;
 }
 
 /** Ephemeral and encrypted rooms promise that their texts are not stored in the clear. */
@@ -72,12 +74,19 @@ export class StoredHistory {
   #checking = new Set<Id>();
   /** Collected from events, because `people.profile` may start a request. */
   #profiles = new Map<Id, Profile>();
+  #reads = new Map<Id, Seq>();
+  /** The record that was read at the start, until a newer one is written. */
+  #shown: Snapshot | null = null;
   #timer: unknown = null;
 
-  /** `isCurrent`: whether the client's list of rooms is from the server. Nothing is written before that. */
+  /** `isCurrent`: whether the client's list of rooms is from the server. Before that, only read marks are written. */
   constructor(private readonly records: Records, private readonly clock: Clock, private readonly client: Client, private readonly isCurrent: () => boolean) {
     client.on("rooms", () => this.#changed());
     client.on("timeline", ({ timeline }) => this.#timelineChanged(timeline));
+    client.connection.on("frame", (frame) => {
+      const isSettled = frame.type === "reset" || (frame.type === "read_mark" && frame.seq >= (this.#reads.get(frame.room) ?? 0));
+      if (isSettled && this.#reads.delete(frame.room)) this.#changed();
+    });
     client.people.on("profiles", (profiles) => {
       for (const profile of profiles) this.#profiles.set(profile.id, profile);
       this.#changed();
@@ -92,7 +101,9 @@ export class StoredHistory {
   }
 
   /** Gives the client the stored profiles and timelines. When it opens one of these rooms, it resumes after the stored entries. */
-  show({ profiles, timelines, blocked }: Snapshot): void {
+  show(snapshot: Snapshot): void {
+    const { profiles, timelines, blocked, reads = {} } = (this.#shown = snapshot);
+    this.#reads = new Map(Object.entries(reads));
     if (blocked && this.client.people.filter) blocksOf(this.client).restore(blocked);
     this.client.people.learn(profiles);
     for (const { timeline, at } of timelines) {
@@ -102,20 +113,41 @@ export class StoredHistory {
     }
   }
 
+  /** The read marks that the server has not confirmed, by room. */
+  get reads(): ReadonlyMap<Id, Seq> {
+    return this.#reads;
+  }
+
+  /** Keeps a read mark until the server confirms it. */
+  keepRead(room: Id, seq: Seq): void {
+    this.#reads.set(room, seq);
+    this.#changed();
+  }
+
+  /** Returns the read marks, and forgets them. */
+  takeReads(): [Id, Seq][] {
+    const reads = [...this.#reads];
+    this.#reads.clear();
+    return reads;
+  }
+
   /** Writes the changes that are waiting. After a failure, the next change writes them. */
   flush(): void {
     if (this.#timer === null) return;
     this.clock.clearTimeout(this.#timer);
     this.#timer = null;
     const { session } = this.client.auth;
-    if (!session || !this.isCurrent()) return;
-    const text = JSON.stringify(this.#snapshot(session.user, session.device));
+    if (!session) return;
+    if (this.isCurrent()) this.#shown = null;
+    else if (!this.#shown || !this.#reads.size) return;
+    const text = JSON.stringify({ ...(this.#shown ?? this.#snapshot(session.user, session.device)), reads: Object.fromEntries(this.#reads) });
     this.records.inTurn(RECORD, () => this.records.set(RECORD, text)).catch(() => {});
   }
 
   /** Deletes the record. */
   async clear(): Promise<void> {
-    for (const known of [this.#openAt, this.#unchecked, this.#profiles]) known.clear();
+    for (const known of [this.#openAt, this.#unchecked, this.#profiles, this.#reads]) known.clear();
+    this.#shown = null;
     await this.records.inTurn(RECORD, () => this.records.remove(RECORD)).catch(() => {});
   }
 
