@@ -383,7 +383,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.send(room, inThread({ text }, alsoInRoom), { kind: "reply", target: root });
   }
 
-  /** Replaces the text of one of the user's messages. It keeps its files and own data, which are read from the server if necessary. */
+  /** Replaces the text of one of the user's messages. It keeps its files, own data, poll and call, which are read from the server if necessary. */
   edit(room: Id, message: Seq, text: string): string;
   /** Replaces the own data, too. */
   edit(room: Id, message: Seq, text: string, options: { data: DataOf<"message"> }): string;

@@ -4,7 +4,9 @@ import { applyChange, type Entry, type Rookery } from "@rookery/sdk";
 import { id, type FakeRoom } from "./fake.js";
 import { Shop } from "./shop.js";
 
-const KEPT = { files: [{ id: id("file"), name: "invoice.txt", type: "text/plain", size: 8 }], data: { product: 7 }, previews: false };
+const KEPT = {
+  files: [{ id: id("file"), name: "invoice.txt", type: "text/plain", size: 8 }], data: { product: 7 }, previews: false, groups: ["design"], poll: { multiple: true },
+};
 
 let shop: Shop;
 let order: FakeRoom;
@@ -34,6 +36,15 @@ test("edits keep the rest of the message, and build on each other in order", asy
   await shop.clock.until(() => order.head === 5);
   const chair = { ...KEPT, data: { product: 8 } };
   expect(sent()).toEqual([{ ...KEPT, text: "Lamp" }, { ...chair, text: "Chair" }, { ...chair, text: "Red chair" }, { text: "Thanks" }]);
+});
+
+test("a call stays for as long as the text has its link", async () => {
+  const call = { url: "https://meet.example/a" };
+  order.log[0]!.body!["call"] = call;
+  alice.edit(order.id, 1, `Now: ${call.url}`);
+  alice.edit(order.id, 1, "Over");
+  await shop.clock.until(() => order.head === 3);
+  expect(sent().map((body) => body!["call"])).toEqual([call, undefined]);
 });
 
 test("an edit waits through an outage and a restart, and is shown with the rest meanwhile", async () => {

@@ -82,8 +82,17 @@ export function editedBody(original: Body | undefined, edit: Body): Body {
   return defined({ trusted, ...edit, mentions, thread, also_in_room, imported });
 }
 
-/** The body of an edit that changes some fields, and keeps the message's files, own data and hidden previews. */
-export const completeEdit = ({ files, data, previews }: Body, change: Body): Body => defined({ files, data, previews, ...change });
+/** The fields that mark a call, a poll and user groups, if they still apply when the message has this text: a call ends with its link. */
+export function conventionsFor(text: string, { call, groups, poll }: Body = {}): Body {
+  const { url } = Object(call) as Body;
+  return { ...(typeof url === "string" && text.includes(url) && { call }), ...(!!groups && { groups }), ...(!!poll && { poll }) };
+}
+
+/** The body of an edit that changes some fields, and keeps the message's files, own data, hidden previews and {@link conventionsFor conventions}. */
+export function completeEdit(current: Body, change: Body): Body {
+  const { files, data, previews } = current;
+  return defined({ files, data, previews, ...conventionsFor(textOf({ body: change }), current), ...change });
+}
 
 /** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */
 export const reactionKey = (emoji: string): string => emoji.replace(/[\ufe0e\ufe0f]/g, "");
