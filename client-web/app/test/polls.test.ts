@@ -2,6 +2,7 @@
 import type { Entry, Rest, TimelinePage } from "@rookery/sdk";
 import { expect, test, vi } from "vitest";
 import { plain } from "../src/lib/markup/markup.js";
+import { excerptWithoutHint } from "../src/polls/found.js";
 import { withoutHint } from "../src/polls/hint.js";
 import { pollBody, readPoll, typedPoll, type Poll } from "../src/polls/poll.js";
 import { ballotsOf, tally, toggled, votesIn, type Vote } from "../src/polls/tally.js";
@@ -25,6 +26,13 @@ test("a client without polls shows the options with their emoji, and a client wi
 test("a quoted poll has no hint, and other texts stay as they are", () => {
   expect(withoutHint(sent.text, sent)).toBe("📊 Where do we eat?\n1️⃣ Pizza\n2️⃣ Soup\n3️⃣ 2️⃣ salads");
   for (const poll of [undefined, null, "yes", { hint: "" }]) expect(withoutHint(sent.text, { poll })).toBe(sent.text);
+});
+
+test("a poll that a search has found has no hint, even if its excerpt ends within the hint", () => {
+  const hints = ["To vote, react with one of the numbers.", "Reagiere mit einer oder mehreren der Zahlen."];
+  const found = (rest: string) => excerptWithoutHint([{ text: "Lunch", hit: true }, { text: rest }], hints)[1]!.text;
+  for (const hint of ["To vote, react with one of the numbers.", "Reagiere mit einer oder m…"]) expect(found(`? 1️⃣ Soup\n\n${hint}`)).toBe("? 1️⃣ Soup");
+  for (const rest of ["? To vote, react with one of the numbers.", "? 1️⃣ To vote or not"]) expect(found(rest)).toBe(rest);
 });
 
 test("a message without the mark, or without two different options, is no poll", () => {

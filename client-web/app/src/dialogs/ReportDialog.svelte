@@ -7,7 +7,7 @@
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation } from "../lib/rooms/conversations.js";
-  import { gist } from "../lib/messages/gist.js";
+  import { gistOfLine } from "../lib/messages/gist.js";
   import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
@@ -38,7 +38,7 @@
 
 <Dialog title={t.reportThis} {onclose}>
   <form class="form" onsubmit={report}>
-    <p class="cut soft"><bdi>{chat.author(line.from)}</bdi>: <bdi>{gist(line.text, line.files)}</bdi></p>
+    <p class="cut soft"><bdi>{chat.author(line.from)}</bdi>: <bdi>{gistOfLine(line)}</bdi></p>
     <div class="field">
       <label for={id}>{t.reason} <span class="soft">{t.optional}</span></label>
       <!-- svelte-ignore a11y_autofocus -->

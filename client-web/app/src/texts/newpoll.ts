@@ -26,3 +26,5 @@ const de: typeof en = {
 };
 
 export const newPollTexts = inLanguage({ en, de });
+/** The hints that this client writes, in all languages. */
+export const VOTING_HINTS = [en, de].flatMap(({ hintOne, hintSeveral }) => [hintOne, hintSeveral]);

@@ -2,6 +2,8 @@
 import type { Entry, FoundMessage } from "@rookery/sdk";
 import { contentOf, excerpt } from "../../encryption/search/matching.js";
 import { wordsOf } from "../../encryption/search/words.js";
+import { excerptWithoutHint } from "../../polls/found.js";
+import { VOTING_HINTS } from "../../texts/newpoll.js";
 import { messages } from "../state/messages.js";
 import { isErased } from "../state/people.svelte.js";
 
@@ -10,7 +12,8 @@ export function presentHits(hits: readonly FoundMessage[], mark: number): FoundM
   return hits.flatMap((hit) => {
     const entry = messages.changedSince(mark, hit.room, hit.seq);
     if (entry === null || entry?.masked || isErased(hit.from)) return [];
-    return entry && !entry.sealed && (entry.edited_at || hit.edited) ? withContent(hit, entry) : hit;
+    const present = entry && !entry.sealed && (entry.edited_at || hit.edited) ? withContent(hit, entry) : hit;
+    return { ...present, text: excerptWithoutHint(present.text, VOTING_HINTS) };
   });
 }
 
