@@ -8,6 +8,7 @@ import { fileTexts as words } from "../../texts/files.js";
 import { forwardTexts } from "../../texts/forward.js";
 import { attachments } from "../files/attachments.svelte.js";
 import { chat } from "../chat.svelte.js";
+import { isolated } from "../markup/direction.js";
 import { isInOpenCode } from "../markup/markup.js";
 import { roomHref } from "../navigation/route.svelte.js";
 import { RoomPeople } from "../people/people.js";
@@ -46,6 +47,13 @@ async function compose(line: MessageLine, from: Id, to: ListedRoom, comment: str
   return { body: withNames({ ...body, ...roomLinks.fieldFor(comment), ...previews }, people.unknownIn(comment)), unnotified };
 }
 
+/** Sentences about the users whom a comment names and who are not in the room. The message is queued before this asks the server. */
+async function outsiderNotes(to: ListedRoom, comment: string): Promise<string[]> {
+  if (chat.rookery.connection.state !== "ready") return [];
+  const outsiders = await new RoomPeople(() => to).outsidersIn(comment).catch(() => []);
+  return outsiders.map(({ display_name }) => t.notInRoom(isolated(display_name)));
+}
+
 /** Files and user groups need a connection. */
 export async function forward(line: MessageLine, from: Id, to: ListedRoom, comment: string, signal: AbortSignal): Promise<Forwarded> {
   const { rookery } = chat;
@@ -55,14 +63,14 @@ export async function forward(line: MessageLine, from: Id, to: ListedRoom, comme
   if (!files.length || !(files.some((file) => file.encrypted) || (await rookery.isEncrypted(to.id)))) {
     const shared = await Promise.all(files.map(({ id }) => rookery.rest.shareFile(to.id, { room: from, seq, file: id })));
     rookery.send(to.id, { ...body, ...(shared.length && { files: shared }) });
-    return { notice: t.forwarded(chat.title(to)), unnotified };
+    return { notice: t.forwarded(chat.title(to)), unnotified: [...unnotified, ...(await outsiderNotes(to, comment))] };
   }
   const { complaints } = await attachments.check(to.id, files, () => []);
   if (complaints.length) throw new Unforwardable(complaints.join(" "));
   const copies: File[] = [];
   for (const file of files) copies.push(new File([await rookery.files.read({ room: from, seq }, file, { signal })], file.name, { type: file.type }));
   rookery.files.send(to.id, copies, body);
-  return { notice: words.forwarding(chat.title(to)), unnotified };
+  return { notice: words.forwarding(chat.title(to)), unnotified: [...unnotified, ...(await outsiderNotes(to, comment))] };
 }
 
 /** The room does not accept the message's files. The error's message is for the user. */
