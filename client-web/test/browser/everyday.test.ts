@@ -1,9 +1,9 @@
 /** What people do all day: nothing that they write is lost, nothing moves under their hand, and what they see is the present. */
-import type { Id, Rookery, Seq } from "@rookery/sdk";
+import { Rookery, type Id, type Seq } from "@rookery/sdk";
 import type { Locator } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
-import { connectUser, fill } from "../users.js";
+import { connectUser, fill, PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
 let server: Server;
@@ -188,6 +188,17 @@ describe("lists", () => {
     await ada.page.getByRole("heading", { name: "Young", level: 1 }).waitFor();
   });
 
+  test("a comment that mentions somebody outside the room says so", async () => {
+    await choose("to be forwarded", "Forward");
+    await ada.page.getByRole("searchbox").fill("Old");
+    await ada.page.keyboard.press("Enter");
+    await ada.page.getByRole("textbox", { name: "Comment" }).waitFor();
+    await ada.page.keyboard.insertText("For @linus only");
+    await ada.page.keyboard.press("Enter");
+    await ada.page.getByRole("dialog").getByText("linus is not in this room and was not notified.").waitFor();
+    await ada.page.keyboard.press("Escape");
+  });
+
   test("the rooms stand still under the pointer, and in the list of Ctrl K", async () => {
     const names = sidebar().locator(".name");
     await ada.page.getByRole("button", { name: "List options" }).click();
@@ -356,4 +367,18 @@ test("with forced colours one sees what is chosen and where the focus is, and Ge
   } finally {
     await person.leave();
   }
+});
+
+test("an open room follows a mute on another device, and the erasure of an author", async () => {
+  const room = await newRoom("Watched");
+  const [phone, eve] = [new Rookery({ server: server.url }), await connectUser(server, "eve")];
+  onTestFinished(() => [phone, eve].forEach((client) => client.close()));
+  await eve.rest.join(room);
+  await eve.rest.post(room, { kind: "message", body: { text: "My address" } });
+  await ada.stored("My address").getByText("eve").first().waitFor();
+  await phone.signIn("ada", PASSWORD);
+  await phone.rest.setRoomNotifications(room, { level: "nothing", muted_until: null });
+  await sidebar().getByRole("link", { name: /^Watched.*No notifications/ }).waitFor();
+  server.admin(["erase-user", "eve", "--yes"]);
+  await ada.stored("My address").waitFor({ state: "detached" });
 });

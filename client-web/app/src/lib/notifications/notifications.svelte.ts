@@ -11,7 +11,7 @@ import { browser, workerRegistration } from "../storage/storage.js";
 const CHOICES = `${UNSENT}notifications`;
 /** Whether this browser shows notifications; missing if nobody has been asked. */
 const ON = "notify";
-/** The server does not announce what was chosen on another device, so choices of this age are requested before they are used. */
+/** An announcement can be lost, and not every change has one, so choices of this age are requested before they are used. */
 const FRESH_MS = 300_000;
 /** The page checks at this interval whether it has something to send, or a failed request to repeat. */
 const RESEND_EVERY_MS = 300_000;
@@ -34,6 +34,8 @@ class Notifications {
   #syncedAt = -Infinity;
   #syncedOffset = utcOffset();
   #hasFailed = false;
+  /** Whether an exchange waits for the running one. It also covers all later reasons for an exchange. */
+  #isQueued = false;
   #subscribing: Promise<void> = Promise.resolve();
 
   constructor() {
@@ -62,8 +64,8 @@ class Notifications {
       else void this.refresh();
       hasStarted = true;
     });
-    // Another device may have ended the pause.
-    rookery.on("preferences", () => void (this.pausedUntil && this.#sync()));
+    // Another device may have muted a room, or begun or ended a pause.
+    rookery.on("preferences", () => this.#sync());
     rookery.connection.on("awake", () => void this.refresh());
     setInterval(() => {
       // The server needs the new offset for the quiet hours when the clocks change.
@@ -178,6 +180,8 @@ class Notifications {
     const rookery = this.#rookery;
     if (!rookery || rookery.connection.state !== "ready") return;
     [this.#syncedAt, this.#syncedOffset, this.#hasFailed] = [steadyNow(), utcOffset(), false];
+    if (this.#isQueued) return;
+    this.#isQueued = true;
     // What could not be sent stays for the next time.
     this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch((error: unknown) => {
       this.#hasFailed = !(error instanceof Refusal && error.status === 404) && !isFinal(error);
@@ -186,6 +190,7 @@ class Notifications {
 
   /** Takes over what the server has, and sends what it lacks. */
   async #exchange(rest: Rest): Promise<void> {
+    this.#isQueued = false;
     let known: Choices;
     let theirs;
     do {
