@@ -1,12 +1,12 @@
 /** Signs in the element's user, and knows what is in the way. */
 import type { LiveSession } from "@rookery/sdk";
+import { awayWhenHidden, followVisibility } from "../../../sdk/src/push/away.js";
 import { account } from "../lib/storage/account.js";
 import { chat } from "../lib/chat.svelte.js";
 import { host } from "../lib/page/host.js";
 import { server } from "../lib/page/place.js";
 import { previews } from "../lib/files/previews.svelte.js";
 import { viewer } from "../lib/files/viewer.svelte.js";
-import { followVisibility } from "./away.js";
 import { blocked } from "./blocked.svelte.js";
 import type { Owner, Problem } from "./contract.js";
 import { problemOf } from "./problems.js";
@@ -28,7 +28,7 @@ class Session {
     previews.begin(rookery);
     viewer.begin();
     blocked.begin(rookery);
-    followVisibility(rookery);
+    followVisibility(awayWhenHidden(rookery));
     rookery.on("session", (session) => {
       this.#signedIn(session);
       this.#exchanged();

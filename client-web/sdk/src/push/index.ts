@@ -1,6 +1,7 @@
 /** The entry `@rookery/sdk/push`: Web Push for the users of a backend, in the product's own page. */
 import type { Id, Millis, Seq } from "../protocol/wire.js";
 import type { Rookery } from "../rookery.js";
+import { followVisibility } from "./away.js";
 import { Registrations, type PushDevice } from "./registrations.js";
 
 export type { BrowserSubscription, PushDevice } from "./registrations.js";
@@ -33,8 +34,7 @@ export function pushOf(client: Rookery): PushDevice {
     // Pages of one origin may use several servers.
     const key = `rookery-push ${client.auth["options"].server}`;
     const device = new Registrations(client, { get: async () => localStorage.getItem(key), set: async (text) => localStorage.setItem(key, text) });
-    globalThis.document?.addEventListener("visibilitychange", () => device.setVisible(!document.hidden));
-    device.setVisible(!globalThis.document?.hidden);
+    followVisibility((isVisible) => device.setVisible(isVisible));
     attached.set(client, device);
   }
   return attached.get(client)!;

@@ -5,9 +5,10 @@
 import { otherUser } from "../auth/auth.js";
 import { backoff } from "../connection/backoff.js";
 import { Refusal } from "../protocol/refusal.js";
-import type { Id, PresenceStatus } from "../protocol/wire.js";
+import type { Id } from "../protocol/wire.js";
 import type { Rookery } from "../rookery.js";
 import { isTemporary } from "../runtime/retries.js";
+import { awayWhenHidden } from "./away.js";
 
 /** A browser's `PushSubscription`. */
 export interface BrowserSubscription {
@@ -65,8 +66,7 @@ export class Registrations implements PushDevice {
   #failures = 0;
   #cancelRetry = (): void => {};
   #isPaused = false;
-  #status: PresenceStatus = "online";
-  #hasSetAway = false;
+  #setVisible: (isVisible: boolean) => void;
 
   constructor(private readonly client: Rookery, private readonly slot: Slot) {
     const leave = (staying?: Id): void => void this.#end(staying).catch(() => {});
@@ -74,7 +74,7 @@ export class Registrations implements PushDevice {
     client.auth.on("signed_out", () => leave());
     // The product's user has signed out while this client was not running.
     client.auth.on("refresh_failed", ({ code }) => code === "signed_out" && leave());
-    client.on("status", ({ status }) => (this.#status = status));
+    this.#setVisible = awayWhenHidden(client);
     if (client.me) leave(client.me);
     else this.resume();
   }
@@ -105,11 +105,7 @@ export class Registrations implements PushDevice {
 
   /** The server notifies no device of a user while one of their clients is connected and not away, whether that one is registered or not. */
   setVisible(isVisible: boolean): void {
-    if (!this.client.auth.isExternal) return;
-    const wasAway = this.#hasSetAway;
-    const mayChange = this.#status === "online" || (wasAway && this.#status === "away");
-    this.#hasSetAway = mayChange && !isVisible;
-    if (mayChange && this.#hasSetAway !== wasAway) this.client.setStatus((this.#status = wasAway ? "online" : "away"));
+    if (this.client.auth.isExternal) this.#setVisible(isVisible);
   }
 
   /** Continues the removals that have failed. */
