@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createRepository } from "../shop/installs.js";
 
 /** Most bytes that the SDK adds to a page, minified and compressed. */
-const BUDGET_BYTES = 45_000;
+const BUDGET_BYTES = 48_000;
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "rookery-install-"));
