@@ -39,7 +39,7 @@ async fn create(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<Exp
     Ok(Answer(ExportLink { url: format!("/v1/exports/{}", rest.create_download(caller).await?) }))
 }
 
-/// Download the archive of such a link. Its file `left-out.json` says what it lacks, such as encrypted messages.
+/// Download the archive of an export by its link. Its file `left-out.json` says what it lacks, such as encrypted messages.
 #[utoipa::path(get, path = "/v1/exports/{token}", tag = "accounts", operation_id = "download_export",
     params(("token" = String, Path)),
     responses((status = 200, description = "A zip archive", body = inline(schema::Binary), content_type = "application/octet-stream")),

@@ -134,7 +134,7 @@ async fn show(
     Ok(Answer(WaitingDevice { label, address: address.to_string(), created_at }))
 }
 
-/// Let that program sign in as you.
+/// Let the program that shows this code sign in as you.
 #[utoipa::path(post, path = "/v1/device-codes/{code}/approval", tag = "sign-in", operation_id = "approve_device_code",
     params(("code" = String, Path)), request_body = Option<Confirmation>, responses((status = 204)))]
 async fn approve(
@@ -147,7 +147,7 @@ async fn approve(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Refuse that program.
+/// Refuse the program that shows this code.
 #[utoipa::path(delete, path = "/v1/device-codes/{code}", tag = "sign-in", operation_id = "deny_device_code",
     params(("code" = String, Path)), responses((status = 204)))]
 async fn deny(

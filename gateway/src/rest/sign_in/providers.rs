@@ -198,7 +198,7 @@ async fn authorize_for(
     Ok(created(rest.authorize_for(caller, &provider, request.purpose, request.password.as_deref()).await?))
 }
 
-/// Complete such an authorization. The response has `checks` only after a test.
+/// Complete an authorization at a provider that you began while signed in. The response has `checks` only after a test.
 #[utoipa::path(post, path = "/v1/me/sso/responses", tag = "sign-in", operation_id = "finish_provider_authorization",
     request_body = ProviderReturn, responses((status = 200, body = ProviderChecks)))]
 async fn finish(

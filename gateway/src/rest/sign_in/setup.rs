@@ -120,7 +120,7 @@ async fn begin_totp(
     Ok(Answer(TotpSecret { secret, uri }))
 }
 
-/// Add that app. It replaces an earlier one.
+/// Add the authenticator app whose setup you have begun. It replaces an earlier one.
 #[utoipa::path(put, path = "/v1/second-factor/totp", tag = "sign-in", request_body = NewTotp,
     responses((status = 200, body = AddedFactorView)), security(()))]
 async fn add_totp(
@@ -142,7 +142,7 @@ async fn begin_passkey(
     Ok(Answer(PasskeyOptions { options: rest.begin_passkey(&request.setup_token).await? }))
 }
 
-/// Add that passkey.
+/// Add the passkey whose setup you have begun.
 #[utoipa::path(put, path = "/v1/second-factor/passkey", tag = "sign-in", request_body = PasskeyRegistration,
     responses((status = 200, body = AddedFactorView)), security(()))]
 async fn add_passkey(
