@@ -252,3 +252,21 @@ async fn repeating_a_lost_import_brings_nothing_back() {
     assert_eq!(names(&server), ["ann", "bob", "quitter", "visitor"]);
     assert_eq!(get(&server.claim("visitor").await, "/v1/me").await["guest"], true);
 }
+
+#[tokio::test]
+async fn a_user_group_gets_its_members_again_after_an_undo_but_not_those_who_were_removed() {
+    let server = Server::start(&[]);
+    let boss = server.user("boss").await;
+    server.admin(&["appoint", "boss"], "");
+    let members =
+        async || get(&boss, "/v1/user-groups").await["items"][0]["members"].as_array().unwrap().len();
+    server.write_archive(&[json!({ "type": "user_group", "name": "design", "members": ["ann", "bob"] })]);
+    for arguments in [&["own.jsonl"][..], UNDO, &["own.jsonl"]] {
+        server.import(arguments);
+    }
+    assert_eq!(members().await, 2);
+
+    done(&boss, "PUT /v1/admin/user-groups/design", json!({ "members": [] })).await;
+    server.import(&["own.jsonl"]);
+    assert_eq!(members().await, 0);
+}

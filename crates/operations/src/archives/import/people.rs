@@ -34,6 +34,8 @@ pub(super) struct People {
     pub(super) renamed: HashMap<String, String>,
     /// The accounts by their user names here.
     pub(super) named: HashMap<String, UserId>,
+    /// The accounts that this run has created, apart from those of backends.
+    pub(super) created: HashSet<UserId>,
 }
 
 #[derive(Clone, Copy)]
@@ -138,7 +140,10 @@ impl Import<'_> {
         for user in users.values().chain(&self.placeholders()) {
             let account = match self.backend(user.backend.as_ref()) {
                 Some(backend) => self.backend_account(backend, user).await?,
-                None => Some(self.account(user, mapping.get(&user.id).copied(), &mut names).await?),
+                None => Some(
+                    self.account(user, mapping.get(&user.id).copied(), &mut names, &mut people.created)
+                        .await?,
+                ),
             };
             let Some(account) = account else { continue };
             if !user.name.is_empty() && account.kind != AccountKind::BackendUser {
@@ -174,6 +179,7 @@ impl Import<'_> {
         user: &User,
         mapped: Option<UserId>,
         names: &mut Names,
+        created: &mut HashSet<UserId>,
     ) -> Result<UserRecord, Error> {
         let bits = self.operations.random.bits();
         let random = if kind_of(user).is_person() { bits } else { bot_id(bits).as_u128() };
@@ -185,7 +191,10 @@ impl Import<'_> {
                 self.totals.borrow_mut().existing_users += 1;
                 Box::pin(self.correct_account(user, account, id.is_chosen, names)).await?
             }
-            None => self.new_account(user, id.user(), names).await?,
+            None => {
+                created.insert(id.user());
+                self.new_account(user, id.user(), names).await?
+            }
         };
         if !is_erased(account.state) {
             self.remember(user, account.user).await?;

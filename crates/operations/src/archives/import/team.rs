@@ -1,8 +1,9 @@
-//! Adds the user groups and custom emoji of an archive. Those whose names exist here stay as they are.
+//! Adds the user groups and custom emoji of an archive. Those whose names exist here stay, but a group gains the new accounts.
 
 use std::collections::BTreeSet;
 
 use archive::format;
+use store::traits::documents::Record;
 
 use super::{
     Import,
@@ -22,13 +23,35 @@ impl Import<'_> {
     pub(super) async fn add_user_groups(&self) -> Result<(), Error> {
         let existing = self.operations.user_groups().await?;
         for group in self.archive.user_groups.values() {
-            if existing.iter().any(|one| one.name.eq_ignore_ascii_case(&group.name)) {
-                self.archive.notes.note("a user group exists here, and keeps its members", &group.name);
-            } else if let Err(reason) = refusal(self.add_user_group(group).await)? {
+            let outcome = match existing.iter().find(|one| one.name.eq_ignore_ascii_case(&group.name)) {
+                Some(here) => self.extend_user_group(here, group).await,
+                None => self.add_user_group(group).await,
+            };
+            if let Err(reason) = refusal(outcome)? {
                 self.archive.notes.left_out(&format!("a user group: {reason}"), &group.name);
             }
         }
         Ok(())
+    }
+
+    /// An undone import leaves its groups without its accounts. Older accounts are not added, because somebody may have removed them.
+    async fn extend_user_group(&self, here: &UserGroup, group: &format::UserGroup) -> Result<Outcome, Error> {
+        self.archive
+            .notes
+            .note("a user group exists here, and gains only the members whose accounts are new", &group.name);
+        let users = group.members.iter().filter_map(|id| self.people.get(id)).map(|person| person.user);
+        let new = Vec::from_iter(users.filter(|user| self.people.created.contains(user)));
+        if self.options.is_dry_run || new.is_empty() {
+            return Ok(Ok(()));
+        }
+        let (accounts, mut outcome) = (self.operations.store.users(&new).await?, Ok(()));
+        let extend = |stored: Option<UserGroup>| {
+            let mut stored = stored?;
+            stored.members.extend(accounts.iter().filter(|one| UserGroup::accepts(one)).map(|one| one.user));
+            stored.checked().map_err(|error| outcome = Err(error)).ok()
+        };
+        self.operations.records().change(here.key(), extend).await?;
+        outcome.map(Ok)
     }
 
     async fn add_user_group(&self, group: &format::UserGroup) -> Result<Outcome, Error> {
