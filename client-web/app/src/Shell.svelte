@@ -14,6 +14,8 @@
   /** From here for the same reason. */
   export const loadSetup = () => import("./setup/Setup.svelte");
   export const loadSignIn = () => import("./signin/signin.js");
+  /** For the outbox, whose client is created by the first page. */
+  export { expandGroups } from "./team/expansion.js";
 </script>
 
 <script lang="ts">

@@ -40,7 +40,7 @@ export { noticeOf, NOTICES_BOT, OPERATOR, scheduledNoticeOf, type Notice, type S
 export { replacementOf, type Verdict } from "./protocol/verdicts.js";
 export { inThread, isOnlyInThread, threadOf } from "./protocol/threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./messages/fold.js";
-export { findMentioned, withMentioned, withNames } from "./sending/names.js";
+export { findMentioned, withGroupNames, withMentioned, withNames, type GroupResolver } from "./sending/names.js";
 export { changesOf, outdatesPage, type MemberRun, type TimelineItem, type TimelinePage, type TimelineQuery } from "./messages/pages.js";
 export type { Message, Person, Quote, Reaction } from "./messages/messages.js";
 export type { DataOf, OwnData, WithOwnData } from "./protocol/owndata.js";

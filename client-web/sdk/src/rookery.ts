@@ -21,6 +21,7 @@ import type { Message } from "./messages/messages.js";
 import type { TimelinePage, TimelineQuery } from "./messages/pages.js";
 import type { DataOf } from "./protocol/owndata.js";
 import { People } from "./people.js";
+import type { GroupResolver } from "./sending/names.js";
 import { Outgoing } from "./sending/outgoing.js";
 import type { Draft } from "./sending/pending.js";
 import type { PendingMessage } from "./sending/pendinglist.js";
@@ -79,6 +80,8 @@ export interface RookeryOptions {
   encryption?: () => Promise<EncryptionModule>;
   /** Where the keys of encrypted rooms are kept. Node needs the path of a folder; browsers use IndexedDB by default. */
   keys?: string | KeyStorage;
+  /** Expands the names from `withGroupNames` before a message is sent. Without this option, those names mention nobody. */
+  resolveGroups?: GroupResolver;
   /** Replaces parts of the environment, such as storage, or `socket` on older versions of Node. */
   platform?: Partial<Platform>;
 }
@@ -147,7 +150,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#self = new Self(this.#platform, this, events);
     this.#outgoing = new Outgoing(this.#platform, this, {
       events, requests: this.#requests, conversations: this.#conversations, plainRooms: this.#plainRooms, encryption: this.#encryption,
-      onacked: (pending, seq) => this.#rooms.acked(pending, seq),
+      resolveGroups: options.resolveGroups, onacked: (pending, seq) => this.#rooms.acked(pending, seq),
     });
     this.#lifecycle = new Lifecycle(this.#platform, this, {
       events, outgoing: this.#outgoing, encryption: this.#encryption, endWaits: (error) => this.#endWaits(error), clear: (announces) => this.#clear(announces),

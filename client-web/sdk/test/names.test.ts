@@ -1,6 +1,6 @@
 /** Mentions by name. */
 import { beforeEach, expect, test } from "vitest";
-import { findMentioned, withMentions, withNames, type Rookery } from "@rookery/sdk";
+import { findMentioned, withGroupNames, withMentions, withNames, type Rookery } from "@rookery/sdk";
 import { id, type FakeRoom } from "./fake.js";
 import { Shop } from "./shop.js";
 
@@ -31,6 +31,12 @@ test("a message waits for its names through an outage and a restart, and later o
   void alice.start();
   await shop.clock.until(() => order.head === 3);
   expect(sent()).toEqual([withMentions("@zoe", { users: [id("bob"), id("generated")] }), { text: "Thanks" }, { text: "@nobody" }]);
+});
+
+test("without a resolver, the names of groups are dropped", async () => {
+  alice.send(order.id, withGroupNames({ text: "@design" }, ["design"]));
+  await shop.clock.until(() => order.head === 1);
+  expect(sent()).toEqual([{ text: "@design" }]);
 });
 
 test.each([false, true])("from a server that ignores names, only the named are taken (encrypted: %s)", async (isEncrypted) => {

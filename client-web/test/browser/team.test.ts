@@ -137,6 +137,47 @@ test("a group beyond the limit is announced before sending, and the rest can be 
   expect([mentioned.map(({ length }) => length), new Set(mentioned.flat()).size]).toEqual([[50, 5], 55]);
 });
 
+test("a group in a large room is mentioned in full by a message that is sent at once or offline", async () => {
+  const staff = Array.from({ length: 300 }, (_, at) => `staff${at}`);
+  const office = await importRoom("Office", staff, [{ type: "user_group", name: "desk", members: staff.slice(-15) }]);
+  const expectMentions = async (text: string, count: number) => {
+    await ada.hears(text);
+    const entries = (await adasOtherDevice.rest.timeline(office, {})).items.filter((entry) => textOf(entry).includes(text));
+    expect(entries.map((entry) => [mentionsOf(entry).users.length, entry.body?.["groups"]])).toEqual([[count, ["desk"]]]);
+  };
+  await ada.page.reload();
+  await ada.say("At once, @desk, please");
+  await expectMentions("At once", 15);
+
+  await ada.page.reload();
+  await ada.hears("At once");
+  await ada.offline(true);
+  await ada.say("Offline, @desk and @staff200 and @staff299, please");
+  await ada.offline(false);
+  await expectMentions("Offline", 16);
+  expect(await ada.page.getByText("not notified").count()).toBe(0);
+
+  await ada.offline(true);
+  await ada.say("Reloaded, @desk, please");
+  await ada.page.locator("article").filter({ hasText: "Reloaded" }).waitFor();
+  await ada.page.goto("about:blank");
+  await ada.offline(false);
+  await ada.page.goto(`${server.page}#/room/${office}`);
+  await expectMentions("Reloaded", 15);
+
+  await ada.page.reload();
+  await ada.stored("At once").hover();
+  await press(ada.stored("At once"), /^More/);
+  await ada.page.getByRole("menuitem", { name: "Forward" }).click();
+  await press(dialog(ada, /^Forward/), /Office/);
+  await ada.offline(true);
+  await dialog(ada, /^Forward to/).getByRole("textbox").fill("Forwarded, @desk, please");
+  await press(dialog(ada, /^Forward to/), "Forward");
+  await dialog(ada, /^Forward to/).waitFor({ state: "hidden" });
+  await ada.offline(false);
+  await expectMentions("Forwarded", 15);
+});
+
 test("a custom emoji is suggested, picked, and shown in messages and in imported reactions", async () => {
   await administer("emoji");
   await press(ada.page, "Add an emoji");

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { inThread, mentionsOf, withMentioned, withMentions, withNames, type Body, type Id, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
+  import { inThread, mentionsOf, withMentioned, withMentions, type Body, type Id, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -28,7 +28,7 @@
   import { isBlank, isInOpenCode } from "../lib/markup/markup.js";
   import { addedTo, MOST_MENTIONED } from "../lib/markup/mentions.js";
   import { pasted } from "../lib/composer/paste.js";
-  import { RoomPeople } from "../lib/people/people.js";
+  import { RoomPeople, withReach } from "../lib/people/people.js";
   import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
   import { insertSuggestion, Suggester, type Suggestion } from "../lib/composer/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
@@ -42,6 +42,7 @@
   import type { PollBody } from "../polls/poll.js";
   import PollButton from "../polls/PollButton.svelte";
   import { spaced } from "../team/emojinames.js";
+  import { onExpanded } from "../team/expansion.js";
   import GroupOutcome, { type Written } from "../team/GroupOutcome.svelte";
   import { groupsFieldFor, groupsIn } from "../team/groups.js";
   import GroupWarning from "../team/GroupWarning.svelte";
@@ -98,6 +99,8 @@
   let missed = $state.raw<Missed | null>(null);
   /** The last message from here, for the note about its user groups. */
   let outcome = $state.raw<Written | null>(null);
+  /** The last message from here, until the outbox has expanded its user groups. */
+  let expanding = $state.raw<(Required<Pick<Written, "text" | "followUp">> & { local: string }) | null>(null);
   /** Why files were not taken, or the message was not scheduled. */
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
@@ -126,6 +129,11 @@
   const hasNames = $derived(text.includes("@"));
   $effect(() => {
     if (hasNames) untrack(() => void people.reload());
+  });
+  $effect(() => {
+    if (!expanding) return;
+    const { local, text, followUp } = expanding;
+    return onExpanded(local, (body, reach) => ([outcome, expanding] = [{ ...writtenOf(text, body), reach, followUp }, null]));
   });
   /** A panel that opens beside the field changes how its text wraps. */
   let width = $state(0);
@@ -210,7 +218,7 @@
 
   async function correct({ seq, files, hidesPreviews = false, data, conventions, before }: Edit, text: string) {
     if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews, data, conventions), { kind: "edit", target: seq });
-    [missed, outcome] = [null, null];
+    [missed, outcome, expanding] = [null, null, null];
     await Promise.allSettled([people.resolve(text), people.resolveGroups(text)]);
     if (groupsIn(text).some((group) => !groupsIn(before.text).includes(group))) outcome = { text };
     const mentions = addedTo(allowed(people.namedIn(text)), before.mentions, people.namedIn(before.text));
@@ -220,32 +228,34 @@
   const staysInThread = $derived(thread !== undefined && !(alsoInRoom && mayPost(room)) && !repliesAlwaysInRoom(room));
   const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll && !staysInThread });
 
-  /** The message for a text, and whom it names without notifying them. */
+  /** The message for a text, and whom it names without notifying them. The people of user groups are added later, after all who are named. */
   function compose(text: string): { message: { body: Body; target?: Seq }; unnotified: Missed | null } {
     // In a direct room, the other user has to follow a new thread, also one under a message of this user.
     const isNewThread = thread !== undefined && !chat.threads.find(room.id, thread);
-    const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
+    const named = people.namedDirectlyIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...groupsFieldFor(text), ...roomLinks.fieldFor(text) };
     let unnotified: Missed | null = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
-    if (named.users.length + people.unknownIn(text).length >= MOST_MENTIONED && !allowed(named).room && !groupsIn(text).length) unnotified = { why: "many" };
+    if (named.users.length + people.unknownIn(text).length >= MOST_MENTIONED && !allowed(named).room) unnotified = { why: "many" };
     const target = thread ?? reply?.seq;
     return { message: { body: thread === undefined ? body : inThread(body, !staysInThread), ...(target !== undefined && { target }) }, unnotified };
   }
 
   function say(text: string) {
     const { message: { body, ...options }, unnotified } = compose(text);
-    attachments.send(place, room.id, withNames(body, people.unknownIn(text)), options);
-    outcome = { ...writtenOf(text, body), followUp: followUpFor(!staysInThread) };
+    awaitGroups(attachments.send(place, room.id, people.withLookups(body, text), options), text);
     [missed, alsoInRoom, lastSent] = [unnotified, false, text];
   }
 
   /** The draft's text and files stay in the field. */
   function sendPoll({ text, poll }: PollBody) {
     const { message: { body, ...options }, unnotified } = compose(text);
-    chat.rookery.send(room.id, withNames({ ...body, poll }, people.unknownIn(text)), options);
+    awaitGroups(chat.rookery.send(room.id, people.withLookups({ ...body, poll }, text), options), text);
     if (reply) drafts.change(place, { reply: undefined });
-    outcome = { ...writtenOf(text, body), followUp: followUpFor(!staysInThread) };
     [missed, alsoInRoom, lastSent] = [unnotified, false, text];
+  }
+
+  function awaitGroups(local: string, text: string) {
+    [outcome, expanding] = [null, { local, text, followUp: followUpFor(!staysInThread) }];
   }
 
   function writtenOf(text: string, body: Body): Written {
@@ -265,10 +275,10 @@
     const [to, names] = [room.id, people.unknownIn(scheduled)];
     [isScheduling, complaints] = [true, []];
     const created = await withMentioned(chat.rookery, to, message.body, names)
-      .then((body) => people.withGroups(body, scheduled))
+      .then(async (body) => withReach(body, await people.resolveGroups(scheduled)))
       .then((body) => later.create({ type: "message", room: to, at, ...message, body }).then(() => body))
       .finally(() => (isScheduling = false));
-    outcome = writtenOf(scheduled, created);
+    [outcome, expanding] = [writtenOf(scheduled, created), null];
     if (drafts.get(here).text === written) drafts.change(here, { text: "", reply: undefined });
     [missed, alsoInRoom, lastSent] = [unnotified, false, scheduled];
   }

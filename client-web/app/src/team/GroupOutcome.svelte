@@ -1,11 +1,14 @@
 <script lang="ts" module>
   import type { Id } from "@rookery/sdk";
+  import type { GroupReach, RoomPeople } from "../lib/people/people.js";
 
   /** A text that was sent, scheduled or edited. */
   export interface Written {
     text: string;
     /** Whom it notifies. Missing for an edit, which has a note of its own, and if it notifies everybody. */
     notified?: readonly Id[];
+    /** Whom its groups stand for, if that was looked up for the message. */
+    reach?: GroupReach;
     /** Sends a further message to the same place. Missing for a scheduled message, which that one would precede. */
     followUp?: (text: string, users: Id[]) => void;
   }
@@ -15,17 +18,13 @@
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { MOST_MENTIONED } from "../lib/markup/mentions.js";
-  import type { GroupReach, RoomPeople } from "../lib/people/people.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { rerunOnWaking } from "../lib/state/awake.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/team.js";
   import { tagsOf, unreachedNotes } from "./wording.js";
 
-  /**
-   * Says whom the groups of the last message have not reached: those outside the room, those beyond the limit, and all of a group that
-   * was not loaded in time, as without a network.
-   */
+  /** Says whom the groups of the last message have not reached: those outside the room, and those beyond the limit. */
   let { people, written, onchange }: { people: RoomPeople; written: Written; onchange: (written: Written | null) => void } = $props();
   let reach = $state.raw<GroupReach | null>(null);
   /** Whose `reach` that is. A reconnect causes no further requests for it. */
@@ -39,8 +38,8 @@
     const sent = written;
     if (sent === resolved) return;
     rerunOnWaking();
-    reach = null;
-    if (isOnline) untrack(() => people.resolveGroups(sent.text)).then((found) => { if (isCurrent) [reach, resolved] = [found, sent]; }, () => {});
+    reach = sent.reach ?? null;
+    if (!sent.reach && isOnline) untrack(() => people.resolveGroups(sent.text)).then((found) => { if (isCurrent) [reach, resolved] = [found, sent]; }, () => {});
     return () => (isCurrent = false);
   });
 

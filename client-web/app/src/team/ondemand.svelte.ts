@@ -14,7 +14,7 @@ export class OnDemand<T> {
   #running: Promise<T> | null = null;
 
   /** `none` stands for the resource where the server lacks its route, and where `isOffered` says that this user may not read it. */
-  constructor(private readonly path: string, private readonly none: T, private readonly isOffered: () => boolean) {}
+  constructor(private readonly path: string, private readonly none: T, readonly isOffered: () => boolean) {}
 
   /** The resource, not older than `maxAge` milliseconds. It rejects if the server can't be reached. */
   load(maxAge = FRESH_MS): Promise<T> {

@@ -8,6 +8,7 @@ const en = {
   absent: (groups: string, names: string) => `In ${groups}, but not in this room, and so not notified: ${names}.`,
   nobody: (groups: string) => `Nobody else from ${groups} is in this room.`,
   missed: (groups: string, names: string) => `In ${groups}, but not notified by this message: ${names}.`,
+  aboutMessage: (room: string) => `About your message to ${room}:`,
   notify: "Notify them",
 };
 
@@ -18,6 +19,7 @@ const de: typeof en = {
   absent: (groups, names) => `In ${groups}, aber nicht in diesem Raum und daher nicht benachrichtigt: ${names}.`,
   nobody: (groups) => `Sonst ist niemand aus ${groups} in diesem Raum.`,
   missed: (groups, names) => `In ${groups}, aber von dieser Nachricht nicht benachrichtigt: ${names}.`,
+  aboutMessage: (room) => `Zu deiner Nachricht an ${room}:`,
   notify: "Benachrichtigen",
 };
 

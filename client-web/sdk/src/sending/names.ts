@@ -9,7 +9,7 @@ import type { Pending } from "./pending.js";
 /** The server accepts no more in one message. */
 const MOST_MENTIONED = 50;
 
-type Mentioning = { mentions?: { users?: Id[]; unresolved?: string[] } };
+type Mentioning = { mentions?: { users?: Id[]; unresolved?: string[]; unresolvedGroups?: string[] } };
 /** A `Rookery`. */
 type Asking = { rest: Rest; isEncrypted(room: Id): Promise<boolean> };
 
@@ -19,6 +19,16 @@ type Asking = { rest: Rest; isEncrypted(room: Id): Promise<boolean> };
  */
 export const withNames = (body: Body, names: readonly string[]): Body =>
   names.length ? { ...body, mentions: { ...(body as Mentioning).mentions, unresolved: names } } : body;
+
+/**
+ * Returns the body to send for a message from `withGroupNames`. The message's body already mentions the members from `withNames`. A
+ * `Refusal` counts like the server's refusal of the message, so the outbox calls the function again after a transient error.
+ */
+export type GroupResolver = (message: { local: string; room: Id; body: Body }, names: readonly string[]) => Promise<Body>;
+
+/** As `withNames`, for names that may stand for user groups. The message waits until the client's option `resolveGroups` has expanded them. */
+export const withGroupNames = (body: Body, names: readonly string[]): Body =>
+  names.length ? { ...body, mentions: { unresolved: [], ...(body as Mentioning).mentions, unresolvedGroups: names } } : body;
 
 export const unresolvedIn = (pending: Pending) => isMessage(pending) && (pending.body as Mentioning).mentions?.unresolved;
 
@@ -37,7 +47,7 @@ export async function findMentioned(client: Asking, room: Id, names: readonly st
 
 /** As `withNames`, but looks the names up now: for a body that does not pass through the outbox. */
 export async function withMentioned(client: Asking, room: Id, body: Body, names: readonly string[]): Promise<Body> {
-  const { mentions: { unresolved: _, ...mentions } = {}, ...rest } = body as Mentioning;
+  const { mentions: { unresolved: _, unresolvedGroups: __, ...mentions } = {}, ...rest } = body as Mentioning;
   // A user who may not read the members may not send either, and learns why from that refusal.
   const found = names.length ? await findMentioned(client, room, names).catch(unlessForbidden) : [];
   for (const [, { id }] of found) mentions.users = [...new Set(mentions.users).add(id)].slice(0, MOST_MENTIONED);
@@ -45,8 +55,12 @@ export async function withMentioned(client: Asking, room: Id, body: Body, names:
 }
 
 /** The body to send, or an error code. */
-export const resolveNames = (client: Asking, pending: Pending): Promise<Body | string> =>
-  withMentioned(client, pending.room, pending.body, unresolvedIn(pending) || []).catch(({ code = "other" }: Refusal) => (code === "unreachable" ? "unavailable" : code));
+export function resolveNames(client: Asking, { local, room, body }: Pending, resolveGroups?: GroupResolver): Promise<Body | string> {
+  const { unresolved = [], unresolvedGroups } = (body as Mentioning).mentions ?? {};
+  return withMentioned(client, room, body, unresolved)
+    .then((body) => (unresolvedGroups && resolveGroups ? resolveGroups({ local, room, body }, unresolvedGroups) : body))
+    .catch(({ code = "other" }: Refusal) => (code === "unreachable" ? "unavailable" : code));
+}
 
 function unlessForbidden(error: Refusal): never[] {
   if (error.status !== 403) throw error;

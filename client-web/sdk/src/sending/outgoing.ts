@@ -9,7 +9,7 @@ import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 import { defined } from "../runtime/defined.js";
 import type { Platform } from "../runtime/platform.js";
 import { readTarget } from "./edits.js";
-import { resolveNames } from "./names.js";
+import { resolveNames, type GroupResolver } from "./names.js";
 import { copyOf, isFailed, type Draft, type Pending } from "./pending.js";
 import { PendingList, type PendingMessage } from "./pendinglist.js";
 import type { PlainRooms } from "./plainrooms.js";
@@ -21,6 +21,7 @@ interface Parts {
   conversations: Conversations;
   plainRooms: PlainRooms;
   encryption: EncryptionSource;
+  resolveGroups: GroupResolver | undefined;
   onacked(pending: Pending, seq: Seq): void;
 }
 
@@ -100,7 +101,7 @@ export class Outgoing {
   }
 
   #senderFor(user: Id): Sender {
-    const { client, parts: { requests, plainRooms, encryption } } = this;
+    const { client, parts: { requests, plainRooms, encryption, resolveGroups } } = this;
     const checkUser = async () => {
       await client.auth.token();
       if (client.me !== user) throw otherUser();
@@ -117,7 +118,7 @@ export class Outgoing {
       head: (room) => (client.room(room)?.durability === "durable" ? client.room(room)!.head : 0),
       isEncrypted: (room) => plainRooms.isEncrypted(room),
       trySeal: (pending) => encryption.attached?.trySeal(pending),
-      readTarget: (pending) => (pending.partial ? readTarget(client.rest, pending) : resolveNames(client, pending)),
+      readTarget: (pending) => (pending.partial ? readTarget(client.rest, pending) : resolveNames(client, pending, resolveGroups)),
       seal: (pending) => this.#seal(pending),
     });
   }

@@ -114,15 +114,16 @@ class Attachments {
     this.#delete(place, [id]);
   }
 
-  /** Queues the message of a writing field, with its files if there are some. */
-  send(place: string, room: Id, body: Body, options: { target?: Seq }): void {
+  /** Queues the message of a writing field, with its files if there are some. Returns its `local` id. */
+  send(place: string, room: Id, body: Body, options: { target?: Seq }): string {
     const chosen = this.of(place);
-    if (!chosen.length) return void chat.rookery.send(room, body, options);
+    if (!chosen.length) return chat.rookery.send(room, body, options);
     this.#chosen.delete(place);
     const local = chat.rookery.files.send(room, chosen.map(({ file }) => file), body, options);
     const { uploads = [] } = chat.rookery.pending(room).find((one) => one.local === local) ?? {};
     uploads.forEach(({ id }, at) => previews.share(chosen[at]!.id, id));
     this.#delete(place, chosen.map(({ id }) => id));
+    return local;
   }
 
   #delete(place: string, removed: string[]): void {

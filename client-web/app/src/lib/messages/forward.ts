@@ -1,8 +1,8 @@
 /** Forwards a message, as a quotation with the name of its author and a link to it, below an optional comment. */
-import { mentionsOf, withMentions, withNames, type Body, type Id, type ListedRoom } from "@rookery/sdk";
+import { withMentions, withNames, type Body, type Id, type ListedRoom } from "@rookery/sdk";
 import { withoutHint } from "../../polls/hint.js";
-import { groupsIn, userGroups } from "../../team/groups.js";
-import { unreachedNotes } from "../../team/wording.js";
+import { unnotifiedBy } from "../../team/expansion.js";
+import { groupNamesIn } from "../../team/groups.js";
 import { words as attentionTexts } from "../../texts/attention.js";
 import { fileTexts as words } from "../../texts/files.js";
 import { forwardTexts } from "../../texts/forward.js";
@@ -11,7 +11,7 @@ import { chat } from "../chat.svelte.js";
 import { isolated } from "../markup/direction.js";
 import { isInOpenCode } from "../markup/markup.js";
 import { roomHref } from "../navigation/route.svelte.js";
-import { RoomPeople } from "../people/people.js";
+import { RoomPeople, withReach, type GroupReach } from "../people/people.js";
 import { roomLinks } from "../rooms/roomlinks.svelte.js";
 import { t } from "../settings/language.svelte.js";
 import type { MessageLine } from "../timeline/lines.js";
@@ -31,20 +31,31 @@ export interface Forwarded {
   unnotified: string[];
 }
 
+/** Looks the groups of a comment up now, so that the dialog can say whom they miss. Null if that is left to the outbox. */
+async function tryResolveGroups(people: RoomPeople, comment: string): Promise<GroupReach | null> {
+  if (!groupNamesIn(comment).length || chat.rookery.connection.state !== "ready") return null;
+  try {
+    const reach = await people.resolveGroups(comment);
+    // Those who are named come first within the limit.
+    if (reach.groups.length) await people.resolve(comment);
+    return reach;
+  } catch {
+    return null;
+  }
+}
+
 /** Only the comment mentions anybody. */
 async function compose(line: MessageLine, from: Id, to: ListedRoom, comment: string): Promise<{ body: Body; unnotified: string[] }> {
-  if (comment.includes("@")) await userGroups.loadOrKeep();
   const people = new RoomPeople(() => to);
-  const { users, room } = people.namedIn(comment);
+  const reach = await tryResolveGroups(people, comment);
+  const { users, room } = people.namedDirectlyIn(comment);
   const named = withMentions(forwardedText(line, from, comment), { users, room: room && people.mayCallAll });
-  const reach = groupsIn(comment).length ? await people.resolveGroups(comment) : { groups: [], present: [], absent: [] };
-  const body = await people.withGroups(named, comment, reach);
-  const mentions = mentionsOf({ kind: "message", body });
-  const unnotified = unreachedNotes(reach, reach.present.filter(({ id }) => !mentions.room && !mentions.users.includes(id)));
-  if (room && !mentions.room && to.visibility !== "direct") unnotified.push(attentionTexts.notEverybody.forbidden);
+  const body = reach ? withNames(withReach(named, reach), people.unknownIn(comment)) : people.withLookups(named, comment);
+  const unnotified = reach ? unnotifiedBy(body, reach) : [];
+  if (room && !people.mayCallAll && to.visibility !== "direct") unnotified.push(attentionTexts.notEverybody.forbidden);
   // A preview of the link to the source would repeat the quotation.
   const previews = !hasLinks(`${comment} ${line.text}`) && { previews: false };
-  return { body: withNames({ ...body, ...roomLinks.fieldFor(comment), ...previews }, people.unknownIn(comment)), unnotified };
+  return { body: { ...body, ...roomLinks.fieldFor(comment), ...previews }, unnotified };
 }
 
 /** Sentences about the users whom a comment names and who are not in the room. The message is queued before this asks the server. */
@@ -54,7 +65,7 @@ async function outsiderNotes(to: ListedRoom, comment: string): Promise<string[]>
   return outsiders.map(({ display_name }) => t.notInRoom(isolated(display_name)));
 }
 
-/** Files and user groups need a connection. */
+/** Files need a connection. */
 export async function forward(line: MessageLine, from: Id, to: ListedRoom, comment: string, signal: AbortSignal): Promise<Forwarded> {
   const { rookery } = chat;
   const { seq, files } = line;

@@ -1,12 +1,12 @@
 /** The people of a room whom a message can mention. One page of them is loaded for each message with an `@`; the server finds the others. */
-import { bodyOf, findMentioned, mentionsOf, withMentions, type Body, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
+import { bodyOf, findMentioned, mentionsOf, withGroupNames, withNames, type Body, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { labelOf, withLabels, withoutLabels } from "../composer/labels.js";
 import { mayMentionAll } from "../rooms/permissions.js";
 import { fold } from "../search/fold.js";
 import { aliasOf, byMentionName, isSmallRoom, MOST_MENTIONED, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
 import { hasUserName, isActive } from "./profiles.js";
-import { groupsFieldFor, groupsIn, loadProfiles, userGroups, type UserGroup } from "../../team/groups.js";
+import { groupNamesIn, groupsIn, loadProfiles, userGroups, type UserGroup } from "../../team/groups.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
@@ -24,6 +24,13 @@ export interface GroupReach {
   groups: UserGroup[];
   present: Profile[];
   absent: Profile[];
+}
+
+/** Adds the groups and their people to a body. The users whom it already mentions come first within the limit. */
+export function withReach({ groups: _, ...body }: Body, { groups, present }: GroupReach): Body {
+  if (!groups.length) return body;
+  const users = [...new Set([...mentionsOf({ kind: "message", body }).users, ...present.map(({ id }) => id)])].slice(0, MOST_MENTIONED);
+  return { ...body, ...(users.length && { mentions: { ...(body["mentions"] as object), users } }), groups: groups.map(({ name }) => name) };
 }
 
 export class RoomPeople {
@@ -102,7 +109,11 @@ export class RoomPeople {
   /** Loads the members whom the user groups in a text stand for, for `namedIn`. The server is not told the names of the groups. */
   async resolveGroups(text: string): Promise<GroupReach> {
     if (text.includes("@")) await userGroups.load();
-    const groups = groupsIn(text);
+    return this.reachOf(groupsIn(text));
+  }
+
+  /** As `resolveGroups`, for loaded groups. */
+  async reachOf(groups: UserGroup[]): Promise<GroupReach> {
     if (!groups.length) return { groups, present: [], absent: [] };
     const ids = new Set(groups.flatMap(({ members }) => members).filter((id) => id !== chat.me?.id));
     const [profiles] = await Promise.all([loadProfiles([...ids]), this.load()]);
@@ -117,14 +128,9 @@ export class RoomPeople {
     return { groups, present: active.filter(({ id }) => inRoom.has(id)), absent: active.filter(({ id }) => !inRoom.has(id)) };
   }
 
-  /** Completes the mentions of a body with the user groups in `text`, for a message that can wait for the server. */
-  async withGroups(body: Body, text: string, reach?: GroupReach): Promise<Body> {
-    const { groups, present } = reach ?? (await this.resolveGroups(text));
-    if (!groups.length) return body;
-    const { users, room } = mentionsOf({ kind: "message", body });
-    const { mentions: _, ...rest } = body;
-    const all = [...new Set([...users, ...present.map(({ id }) => id)])].slice(0, MOST_MENTIONED);
-    return { ...withMentions(text, { users: all, room }), ...rest, ...groupsFieldFor(text) };
+  /** A body that waits in the outbox until the unconfirmed names and the user groups in `text` are looked up. */
+  withLookups(body: Body, text: string): Body {
+    return withGroupNames(withNames(body, this.unknownIn(text)), groupNamesIn(text));
   }
 
   /** Whether the user may mention everybody. */
@@ -158,13 +164,21 @@ export class RoomPeople {
   }
 
   /**
-   * The loaded members whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless
-   * that is a bot. A name that a member and a user group share stands for both, so nobody takes over a group's mentions by registering it.
+   * The loaded members whom a text names by their own names, also if the user may not mention everybody. A reply mentions the author of
+   * its target, unless that is a bot.
    */
-  namedIn(text: string, repliedTo?: Id): Mentions {
+  namedDirectlyIn(text: string, repliedTo?: Id): Mentions {
     const known = text.includes("@") ? this.#byName() : [];
     const isPerson = repliedTo !== chat.me?.id && !chat.profiles.get(repliedTo ?? "")?.bot;
-    const { users, room } = namedIn(text, new Map([...known].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
+    return namedIn(text, new Map([...known].map(([name, { id }]) => [name, id])), isPerson ? repliedTo : undefined);
+  }
+
+  /**
+   * As `namedDirectlyIn`, with the loaded members of user groups. A name that a member and a user group share stands for both, so nobody
+   * takes over a group's mentions by registering it.
+   */
+  namedIn(text: string): Mentions {
+    const { users, room } = this.namedDirectlyIn(text);
     const grouped = new Set(groupsIn(text).flatMap(({ members }) => members));
     const ofGroups = grouped.size ? this.#all().filter((person) => grouped.has(person.id) && isActive(person)).map(({ id }) => id) : [];
     return { users: [...new Set([...users, ...ofGroups])].slice(0, MOST_MENTIONED), room };
