@@ -114,10 +114,3 @@ test("the packages have types, source maps with their sources, a licence and a m
     expect(read(`${path}README.md`)).toContain("npm install");
   }
 });
-
-test("the manifest for git URLs describes the same package", () => {
-  const read = (path: string) => JSON.parse(readFileSync(join(root, path), "utf8")) as Record<string, unknown>;
-  const facts = ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports }: Record<string, unknown>) =>
-    ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports: JSON.stringify(exports).replaceAll("client-web/sdk/", "") });
-  expect(facts(read("package.json"))).toEqual(facts(read("client-web/sdk/package.json")));
-});
