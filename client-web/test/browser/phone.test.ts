@@ -44,6 +44,7 @@ test("a phone has a wide field, and drafts follow between devices without losing
   expect(saved.length).toBeLessThan(reply.length);
 
   await phone.page.evaluate(async () => void (await navigator.serviceWorker.ready));
+  await phone.hasCopied("Who presents");
   await phone.offline(true);
   await threadField(phone).fill("Twenty minutes");
   await threadField(desk).fill("I do, with slides");
