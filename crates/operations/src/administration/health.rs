@@ -28,7 +28,7 @@ impl Operations {
         let _ = self.health_source.set(source);
     }
 
-    /// The state of all servers, the outgoing webhooks that fail, and the secrets of disabled and erased users that still work.
+    /// The state of all servers, the outgoing webhooks that fail, and the secrets of disabled, erased and removed users that still work.
     pub async fn cluster_health(
         &self,
         by: Principal,
@@ -47,7 +47,7 @@ impl Operations {
         (health.is_sso_unenforced, health.accounts_without_provider, secrets) = tokio::try_join!(
             self.is_sso_unenforced(),
             Box::pin(self.accounts_without_provider()),
-            Box::pin(self.secrets_of_closed_accounts())
+            Box::pin(self.secrets_of_former_users())
         )?;
         health.has_working_secrets = !secrets.is_empty();
         Ok((health, webhooks?, secrets))

@@ -65,7 +65,7 @@ impl Operations {
 
     /// The same as [`Self::working_secrets_of`], for all users who are disabled or erased. It includes the incoming webhooks of a
     /// room from which their holder was kicked or banned.
-    pub(super) async fn secrets_of_closed_accounts(&self) -> Result<Vec<WorkingSecret>, Error> {
+    pub(super) async fn secrets_of_former_users(&self) -> Result<Vec<WorkingSecret>, Error> {
         let held = self.all_holders().await?;
         let holders = Vec::from_iter(held.iter().map(|(_, holder)| *holder).collect::<BTreeSet<_>>());
         let mut closed = BTreeSet::new();

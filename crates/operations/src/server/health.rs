@@ -54,7 +54,7 @@ pub struct ClusterHealth {
     pub is_sso_unenforced: bool,
     /// The first enabled accounts that are linked only to providers which are no longer configured.
     pub accounts_without_provider: Vec<UserId>,
-    /// Whether disabled or erased users have secrets of integrations that still work.
+    /// Whether disabled, erased or removed users have secrets of integrations that still work.
     pub has_working_secrets: bool,
 }
 

@@ -45,7 +45,7 @@ struct ClusterHealth {
     /// The first 100 enabled accounts whose identity providers are no longer configured. Older servers leave it out.
     #[schema(required = false)]
     accounts_without_provider: Vec<Profile>,
-    /// The secrets of disabled and erased users that still work. Older servers leave it out.
+    /// The secrets that still work of users who are disabled, erased, or removed from their room. Older servers leave it out.
     #[schema(required = false)]
     working_secrets: Vec<WorkingSecretView>,
     /// Whether a mail server is configured.
