@@ -10,7 +10,7 @@ mod reader;
 mod writer;
 
 use std::{
-    fs::OpenOptions,
+    fs::{File, OpenOptions},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError, mpsc},
@@ -75,9 +75,12 @@ impl EmbeddedIndex {
         };
         let readers: Result<Vec<_>, _> = (0..READERS).map(|_| open_for_reading(&file)).collect();
         let readers = readers.map_err(|error| failed(&error))?;
+        let database = OpenOptions::new().read(true).write(true).open(&file);
+        let database = database
+            .map_err(|error| IndexError::Unavailable(format!("can't open {}: {error}", file.display())))?;
         let (writes, queue) = mpsc::sync_channel(WRITE_QUEUE);
         let thread = std::thread::Builder::new().name("search-writer".to_owned());
-        let thread = thread.spawn(move || write(db, &queue));
+        let thread = thread.spawn(move || write(db, &database, &queue));
         let thread =
             thread.map_err(|error| IndexError::Unavailable(format!("can't start a thread: {error}")))?;
         Ok(Self {
@@ -180,7 +183,7 @@ impl MessageIndex for EmbeddedIndex {
 }
 
 /// The write thread: changes first, and compaction while there are none.
-fn write(mut db: Connection, queue: &mpsc::Receiver<Work>) {
+fn write(mut db: Connection, file: &File, queue: &mpsc::Receiver<Work>) {
     // Others come first. If the system refuses, it works all the same.
     let _ = rustix::process::nice(10);
     let mut compaction = Compaction::new(&db);
@@ -194,7 +197,7 @@ fn write(mut db: Connection, queue: &mpsc::Receiver<Work>) {
                 work(&mut db);
                 compaction.look(&db);
             }
-            Err(mpsc::RecvTimeoutError::Timeout) => compaction.step(&db),
+            Err(mpsc::RecvTimeoutError::Timeout) => compaction.step(&db, file),
             Err(mpsc::RecvTimeoutError::Disconnected) => return,
         }
     }

@@ -8,6 +8,7 @@
 //! * `log`, `members`, `accounts`, `people`, `threads`, `files`, `marks`, `notifications`: the traits, as SQL; `log_tables`: the
 //!   statements for logs; `retention`: deletes old rows;
 //! * [`backup`]: copies the database while a server uses it; [`restore`]: makes a database of such a copy;
+//! * [`page_gaps`]: overwrites the last copies of deleted rows;
 //! * `query`: runs statements; `codec`: converts values and errors.
 //!
 //! ```text
@@ -33,6 +34,7 @@ mod log_tables;
 mod marks;
 mod members;
 mod notifications;
+pub mod page_gaps;
 mod people;
 mod preferences;
 mod query;
@@ -123,7 +125,7 @@ pub struct SqliteStore {
     row_cache: Arc<RowCache>,
     incarnation_offset: u64,
     metrics: StoreMetrics,
-    /// For the checkpoint thread. It must outlive the connections: closing any descriptor of a file releases all POSIX
+    /// For the threads. It must outlive the connections: closing any descriptor of a file releases all POSIX
     /// locks that the process has on that file, including SQLite's.
     _database: Arc<File>,
     _lock: folder::FolderLock,
@@ -159,7 +161,7 @@ impl SqliteStore {
         backup::ensure_own_log(&file)?;
         folder::create_private(&file)?;
         let not_opened = |error| StoreError::Unavailable(format!("can't open {}: {error}", file.display()));
-        let database = Arc::new(File::options().write(true).open(&file).map_err(not_opened)?);
+        let database = Arc::new(File::options().read(true).write(true).open(&file).map_err(not_opened)?);
         let named = |fault: SqliteError| fault.at_open(&file);
         let mut db = open_for_writing(&file, &options).map_err(named)?;
         schema::migrate(&mut db, &file).map_err(named)?;
@@ -176,11 +178,12 @@ impl SqliteStore {
         let row_cache = Arc::new(RowCache::default());
         let buffered_log =
             BufferedLog::new(db, Arc::clone(&write_buffer), Arc::clone(&row_cache)).map_err(named)?;
+        let write_thread =
+            WriteThread::start(buffered_log, checkpointer, Arc::clone(&database), options.write_queue.max(1));
         Ok(Self {
             folder: folder.to_owned(),
             read_pool: ReadPool::start(connections).map_err(started)?,
-            write_thread: WriteThread::start(buffered_log, checkpointer, options.write_queue.max(1))
-                .map_err(started)?,
+            write_thread: write_thread.map_err(started)?,
             write_buffer,
             row_cache,
             incarnation_offset,

@@ -9,13 +9,16 @@ use std::{
 
 use protocol::DeviceId;
 use rookery_store::{
-    Accounts, Audit, RoomLog, StoreError,
+    Accounts, Audit, Documents, RoomLog, StoreError,
     drivers::sqlite::{
-        SqliteOptions, SqliteStore,
-        backup::{CopyProgress, back_up},
+        SqliteOptions, SqliteStore, Synchronous,
+        backup::{CopyProgress, back_up, duplicate},
         restore::Staging,
     },
-    traits::accounts::{SignIn, SigningKey, TokenFamily},
+    traits::{
+        accounts::{SignIn, SigningKey, TokenFamily},
+        documents::DocumentKey,
+    },
 };
 use rookery_test_support::Random;
 
@@ -169,4 +172,32 @@ fn nothing_is_overwritten_and_no_old_write_ahead_log_is_added() {
     assert!(matches!(restore("other", "new"), Err(StoreError::Corrupt(text)) if text.contains("other")));
     assert_eq!(files(&file("new")), ["rookery.lock"], "a failure leaves nothing");
     restore("backup", "new").unwrap();
+}
+
+#[tokio::test]
+async fn deleted_text_is_neither_in_a_backup_nor_in_the_file_after_a_stop() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    let has_copy = |name| String::from_utf8_lossy(&fs::read(file(name)).unwrap()).contains("erasable");
+    let options = SqliteOptions { synchronous: Synchronous::Normal, ..SqliteOptions::default() };
+    let store = SqliteStore::open(&file("data"), options).unwrap();
+    let key = |id: u32| DocumentKey { kind: "draft", parent: 0, id: id.into() };
+    let text = |id: u32| ["kept", "erasable"][id as usize % 2].repeat(id as usize * 37 % 100);
+    for id in 0..1_000 {
+        assert!(store.replace_document(key(id), None, "", None).await.unwrap());
+    }
+    // Rows that grow in a scattered order move between pages.
+    for id in (0..1_000).map(|step| step * 377 % 1_000) {
+        assert!(store.replace_document(key(id), Some(""), &text(id), None).await.unwrap());
+    }
+    for id in (1..1_000).step_by(2) {
+        assert!(store.delete_document(key(id)).await.unwrap());
+    }
+    duplicate(&file("data"), folder.path()).unwrap();
+    assert!(has_copy("rookery.db"), "SQLite has left no copy");
+
+    back_up_quietly(&file("data"), &file("backup")).unwrap();
+    assert!(!has_copy("backup"));
+    drop(store);
+    assert!(!has_copy("data/rookery.db"));
 }

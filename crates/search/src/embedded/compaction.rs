@@ -1,9 +1,13 @@
 //! Removes the words of deleted messages from the file. FTS5 only marks them as deleted, and drops them when it merges the parts
 //! of its index. So all parts are merged from time to time, in small steps while nothing else has to be written.
 
-use std::time::{Duration, Instant};
+use std::{
+    fs::File,
+    time::{Duration, Instant},
+};
 
 use rusqlite::Connection;
+use store::drivers::sqlite::page_gaps;
 
 /// Between two compactions. Until then, the words of a deleted message may be in the file.
 const INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
@@ -11,6 +15,8 @@ const INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const STEP_PAGES: i64 = 200;
 /// Between two steps, for others who use the disk.
 const PAUSE: Duration = Duration::from_millis(20);
+/// How long the last step may delay changes of the index.
+const CLEAR_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// What the file may still have of deleted messages, as `removed` in the table `about`.
 mod removed {
@@ -46,11 +52,11 @@ impl Compaction {
         self.has_removed = self.has_removed || !is_done(db);
     }
 
-    pub(super) fn step(&mut self, db: &Connection) {
+    pub(super) fn step(&mut self, db: &Connection, file: &File) {
         if Instant::now() < self.due {
             return;
         }
-        match merge(db, self.is_running) {
+        match merge(db, file, self.is_running) {
             Ok(true) => self.is_running = true,
             done => {
                 if let Err(error) = done {
@@ -70,7 +76,7 @@ pub(super) fn is_done(db: &Connection) -> bool {
 }
 
 /// One step. Returns whether there is more to do.
-fn merge(db: &Connection, is_running: bool) -> rusqlite::Result<bool> {
+fn merge(db: &Connection, file: &File, is_running: bool) -> rusqlite::Result<bool> {
     let note = |now: i64| db.execute("UPDATE about SET value = ?1 WHERE key = 'removed'", [now]);
     if !is_running {
         note(removed::IN_PART)?;
@@ -86,6 +92,9 @@ fn merge(db: &Connection, is_running: bool) -> rusqlite::Result<bool> {
     // Until a checkpoint, the file and the write-ahead log have the old pages. If a search prevents it, the next step tries again.
     if db.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get("busy"))? {
         return Ok(true);
+    }
+    if let Err(error) = page_gaps::clear(db, file, CLEAR_TIME_LIMIT) {
+        tracing::warn!(%error, "some deleted words may remain in the search index until it is built anew");
     }
     // What was deleted meanwhile has set it to another value.
     db.execute(

@@ -8,6 +8,7 @@ use std::{
     fs::{self, File},
     io::Read,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use protocol::{FileId, Millis, RoomId};
@@ -21,6 +22,7 @@ use super::{
     DATABASE,
     codec::{LOG_COLUMNS, RowExt, SqliteError, int, log_row},
     open_for_reading,
+    page_gaps::{self, GapError},
 };
 use crate::{
     StoreError,
@@ -81,6 +83,7 @@ pub fn back_up(
         check_contents(&copy)
     };
     let checked = finish().map_err(|error| error.at_open(&part.path))?;
+    part.clear_gaps(&copy)?;
     drop(copy);
     part.rename(to).map(|()| checked)
 }
@@ -302,6 +305,14 @@ impl PartialCopy {
         drop(copy);
         // Opened again, because the connection has cached the settings of an empty database.
         Ok(Connection::open_with_flags(&self.path, flags)?)
+    }
+
+    /// Pages are copied whole, with what remains of deleted rows. `copy` is the copy's only connection.
+    fn clear_gaps(&self, copy: &Connection) -> Result<(), StoreError> {
+        let cleared = File::options().read(true).write(true).open(&self.path).map_err(GapError::from);
+        let cleared = cleared.and_then(|file| page_gaps::clear(copy, &file, Duration::MAX));
+        cleared
+            .map_err(|error| StoreError::Unavailable(format!("can't write {}: {error}", self.path.display())))
     }
 
     /// Gives the copy its name, which must be free.

@@ -5,6 +5,7 @@
 //! transaction.
 
 use std::{
+    fs::File,
     io,
     sync::{
         Arc, Mutex, PoisonError,
@@ -15,10 +16,11 @@ use std::{
     time::Duration,
 };
 
+use rusqlite::Connection;
 use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
-    SqliteStats, buffered_log::BufferedLog, checkpointer::Checkpointer, codec::SqliteError,
+    SqliteStats, buffered_log::BufferedLog, checkpointer::Checkpointer, codec::SqliteError, page_gaps,
     query::ConnectionExt,
 };
 use crate::StoreError;
@@ -27,6 +29,8 @@ use crate::StoreError;
 const MAX_GROUP: usize = 256;
 /// After this time without jobs, the thread moves buffered rows and merges the write-ahead log.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(250);
+/// How long the gaps of pages may delay a stop.
+const CLEAR_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// A handle to the thread.
 #[derive(Debug)]
@@ -50,18 +54,21 @@ struct WriteCounters {
 }
 
 impl WriteThread {
-    /// `capacity` is the maximum number of queued jobs.
+    /// `database` is the connection's file, and `capacity` the maximum number of queued jobs.
     pub(super) fn start(
-        buffered_log: BufferedLog,
+        mut buffered_log: BufferedLog,
         checkpointer: Checkpointer,
+        database: Arc<File>,
         capacity: usize,
     ) -> io::Result<Self> {
         let (queue, waiting) = sync_channel(capacity);
         let counters = Arc::new(WriteCounters::default());
         let (of_thread, runtime) = (counters.clone(), Handle::try_current().ok());
         let thread = thread::Builder::new().name("store-writer".to_owned());
-        let thread =
-            thread.spawn(move || serve(buffered_log, checkpointer, &waiting, &of_thread, runtime))?;
+        let thread = thread.spawn(move || {
+            serve(&mut buffered_log, checkpointer, &waiting, &of_thread, runtime);
+            clear_gaps(buffered_log.db(), &database);
+        })?;
         Ok(Self { queue, thread: Mutex::new(Some(thread)), counters })
     }
 
@@ -140,7 +147,7 @@ where
 }
 
 fn serve(
-    mut buffered_log: BufferedLog,
+    buffered_log: &mut BufferedLog,
     mut checkpointer: Checkpointer,
     queue: &Receiver<WriteMessage>,
     counters: &WriteCounters,
@@ -150,7 +157,7 @@ fn serve(
     let mut is_dirty = true;
     let mut is_open = true;
     while is_open {
-        match next(&mut buffered_log, &mut checkpointer, queue, &mut is_dirty) {
+        match next(buffered_log, &mut checkpointer, queue, &mut is_dirty) {
             Some(WriteMessage::Run(job)) => group.push(job),
             Some(WriteMessage::Stop) | None => break,
         }
@@ -164,7 +171,7 @@ fn serve(
                 Err(_) => break,
             }
         }
-        let committed = commit(&mut buffered_log, &mut group);
+        let committed = commit(buffered_log, &mut group);
         count(counters, group.len() as u64, committed.is_ok());
         if let Err(error) = &committed {
             tracing::error!(%error, writes = group.len(), "a group of writes failed");
@@ -173,8 +180,16 @@ fn serve(
         send_results(&mut group, committed, runtime.as_ref());
         checkpointer.after_commit(buffered_log.db());
     }
-    while flush_when_idle(&mut buffered_log) {}
+    while flush_when_idle(buffered_log) {}
     checkpointer.finish(buffered_log.db());
+}
+
+fn clear_gaps(db: &Connection, database: &File) {
+    if db.total_changes() > 0
+        && let Err(error) = page_gaps::clear(db, database, CLEAR_TIME_LIMIT)
+    {
+        tracing::warn!(%error, "parts of deleted rows may remain in the database's file: SQLite's VACUUM removes them");
+    }
 }
 
 /// Sends results from the callers' runtime. From this thread, each would cost a system call to wake the receiver.
