@@ -122,7 +122,15 @@ class Drafts {
     const { text, edit } = before;
     const isTyping = steadyNow() - (this.#changedAt.get(place) ?? -Infinity) < TYPING_MS;
     if (!isTyping || stored?.sent?.startsWith(edit?.text ?? text)) this.#put(place, stored);
+    else if (stored) this.#keepTyped(place, stored);
     this.#announce(place, before, true);
+  }
+
+  /** A tab that notes the server's version also stores the text, which is an older one if it had not yet heard of the last key. */
+  #keepTyped(place: string, { at = 0, synced }: Stored): void {
+    const typed = { ...this.get(place), synced };
+    if (at < (typed.at ?? 0)) this.#write(place, typed);
+    else this.#put(place, typed);
   }
 
   #announce(place: string, before: Draft, isInOtherTab: boolean): void {
