@@ -55,10 +55,17 @@ export interface Source {
 export class RoomSource implements Source {
   readonly key: string;
   readonly #log: RoomLog;
+  #room: ListedRoom;
 
-  constructor(private readonly room: () => ListedRoom, private readonly timeline: () => Timeline) {
-    this.key = room().id;
+  constructor(private readonly listed: () => ListedRoom, private readonly timeline: () => Timeline) {
+    this.#room = listed();
+    this.key = this.#room.id;
     this.#log = chat.log(this.key);
+  }
+
+  /** A room is no longer listed once the user was removed from it, but timers and requests of its list may still end. */
+  private room(): ListedRoom {
+    return (this.#room = this.listed() ?? this.#room);
   }
 
   get shown(): Shown {
