@@ -39,7 +39,7 @@ describe.runIf(process.env["ROOKERY_TEST_SITE"])("the manual's site", () => {
     ["audit log", "reference/activity-log.html"],
     ["hardware requirements", "operate/install.html#hardware-requirements"],
     ["pagination", "build/protocol.html#load-message-history"],
-    ["push notifications ios", "repository/client-web/index.html#notifications"],
+    ["push notifications ios", "build/push.html"],
     ["max_file_mib", "reference/configuration.html#filesmax_file_mib"],
     ["create-user", "reference/commands.html#rookery-admin-create-user"],
     ["POST /v1/rooms", "reference/rest/rooms.html#create_room"],
