@@ -1,5 +1,7 @@
 //! The browsers and apps that get a user's notifications.
 
+use std::collections::HashSet;
+
 use protocol::{DeviceId, UserId};
 use store::{
     rules::{
@@ -64,14 +66,15 @@ impl Notifier {
         Ok(devices.into_iter().map(target).collect())
     }
 
-    /// The user's newest subscriptions. Deletes those whose sign-in has expired.
+    /// The user's newest subscriptions, one for each browser, even if it has subscribed in several sessions. Deletes those whose
+    /// sign-in has expired.
     async fn valid_subscriptions(&self, user: UserId) -> Result<Vec<Target>, LookupError> {
-        let mut valid = Vec::new();
+        let (mut valid, mut browsers) = (Vec::new(), HashSet::new());
         for subscription in self.store.push_subscriptions(user).await?.into_iter().take(MAX_BROWSERS) {
             let sign_in = self.store.sign_in(subscription.device).await?;
             let expires_at = sign_in.filter(|sign_in| sign_in.user == user).map(|sign_in| sign_in.expires_at);
             if expires_at.is_some_and(|at| at > self.clock.now()) {
-                valid.push(Target::of_session(subscription));
+                valid.extend(browsers.insert(subscription.id).then(|| Target::of_session(subscription)));
             } else if expires_at.is_none_or(|at| self.clock.trusted_now().is_some_and(|now| at <= now)) {
                 self.delete(&Target::of_session(subscription)).await;
             }

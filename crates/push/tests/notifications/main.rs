@@ -220,6 +220,22 @@ async fn a_sign_in_that_has_expired_by_a_clock_far_ahead_keeps_its_subscription(
 }
 
 #[tokio::test]
+async fn a_browser_that_has_subscribed_in_two_sessions_is_notified_once() {
+    let scene = scene().await;
+    let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
+    let mut session = scene.store.sign_ins(bob).await.unwrap().remove(0);
+    let mut subscription = scene.store.push_subscriptions(bob).await.unwrap().remove(0);
+    session.device = protocol::DeviceId::from_u128(3);
+    subscription.device = session.device;
+    scene.store.create_sign_in(&session).await.unwrap();
+    scene.store.put_push_subscription(&subscription).await.unwrap();
+    scene.send(scene.create_direct(ann, bob).await, ann, "Hello", &[]).await;
+    scene.received("/bob", 1).await;
+    assert_eq!(scene.all_received().await.len(), 1);
+    assert_eq!(scene.store.push_subscriptions(bob).await.unwrap().len(), 2);
+}
+
+#[tokio::test]
 async fn a_subscription_with_an_invalid_key_is_deleted() {
     let scene = scene().await;
     let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
