@@ -74,6 +74,7 @@ impl AdminService {
         let (sender, progress) = watch::channel(ImportProgress::default());
         let describe = || match *progress.borrow() {
             ImportProgress { read, total: None, .. } => format!("checking the archive: {read} records"),
+            ImportProgress { accounts_left: left @ 1.., .. } => format!("adding accounts: {left} are left"),
             ImportProgress { done, total: Some(total), .. } => format!("{done} of {total} messages"),
         };
         if undo {

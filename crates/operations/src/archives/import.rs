@@ -130,6 +130,8 @@ pub struct ImportProgress {
     pub total: Option<u64>,
     /// Those that are dealt with.
     pub done: u64,
+    /// The accounts that are still to be found or created, which happens before the first message.
+    pub accounts_left: usize,
 }
 
 /// What an import has added, or would add. `rookery admin` prints it as JSON, so the fields are public names.

@@ -137,7 +137,10 @@ impl Import<'_> {
             wanted: users.values().map(|user| user.name.to_lowercase()).collect(),
             given: chosen.collect(),
         };
-        for user in users.values().chain(&self.placeholders()) {
+        let placeholders = self.placeholders();
+        self.progress.send_modify(|progress| progress.accounts_left = users.len() + placeholders.len());
+        for user in users.values().chain(&placeholders) {
+            self.progress.send_modify(|progress| progress.accounts_left -= 1);
             let account = match self.backend(user.backend.as_ref()) {
                 Some(backend) => self.backend_account(backend, user).await?,
                 None => Some(
