@@ -24,7 +24,7 @@ def messages(chat, room):
 @pytest.mark.parametrize("id", [42, UUID(int=7), "zoë/+%@shop.example"])
 def test_a_token_signs_in_the_user_that_the_api_knows_by_this_id(server, key, chat, id):
     token = chat.token(id, name="Zoë", picture="https://shop.example/zoe.png", lifetime=60)
-    assert jwt.decode(token, key, ["HS256"], audience="rookery")["exp"] <= time.time() + 60
+    assert jwt.decode(token, jwt.Key.load(key, "HS256"), ["HS256"], audience="rookery")["exp"] <= time.time() + 60
     me = server.sign_in(token)["user"]
     user = chat.get_user(id)
     assert (user.id, user.user_id, user.name, user.picture) == (str(id), me["id"], "Zoë", "https://shop.example/zoe.png")
