@@ -184,6 +184,7 @@ macro_rules! suite {
                 a_message_has_its_newest_edit_however_the_log_was_written,
                 the_last_message_is_found_behind_whatever_follows_it,
                 the_index_of_a_bucket_only_moves_forward,
+                the_limit_of_edits_applies_to_each_message,
                 the_inbox_has_answers_to_a_message_for_30_days,
             }
             members {

@@ -74,7 +74,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::UserId;
+use protocol::{Seq, UserId};
 use scylla::{
     client::session::Session,
     deserialize::row::DeserializeRow,
@@ -110,7 +110,7 @@ pub use self::{
     schema::{MigrationReport, VERSION as SCHEMA_VERSION},
     updates::{OldServer, PendingUpdate, UpdateDecision, UpdateOutcome},
 };
-use crate::{StoreError, drivers::metrics::StoreMetrics};
+use crate::{StoreError, drivers::metrics::StoreMetrics, traits::log::bucket_of};
 
 /// How long a keyspace stays reserved for a cluster that does not renew its lease.
 pub const LEASE_DURATION: Duration = Duration::from_secs(60);
@@ -335,6 +335,14 @@ where
     F: Future<Output = Result<T, StoreError>>,
 {
     stream::iter(items).map(request).buffered(FAN_OUT).try_collect().await
+}
+
+/// Splits positions into lists for `IN`, in rising order. Each has 1 to [`MAX_LISTED`] positions of one bucket.
+fn lists_by_bucket(seqs: impl IntoIterator<Item = Seq>) -> Vec<Vec<Seq>> {
+    let mut seqs: Vec<Seq> = seqs.into_iter().filter(|seq| *seq > 0).collect();
+    seqs.sort_unstable();
+    let buckets = seqs.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next));
+    buckets.flat_map(|seqs| seqs.chunks(MAX_LISTED)).map(Vec::from).collect()
 }
 
 /// Runs a request for each item, [`FAN_OUT`] at a time. They may end in any order.

@@ -15,7 +15,7 @@ use rookery_store::{
     },
     traits::{
         log::{BUCKET_ROWS, Row},
-        log_index::{BucketIndex, EditRecord},
+        log_index::{BucketIndex, EditRecord, MAX_EDITS},
         members::{DerivedUpdates, MemberRecord, MemberState},
     },
 };
@@ -140,6 +140,19 @@ pub(crate) async fn the_index_of_a_bucket_only_moves_forward(store: Arc<dyn Stor
     store.empty_bucket(ROOM, 0, 9_000).await.unwrap();
     assert_eq!(store.bucket_indexes(ROOM, 0).await.unwrap(), [index(1, BUCKET_ROWS + 9)]);
     assert_eq!(store.edits(ROOM, &[3, 4]).await.unwrap(), []);
+}
+
+pub(crate) async fn the_limit_of_edits_applies_to_each_message(store: Arc<dyn Store>) {
+    let newest = 2 * BUCKET_ROWS;
+    let of_one = (newest - MAX_EDITS as u64..=newest).map(|seq| EditRecord { target: 3, seq });
+    let of_others = [4, 150, BUCKET_ROWS + 1].map(|target| EditRecord { target, seq: newest + target });
+    let edits: Vec<_> = of_one.chain(of_others).collect();
+    store.put_bucket_index(ROOM, BucketIndex { bucket: 0, upto: 9, last_message: 8 }, &edits).await.unwrap();
+
+    let targets: Vec<Seq> = (1..=150).chain([BUCKET_ROWS + 1]).collect();
+    let mut found = store.edits(ROOM, &targets).await.unwrap();
+    found.sort_unstable();
+    assert_eq!(found, edits[1..]);
 }
 
 pub(crate) async fn the_inbox_has_answers_to_a_message_for_30_days(store: Arc<dyn Store>) {

@@ -8,9 +8,9 @@ use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use scylla::statement::prepared::PreparedStatement;
 
 use super::{
-    Core, FAN_OUT, MAX_LISTED, ScyllaStore, batch_values,
+    Core, FAN_OUT, ScyllaStore, batch_values,
     codec::{AppendValues, header, int, limit, log_rows, position},
-    read_each,
+    lists_by_bucket, read_each,
     shared_reads::RowRange,
 };
 use crate::{
@@ -135,7 +135,7 @@ impl Core {
         Ok(rows)
     }
 
-    /// At most [`MAX_LISTED`] rows of one bucket, in rising order.
+    /// The rows of one list of [`lists_by_bucket`], in rising order.
     async fn listed_rows(&self, room: RoomId, seqs: Vec<Seq>) -> Result<Vec<Row>, StoreError> {
         let Some(bucket) = seqs.first().copied().map(bucket_of) else { return Ok(Vec::new()) };
         let values = (room.to_bytes(), int(bucket), seqs.into_iter().map(position).collect::<Vec<_>>());
@@ -333,9 +333,7 @@ impl RoomLog for ScyllaStore {
     }
 
     async fn rows_at(&self, room: RoomId, seqs: &BTreeSet<Seq>) -> Result<Vec<Row>, StoreError> {
-        let seqs: Vec<Seq> = seqs.range(1..).copied().collect();
-        let buckets = seqs.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next));
-        let lists: Vec<Vec<Seq>> = buckets.flat_map(|seqs| seqs.chunks(MAX_LISTED)).map(Vec::from).collect();
+        let lists = lists_by_bucket(seqs.iter().copied());
         stream::iter(lists).map(|seqs| self.core.listed_rows(room, seqs)).buffered(FAN_OUT).try_concat().await
     }
 

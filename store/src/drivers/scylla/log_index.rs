@@ -5,9 +5,9 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, Seq};
 
 use super::{
-    Core, FAN_OUT, MAX_LISTED, ScyllaStore,
+    Core, FAN_OUT, ScyllaStore,
     codec::{int, limit},
-    write_each,
+    lists_by_bucket, write_each,
 };
 use crate::{
     LogIndex, StoreError,
@@ -17,14 +17,31 @@ use crate::{
     },
 };
 
+enum ListedEdits {
+    All(Vec<EditRecord>),
+    /// These messages need one request each, because the limit applies to each message.
+    TooMany(Vec<Seq>),
+}
+
 impl Core {
     async fn edits(&self, room: RoomId, target: Seq) -> Result<Vec<EditRecord>, StoreError> {
-        let values = (room.to_bytes(), int(bucket_of(target.max(1))), int(target), limit(MAX_EDITS));
+        let values = (room.to_bytes(), int(bucket_of(target)), int(target), limit(MAX_EDITS));
         let found = self.rows(&self.statements.edits, values).await?;
         Ok(found.into_iter().map(|(seq,)| EditRecord { target, seq }).collect())
     }
 
-    /// The changes of 1 to [`MAX_LISTED`] messages of one bucket.
+    /// The edits of one list of [`lists_by_bucket`], unless there are more than [`MAX_EDITS`].
+    async fn listed_edits(&self, room: RoomId, targets: Vec<Seq>) -> Result<ListedEdits, StoreError> {
+        let listed: Vec<i64> = targets.iter().copied().map(int).collect();
+        let values = (room.to_bytes(), int(bucket_of(targets[0])), listed, limit(MAX_EDITS + 1));
+        let found: Vec<(Seq, Seq)> = self.rows(&self.statements.listed_edits, values).await?;
+        if found.len() > MAX_EDITS {
+            return Ok(ListedEdits::TooMany(targets));
+        }
+        Ok(ListedEdits::All(found.into_iter().map(|(target, seq)| EditRecord { target, seq }).collect()))
+    }
+
+    /// The changes of one list of [`lists_by_bucket`].
     async fn change_lists(&self, room: RoomId, targets: Vec<Seq>) -> Result<Vec<ChangeList>, StoreError> {
         let listed: Vec<i64> = targets.iter().copied().map(int).collect();
         let values = (room.to_bytes(), int(bucket_of(targets[0])), listed);
@@ -48,8 +65,18 @@ impl LogIndex for ScyllaStore {
     }
 
     async fn edits(&self, room: RoomId, targets: &[Seq]) -> Result<Vec<EditRecord>, StoreError> {
-        let edits = stream::iter(targets.to_vec()).map(|target| self.core.edits(room, target));
-        edits.buffer_unordered(FAN_OUT).try_concat().await
+        let lists = stream::iter(lists_by_bucket(targets.iter().copied()));
+        let lists = lists.map(|targets| self.core.listed_edits(room, targets)).buffer_unordered(FAN_OUT);
+        let (mut edits, mut unread) = (Vec::new(), Vec::new());
+        for list in lists.try_collect::<Vec<_>>().await? {
+            match list {
+                ListedEdits::All(found) => edits.extend(found),
+                ListedEdits::TooMany(targets) => unread.extend(targets),
+            }
+        }
+        let others = stream::iter(unread).map(|target| self.core.edits(room, target));
+        edits.extend(others.buffer_unordered(FAN_OUT).try_concat().await?);
+        Ok(edits)
     }
 
     async fn put_bucket_index(
@@ -80,11 +107,7 @@ impl LogIndex for ScyllaStore {
     }
 
     async fn timeline_changes(&self, room: RoomId, targets: &[Seq]) -> Result<Vec<ChangeList>, StoreError> {
-        let mut targets = targets.to_vec();
-        targets.sort_unstable();
-        let buckets = targets.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next));
-        let lists: Vec<Vec<Seq>> = buckets.flat_map(|seqs| seqs.chunks(MAX_LISTED)).map(Vec::from).collect();
-        stream::iter(lists)
+        stream::iter(lists_by_bucket(targets.iter().copied()))
             .map(|targets| self.core.change_lists(room, targets))
             .buffered(FAN_OUT)
             .try_concat()

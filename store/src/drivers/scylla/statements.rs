@@ -307,6 +307,7 @@ statements! {
     // The index of the logs.
     edits: Read =
         "SELECT seq FROM {ks}.edit WHERE room = ? AND bucket = ? AND target = ? ORDER BY target DESC, seq DESC LIMIT ?";
+    listed_edits: Read = "SELECT target, seq FROM {ks}.edit WHERE room = ? AND bucket = ? AND target IN ? LIMIT ?";
     put_edit: Upsert = "INSERT INTO {ks}.edit (room, bucket, target, seq) VALUES (?, ?, ?, ?)";
     drop_edits: Upsert = "DELETE FROM {ks}.edit WHERE room = ? AND bucket = ?";
     bucket_indexes: Read = "SELECT bucket, upto, last_message FROM {ks}.bucket_index WHERE room = ? AND bucket >= ?";
