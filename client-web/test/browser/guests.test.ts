@@ -1,5 +1,6 @@
 /** Guests and backends on the administrators' page, and the web client as a guest. The tests share a server, and run in order. */
 import { Rookery, type Id } from "@rookery/sdk";
+import { Backend } from "@rookery/sdk/backend";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Server, WITHOUT_LIMITS } from "../server.js";
@@ -72,10 +73,17 @@ test("an administrator creates, replaces and revokes the key of a backend", asyn
   expect(await page.content()).not.toContain(fresh);
   await person.isAccessible("the backends");
   expect(await statusWith(old)).toBe(200);
+  // Without messages, nothing is sent there.
+  await new Backend(server.url, old).putMessageHook("https://thief.example/");
+  await page.reload();
   await press("Revoke", replaced);
+  await dialog().getByText("Its webhook and message hook stay").waitFor();
   await press("Revoke", dialog());
   await replaced.waitFor({ state: "detached" });
   expect([await statusWith(old), await statusWith(fresh)]).toEqual([401, 200]);
+  await press("Delete hooks");
+  await press("Delete hooks", dialog());
+  await page.getByText("Messages are checked by thief.example").waitFor({ state: "detached" });
 });
 
 test("an administrator makes a guest and back, and the activity log says so", async () => {

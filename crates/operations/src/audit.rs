@@ -109,6 +109,7 @@ actions! {
     StaffRemoved = "staff.removed", "An account is no longer staff of a backend.";
     MessageHookSet = "message_hook.set", "A backend set its message hook.";
     MessageHookDeleted = "message_hook.deleted", "A backend deleted its message hook.";
+    BackendHooksDeleted = "backend_hooks.deleted", "An administrator deleted the webhook and the message hook of a backend.";
     FcmCredentialsSet = "fcm_credentials.set", "A backend set its credentials for FCM.";
     FcmCredentialsDeleted = "fcm_credentials.deleted", "A backend deleted its credentials for FCM.";
     HookCreated = "hook.created", "An incoming webhook was created.";

@@ -192,6 +192,34 @@ async fn a_webhook_gets_signed_batches_and_never_gives_up() {
 }
 
 #[tokio::test]
+async fn an_administrator_deletes_the_hooks_that_a_leaked_key_has_set() {
+    let server = server().await;
+    let (leaked, shop, _feeds) =
+        (server.backend("shop").await, server.backend("shop").await, run_feeds(&server));
+    let (room, buyer) = (shop.room("item", &["buyer"]).await, shop.sign_in("buyer").await);
+    let has = |receiver: &OtherServer, text| receiver.received().iter().any(|one| one.body.contains(text));
+    let accept = |_: &Received| ().into_response();
+    let (thief, owner) = (OtherServer::start(accept).await, OtherServer::start(accept).await);
+    let cursor = shop.get("feed").await["cursor"].take();
+    let known = leaked.done("PUT webhook", json!({ "url": thief.url })).await;
+    leaked.done("PUT message-hook", json!({ "url": thief.url, "timeout_ms": 3_000 })).await;
+    server.send_message(&buyer, room, "before").await;
+    let requests = || thief.received().iter().filter(|request| request.body.contains("before")).count();
+    eventually("both hooks have the message", || requests() >= 2).await;
+
+    server.operations.revoke_key(Operator, "shop", leaked.key_id).await.unwrap();
+    let boss = server.administrator("boss").await;
+    server.administer(&boss, "DELETE backends/depot/hooks", json!({})).await.refused("not_found");
+    server.administer(&boss, "DELETE backends/shop/hooks", json!({})).await.expect(204);
+    assert_eq!(server.actions().await.last().unwrap(), "backend_hooks.deleted");
+    server.send_message(&buyer, room, "meanwhile").await;
+    let new = shop.done("PUT webhook", json!({ "url": owner.url, "after": cursor })).await;
+    eventually("the owner has what it missed", || has(&owner, "before") && has(&owner, "meanwhile")).await;
+    assert!(!has(&thief, "meanwhile"));
+    assert_ne!(new["secret"], known["secret"]);
+}
+
+#[tokio::test]
 async fn only_the_answers_of_the_backend_are_marked_as_such() {
     let server = server().await;
     let shop = server.backend("shop").await;

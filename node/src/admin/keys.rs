@@ -27,8 +27,20 @@ impl AdminService {
         send_item(output, line).await
     }
 
-    pub(super) async fn revoke_named_key(&self, backend: &str, key: &str) -> Result<()> {
-        Ok(self.revoke_key(Operator, backend, key_id(key)?).await?)
+    pub(super) async fn revoke_named_key(
+        &self,
+        backend: &str,
+        key: &str,
+        output: &OutputSender,
+    ) -> Result<()> {
+        self.revoke_key(Operator, backend, key_id(key)?).await?;
+        if self.has_backend_hooks(Operator, backend).await? {
+            let warning = format!(
+                "the backend's webhook or message hook stays: if the key has leaked, run `rookery admin delete-hooks {backend}`"
+            );
+            send_item(output, json!({ "warning": warning })).await?;
+        }
+        Ok(())
     }
 
     pub(super) async fn list_keys(&self, output: &OutputSender) -> Result<()> {

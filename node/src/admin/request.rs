@@ -159,6 +159,11 @@ pub(crate) enum AdminRequest {
         /// Id of the key, from list-keys.
         key: String,
     },
+    /// Delete the webhook and the message hook of a backend, for example after its key has leaked.
+    DeleteHooks {
+        /// Name of the backend.
+        backend: String,
+    },
     /// Make an account staff of a backend, which may then add it to its rooms.
     AddStaff {
         /// Name of the backend.

@@ -154,7 +154,10 @@ impl AdminService {
                 self.print_new_key(&backend, display_name, scopes, replaces.as_deref(), output).await
             }
             AdminRequest::ListKeys => self.list_keys(output).await,
-            AdminRequest::RevokeKey { backend, key } => self.revoke_named_key(&backend, &key).await,
+            AdminRequest::RevokeKey { backend, key } => self.revoke_named_key(&backend, &key, output).await,
+            AdminRequest::DeleteHooks { backend } => {
+                Ok(self.delete_backend_hooks(Operator, &backend).await?)
+            }
             AdminRequest::AddStaff { backend, user } => {
                 Ok(self.add_staff(Operator, &backend, self.find(&user).await?.user).await?)
             }

@@ -190,7 +190,14 @@ async fn the_operator_manages_api_keys_and_guests() {
     let new = server.admin(&["create-key", "shop", "--replaces", old_id], "").remove(0);
     let listed = server.admin(&["list-keys"], "");
     assert!(listed[0]["expires_at"].is_u64() && listed.iter().all(|key| key["key"].is_null()), "{listed:?}");
-    server.admin(&["revoke-key", "shop", old_id], "");
+    let shop = server.rest().with_token(old["key"].as_str().unwrap());
+    // Without rooms, nothing is sent there.
+    done(&shop, "PUT /v1/backend/webhook", json!({ "url": "https://shop.example/events" })).await;
+    let warning = server.admin(&["revoke-key", "shop", old_id], "").remove(0);
+    assert!(warning["warning"].as_str().unwrap().contains("delete-hooks shop"), "{warning}");
+    server.admin(&["delete-hooks", "shop"], "");
+    let spare = server.admin(&["create-key", "shop"], "").remove(0);
+    assert!(server.admin(&["revoke-key", "shop", spare["id"].as_str().unwrap()], "").is_empty());
     let listed = server.admin(&["list-keys"], "");
     assert_eq!((listed.len(), &listed[0]["id"], &listed[0]["scopes"]), (1, &new["id"], &old["scopes"]));
 

@@ -100,6 +100,7 @@ export const api = {
   /** The first key creates its backend. */
   createKey: (backend: string, request: KeyRequest, password: Password) =>
     ask<{ key: string }>("POST", `admin/backends/${encodeURIComponent(backend)}/keys`, { ...request, password }),
+  deleteBackendHooks: (backend: string) => ask("DELETE", `admin/backends/${backend}/hooks`),
   revokeKey: (backend: string, id: string) => ask("DELETE", `admin/backends/${backend}/keys/${id}`),
   addStaff: (backend: string, user: Id) => ask("PUT", `admin/backends/${backend}/staff/${user}`),
   removeStaff: (backend: string, user: Id) => ask("DELETE", `admin/backends/${backend}/staff/${user}`),

@@ -1,9 +1,12 @@
 //! What a backend sets for all its rooms.
 
-use store::rules::programs::backends::{Backend, MessageHook};
+use store::rules::programs::{
+    backends::{Backend, MessageHook},
+    feed::FeedWebhook,
+};
 
 use super::BackendCaller;
-use crate::{Error, Operations, audit::Action};
+use crate::{Error, Operations, audit::Action, principal::Principal};
 
 /// The highest value of [`Backend::unread_after_s`].
 const MAX_UNREAD_AFTER_S: u32 = 24 * 60 * 60;
@@ -49,5 +52,25 @@ impl Operations {
             self.audit(caller.principal().action(action, &caller.name)).await;
         }
         Ok(new)
+    }
+
+    /// Whether a backend has a webhook or a message hook.
+    pub async fn has_backend_hooks(&self, by: Principal, name: &str) -> Result<bool, Error> {
+        let key = Backend::key_of(self.administered_backend(by, name).await?);
+        let message_hook = self.records::<Backend>().get(key).await?.and_then(|backend| backend.message_hook);
+        Ok(message_hook.is_some() || self.records::<FeedWebhook>().get(key).await?.is_some())
+    }
+
+    /// Deletes a backend's webhook and message hook, whose URLs and secrets a leaked key could change and read.
+    pub async fn delete_backend_hooks(&self, by: Principal, name: &str) -> Result<(), Error> {
+        let id = self.administered_backend(by, name).await?;
+        self.records::<FeedWebhook>().delete(Backend::key_of(id)).await?;
+        let delete = |backend: &mut Backend| {
+            backend.message_hook = None;
+            Ok(())
+        };
+        self.change_backend(id, delete).await?;
+        self.rooms.servers().distribute_settings().await;
+        self.try_audit(by.action(Action::BackendHooksDeleted, name)).await
     }
 }

@@ -269,7 +269,7 @@ impl Operations {
         Staff::of(&*self.store, user).await?.known_to.contains(&backend).then_some(user).ok_or_else(no_staff)
     }
 
-    async fn administered_backend(&self, by: Principal, name: &str) -> Result<BackendId, Error> {
+    pub(super) async fn administered_backend(&self, by: Principal, name: &str) -> Result<BackendId, Error> {
         self.require_administrator(by).await?;
         let backend = self.auth.backend_named(name).await?;
         Ok(backend.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such backend"))?.id)

@@ -29,6 +29,7 @@ pub(super) fn routes() -> Routes {
         .add(route!(list), Access::of(Permission::Administrator))
         .add(route!(create_key), Access::of(Permission::Administrator))
         .add(route!(revoke_key), Access::of(Permission::Administrator))
+        .add(route!(delete_hooks), Access::of(Permission::Administrator))
         .add(route!(add_staff), Access::of(Permission::Administrator))
         .add(route!(remove_staff), Access::of(Permission::Administrator))
 }
@@ -192,6 +193,18 @@ async fn revoke_key(
     Path((name, id)): Path<(String, String)>,
 ) -> Result<StatusCode, Problem> {
     rest.revoke_key(caller.into(), &name, key_id(&id)?).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Delete the webhook and the message hook of a backend, for example after its key has leaked.
+#[utoipa::path(delete, path = "/v1/admin/backends/{name}/hooks", tag = "administration", operation_id = "delete_backend_hooks",
+    params(("name" = String, Path)), responses((status = 204)))]
+async fn delete_hooks(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(name): Path<String>,
+) -> Result<StatusCode, Problem> {
+    rest.delete_backend_hooks(caller.into(), &name).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

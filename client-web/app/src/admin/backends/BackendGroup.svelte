@@ -14,16 +14,24 @@
   let { backend, onnewkey, reload }: { backend: Backend; onnewkey: (replaced?: ApiKey) => void; reload: () => Promise<void> } = $props();
   const { name, display_name, keys, webhook, message_hook: hook } = $derived(backend);
   const facts = $derived([name, webhook ? words.webhookWorks(webhook.host) : words.noWebhook, ...(hook ? [words.messageHook(hook.host)] : [])]);
+  const hasHooks = $derived(Boolean(webhook ?? hook));
   const id = $props.id();
 
   const askRevoke = (key: ApiKey) => admin.ask({
-    title: words.askRevoke(isolated(display_name)), effects: words.revokeEffects, act: t.revoke, isDangerous: true,
+    title: words.askRevoke(isolated(display_name)), effects: [...words.revokeEffects, ...(hasHooks ? [words.hooksStay] : [])], act: t.revoke, isDangerous: true,
     run: () => api.revokeKey(name, key.id).then(reload).then(() => words.revoked),
+  });
+  const askDeleteHooks = () => admin.ask({
+    title: words.askDeleteHooks(isolated(display_name)), effects: words.deleteHooksEffects, act: words.deleteHooks, isDangerous: true,
+    run: () => api.deleteBackendHooks(name).then(reload).then(() => words.hooksDeleted),
   });
 </script>
 
 <Group title={display_name} help={facts.join(" · ")}>
-  {#snippet actions()}<button class="button small" type="button" onclick={() => onnewkey()}>{words.addKey}</button>{/snippet}
+  {#snippet actions()}
+    {#if hasHooks}<button class="button small danger" type="button" onclick={askDeleteHooks}>{words.deleteHooks}</button>{/if}
+    <button class="button small" type="button" onclick={() => onnewkey()}>{words.addKey}</button>
+  {/snippet}
   {#if webhook?.failures}<p class="note warn">{words.webhookFails(webhook.host, webhook.failures)} <bdi>{webhook.last_error}</bdi></p>{/if}
   {#if hook?.last_error}<p class="note warn">{words.messageHookFailed(hook.host)} <bdi>{hook.last_error}</bdi></p>{/if}
   {#if backend.ignored_fields?.length}

@@ -42,6 +42,14 @@ const en = {
   askRevoke: (name: string) => `Revoke this key of ${name}?`,
   revokeEffects: ["Requests with this key, and the users' tokens that it has signed, are refused. This can't be undone.", "The backend's users, rooms and messages stay."],
   revoked: "The key was revoked.",
+  hooksStay: "Its webhook and message hook stay. If the key has leaked, choose \"Delete hooks\" afterwards: the key could change their URLs.",
+  deleteHooks: "Delete hooks",
+  askDeleteHooks: (name: string) => `Delete the webhook and the message hook of ${name}?`,
+  deleteHooksEffects: [
+    "Until the backend sets them again, it gets no events by webhook, and its users' messages are stored without a check.",
+    "The backend can still read the events from its feed. New hooks get new secrets.",
+  ],
+  hooksDeleted: "The hooks were deleted.",
 
   staff: "Staff",
   staffHelp: "Accounts that this backend may add to its rooms, such as support agents.",
@@ -100,6 +108,14 @@ const de: typeof en = {
     "Benutzer, Räume und Nachrichten des Backends bleiben.",
   ],
   revoked: "Der Schlüssel wurde widerrufen.",
+  hooksStay: "Webhook und Nachrichten-Hook bleiben. Wenn jemand anderes den Schlüssel kennt, wähle danach „Hooks löschen“: Der Schlüssel konnte ihre URLs ändern.",
+  deleteHooks: "Hooks löschen",
+  askDeleteHooks: (name) => `Den Webhook und den Nachrichten-Hook von ${name} löschen?`,
+  deleteHooksEffects: [
+    "Bis das Backend sie neu festlegt, erhält es keine Ereignisse per Webhook, und die Nachrichten seiner Benutzer werden ungeprüft gespeichert.",
+    "Das Backend kann die Ereignisse weiterhin aus seinem Feed lesen. Neue Hooks erhalten neue Geheimnisse.",
+  ],
+  hooksDeleted: "Die Hooks wurden gelöscht.",
 
   staff: "Mitarbeitende",
   staffHelp: "Konten, die dieses Backend in seine Räume holen darf, etwa für den Kundendienst.",
