@@ -153,9 +153,13 @@ async fn health_shows_what_a_restore_at_the_start_has_left_until_it_is_resolved(
 
     // The earlier series is needed until the new one is full.
     back_up(&new);
-    back_up(&new);
+    let newest = back_up(&new);
     assert_eq!(problems(&alice).await, ["obsolete_backups"]);
-    fs::remove_dir_all(series).unwrap();
+    // The run before `expire-sessions` may have begun a series, too.
+    let all = fs::read_dir(destination.path()).unwrap().map(|entry| entry.unwrap().path());
+    for earlier in all.filter(|series| !newest.starts_with(series)) {
+        fs::remove_dir_all(earlier).unwrap();
+    }
     new.kill();
     new.run();
     assert_eq!(problems(&new.rest().sign_in("alice", PASSWORD).await.unwrap()).await, [""; 0]);
