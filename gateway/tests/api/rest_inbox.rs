@@ -1,13 +1,22 @@
 //! The inbox over REST.
 
+use std::{pin::pin, sync::Arc};
+
+use actors::Clock;
+use futures_util::FutureExt;
 use protocol::{RoomId, Seq};
 use serde_json::{Value, json};
 use store::{
-    rules::notifications::inbox::{InboxRecord, ReactionChange},
+    drivers::memory::MemoryStore,
+    rules::notifications::inbox::{
+        InboxRecord, ReactionChange,
+        states::{self, Change},
+    },
     traits::documents::{MAX_DOCUMENTS, Records},
 };
+use tokio::sync::Semaphore;
 
-use crate::support::rest::{RestServer, SignedInUser, server};
+use crate::support::rest::{RestServer, SignedInUser, lenient, server, server_on};
 
 /// Bob writes in a room of Ann's, in which she has said something.
 struct Scene {
@@ -20,7 +29,10 @@ struct Scene {
 
 impl Scene {
     async fn new() -> Self {
-        let server = server().await;
+        Self::on(server().await).await
+    }
+
+    async fn on(server: RestServer) -> Self {
         let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
         let room = server.create_room(&ann, json!({ "name": "Garden", "visibility": "public" })).await;
         server.join(&bob, room).await;
@@ -255,4 +267,27 @@ async fn skipped_mentions_and_replies_stay_new_until_the_room_is_marked_as_read(
     assert_eq!(scene.change(json!({ "done": [counted] })).await, json!([[counted, false]]));
     server.delete(&format!("/v1/me/blocks/{}", bob.id)).by(ann).send().await.expect(204);
     assert_eq!(scene.states().await, json!([[in_thread, true], [skipped, true], [counted, false]]));
+}
+
+#[tokio::test]
+async fn a_slow_change_keeps_the_states_of_entries_that_have_arrived_meanwhile() {
+    let (store, (auth, settings)) = (Arc::new(MemoryStore::new()), lenient());
+    let scene = Scene::on(server_on(store.clone(), auth, settings).await).await;
+    let first = scene.mention(&scene.ann).await;
+    // The request for the room's newest entry passes, and its response waits.
+    let passes = Arc::new(Semaphore::new(1));
+    let of_store = Arc::clone(&passes);
+    let slow = store.shared(Arc::new(move || {
+        Box::pin(Arc::clone(&of_store).acquire_owned().map(|pass| pass.map_or((), |pass| pass.forget())))
+    }));
+    let tick = Change { done: vec![first], ..Change::default() };
+    let now = scene.server.clock.now();
+    let mut ticking = pin!(states::change(&slow, scene.ann.id, scene.room, &tick, now));
+    assert!(ticking.as_mut().now_or_never().is_none());
+
+    let second = scene.mention(&scene.ann).await;
+    scene.change(json!({ "keep": { "after": first, "upto": second } })).await;
+    passes.close();
+    ticking.await.unwrap();
+    assert_eq!(scene.states().await, json!([[first, false], [second, true]]));
 }

@@ -96,6 +96,8 @@ pub async fn change(
     now: Millis,
 ) -> Result<(Vec<InboxItem>, bool), StoreError> {
     require_finalised(store, Release::V0_4, "setting the state of an inbox item").await?;
+    // Before the log's head is read: the item of a state beyond that head would seem to be gone.
+    let mut states = ItemStates::load(store, user, room, now).await?;
     let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else {
         return Ok((Vec::new(), false));
     };
@@ -103,7 +105,6 @@ pub async fn change(
         Some(skipped) => candidates(readable, user, skipped, now).await?,
         None => Vec::new(),
     };
-    let mut states = ItemStates::load(store, user, room, now).await?;
     let stored = states.items.iter().map(|item| item.seq);
     let named = change.done.iter().chain(&change.unread).chain(&candidates).copied();
     let examined: BTreeSet<Seq> = stored.chain(named).collect();
