@@ -41,6 +41,8 @@ pub struct StreamCheck {
     /// The newest entry that this client has ever received: a later stream has to respect deletions up to here.
     known: Seq,
     is_open: bool,
+    /// Whether the room was closed and not opened again, as for a removed member. Such a client fills no gaps.
+    is_closed: bool,
     /// Whether the log lacks the stream's last entry, as after a restore that has kept the incarnation. A `reset` is due then.
     is_position_lost: bool,
     gaps: Vec<(Seq, Seq)>,
@@ -64,6 +66,7 @@ impl StreamCheck {
             at: None,
             known: 0,
             is_open: false,
+            is_closed: false,
             is_position_lost: false,
             gaps: Vec::new(),
             erased: HashSet::new(),
@@ -99,7 +102,8 @@ impl Comparison<'_, '_, '_> {
             Seen::Paged { line, head } => self.paged(&line, head),
             Seen::Gap { after, upto } => self.gap(after, upto),
             Seen::Reset { head, incarnation } => self.reset(head, incarnation),
-            Seen::Closed(_) | Seen::Lost => self.stream.is_open = false,
+            Seen::Closed(_) => (self.stream.is_open, self.stream.is_closed) = (false, true),
+            Seen::Lost => self.stream.is_open = false,
         }
     }
 
@@ -112,7 +116,7 @@ impl Comparison<'_, '_, '_> {
             }
         }
         self.stream.at = Some(after);
-        self.stream.is_open = true;
+        (self.stream.is_open, self.stream.is_closed) = (true, false);
     }
 
     fn entry(&mut self, line: &Line) {
@@ -223,6 +227,9 @@ impl Comparison<'_, '_, '_> {
         let (room, client, head) = (self.room, self.client, self.with.log.head());
         if let Some(at) = self.stream.at.filter(|at| self.stream.is_open && *at < head) {
             self.found(Violation::Behind { room, client, at, head });
+        }
+        if self.stream.is_closed {
+            return;
         }
         for (after, upto) in std::mem::take(&mut self.stream.gaps) {
             self.found(Violation::GapLeft { room, client, after, upto });

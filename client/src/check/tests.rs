@@ -392,6 +392,18 @@ rejects! {
 }
 
 #[test]
+fn a_removed_member_owes_no_gap_until_the_room_is_open_again() {
+    let mut run = Run::long(3);
+    run.stream().truncate(2);
+    run.stream().extend([Seen::Gap { after: 1, upto: 3 }, Seen::Closed(Some(ErrorCode::NotAMember))]);
+    let violations = run.report().violations;
+    assert!(violations.is_empty(), "{violations:?}");
+    run.stream().push(Seen::Opened { asked: Some(3), after: 3, head: 3, incarnation: LIFE });
+    let violations = run.report().violations;
+    assert!(matches!(violations[..], [Violation::GapLeft { after: 1, upto: 3, .. }]), "{violations:?}");
+}
+
+#[test]
 fn a_log_of_a_hundred_thousand_entries_is_checked_within_seconds() {
     let run = Run::long(100_000);
     let begun = std::time::Instant::now();
