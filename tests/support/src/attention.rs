@@ -42,6 +42,8 @@ pub enum Event {
     Kept { room: usize, after: Seq, upto: Seq },
     /// The user asks to tick off a mention.
     Ticks { room: usize, seq: Seq },
+    /// The user asks that the mentions up to this entry no longer stay new.
+    Clears { room: usize, upto: Seq },
     /// At the end: the room in the user's list, with its last message.
     Listed { room: usize, head: Seq, mark: Seq, unread: u64, mentions: u64, last: Option<Seq> },
     /// At the end: the room's inbox items that are kept new.
@@ -142,6 +144,7 @@ struct Actions {
     reads: BTreeSet<Seq>,
     kept: Vec<(Seq, Seq)>,
     ticked: BTreeSet<Seq>,
+    cleared: Seq,
 }
 
 /// What the present connection was told of a room.
@@ -195,6 +198,7 @@ impl<'a> Check<'a> {
             Event::Reads { room, seq } => _ = self.actions[room].reads.insert(seq),
             Event::Kept { room, after, upto } => self.actions[room].kept.push((after, upto)),
             Event::Ticks { room, seq } => _ = self.actions[room].ticked.insert(seq),
+            Event::Clears { room, upto } => self.actions[room].cleared = self.actions[room].cleared.max(upto),
             Event::Listed { room, head, mark, unread, mentions, last } => {
                 self.listed(at, room, (head, last), mark, (unread, mentions))
             }
@@ -336,9 +340,9 @@ impl<'a> Check<'a> {
     }
 
     fn inbox(&mut self, at: u64, room: usize, new: &[Seq]) {
-        let Actions { kept, ticked, .. } = &self.actions[room];
+        let Actions { kept, ticked, cleared, .. } = &self.actions[room];
         let mentions = kept.iter().flat_map(|(after, upto)| self.logs[room].news(self.user, *after, *upto).1);
-        let mentions = BTreeSet::from_iter(mentions);
+        let mentions = BTreeSet::from_iter(mentions.filter(|seq| seq > cleared));
         let wrong = mentions
             .iter()
             .rev()

@@ -29,6 +29,9 @@ use crate::{
 
 /// Between two things that such a user does.
 const PACE: Duration = Duration::from_secs(3);
+/// The kept mentions of a room that a user leaves when clearing older ones. Each change reads all of them, and hundreds for every user
+/// would overload a database that shares two cores with the servers.
+const LEFT_NEW: usize = 20;
 
 /// The newest entry of each room that a device was told of.
 type Heads = Arc<Mutex<BTreeMap<RoomId, Seq>>>;
@@ -98,7 +101,8 @@ impl Watcher {
         }
     }
 
-    /// Has the mentions among skipped entries kept new, and ticks one off. Servers refuse that until an update is finalised.
+    /// Has the mentions among skipped entries kept new, ticks one off, and clears the oldest. Servers refuse that until an update
+    /// is finalised.
     async fn keep(&self, id: RoomId, after: Seq, upto: Seq, random: &mut Random) {
         let (room, path) = (self.rooms.index(id), format!("/v1/rooms/{id}/inbox"));
         let change = async |body| {
@@ -108,9 +112,11 @@ impl Watcher {
         self.record(&Event::Kept { room, after, upto });
         let new = new_items(&answer.body, id);
         if !new.is_empty() && random.once_in(2) {
-            let seq = *random.pick(&new);
+            let (oldest, left) = new.split_at(new.len().saturating_sub(LEFT_NEW));
+            let (seq, cleared) = (*random.pick(left), oldest.last().copied().unwrap_or(0));
             self.record(&Event::Ticks { room, seq });
-            change(json!({ "done": [seq] })).await;
+            self.record(&Event::Clears { room, upto: cleared });
+            change(json!({ "done_upto": cleared, "done": [seq] })).await;
         }
     }
 
