@@ -26,6 +26,7 @@ mod account_keys;
 mod accounts;
 mod codec;
 mod connection;
+mod count_batches;
 mod count_limiter;
 mod data_centres;
 mod decode;
@@ -90,6 +91,7 @@ use scylla::{
 use self::{
     codec::Id,
     connection::{Connection, Values},
+    count_batches::CountBatches,
     count_limiter::CountLimiter,
     data_centres::Placement,
     decode::Decode,
@@ -130,6 +132,7 @@ pub struct ScyllaStore {
     derived_writer: DerivedWriter,
     limiter: AppendLimiter,
     count_limiter: CountLimiter,
+    count_batches: CountBatches,
     shared_reads: Arc<SharedReads>,
     rules: RulesCache,
     /// Number of audit records written by this process.
@@ -241,6 +244,7 @@ impl ScyllaStore {
             derived_writer,
             limiter,
             count_limiter: CountLimiter::new(),
+            count_batches: CountBatches::default(),
             shared_reads: Arc::default(),
             rules: RulesCache::new(),
             audit_count: AtomicU64::new(0),

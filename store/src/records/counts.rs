@@ -40,6 +40,18 @@ impl LogCounts {
         }
     }
 
+    /// The same for somebody who has also read up to this row.
+    pub(crate) fn after(&self, row: &Row) -> Self {
+        Self {
+            head: self.head,
+            total: self.total,
+            read: row.counts(),
+            removed_upto: 0,
+            deleted: self.deleted.after(row.seq).collect(),
+            authors: self.authors.iter().copied().filter(|author| author.seq > row.seq).collect(),
+        }
+    }
+
     /// The messages behind the earlier entry that are not deleted.
     pub fn unread(&self) -> MessageCounts {
         self.total.since(self.read).since(self.deleted.between(0, self.head))

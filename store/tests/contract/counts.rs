@@ -154,7 +154,8 @@ pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
         store.set_oldest_bucket(ROOM, oldest).await.unwrap();
         let (rows, derived_upto) = read_tail(&*store, ROOM, near).await.unwrap();
         let mut summary = LogSummary::of(&rows, derived_upto);
-        for mark in (base..=head + 1).rev().chain([0, 5, 4]) {
+        let marks = Vec::from_iter((base..=head + 1).rev().chain([0, 5, 4]).map(|mark| (ROOM, mark)));
+        for ((_, mark), together) in marks.iter().copied().zip(store.log_counts(&marks).await.unwrap()) {
             let stored = store.log_counts(&[(ROOM, mark)]).await.unwrap().remove(0);
             if summary.counts(mark).is_none() {
                 assert!(mark <= BUCKET_ROWS, "{mark} is among the newest rows");
@@ -162,6 +163,7 @@ pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
             }
             let known = summary.counts(mark).unwrap();
             let parts = |log: LogCounts| (log.head, log.total, log.read, log.removed_upto, log.deleted);
+            assert_eq!(parts(together), parts(stored.clone()), "{mark} together with the other marks");
             assert_eq!(parts(known), parts(stored), "behind {mark}, from bucket {oldest} on");
         }
     }
@@ -193,6 +195,11 @@ async fn a_count_with_many_deletions_takes_few_queries_over_cql() {
     assert_eq!(unread(&store, &[10]).await[0].messages, 1_950);
     // The newest bucket, the end of the log, what the tables may lack, the mark's row, the deletions, their rows, and the erasures.
     assert!(store.stats().reads - before <= 7, "{} reads", store.stats().reads - before);
+
+    let (before, marks) = (store.stats().reads, Vec::from_iter(10..40));
+    assert_eq!(unread(&store, &marks).await[29].messages, 1_921);
+    // At most four counts begin at once. The others wait, and then share one count and one read of their marks' rows.
+    assert!(store.stats().reads - before <= 5 * 7 + 1, "{} reads", store.stats().reads - before);
 }
 
 /// The first rows of a log, as a server wrote them that ended before it updated the derived tables.

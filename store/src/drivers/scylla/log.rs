@@ -16,7 +16,7 @@ use super::{
 use crate::{
     RoomLog, StoreError,
     records::request_writers::REQUEST_WRITERS,
-    rules::read_marks::unread::{NEWEST_ROWS, counts_from},
+    rules::read_marks::unread::{NEWEST_ROWS, counts_from_each},
     traits::{
         log::{
             Append, AppendPermit, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS,
@@ -365,11 +365,13 @@ impl RoomLog for ScyllaStore {
     }
 
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
-        let count = |(room, mark)| async move {
-            let (newest, derived_upto) = self.core.log_end(room, NEWEST_ROWS).await?;
-            counts_from(self, room, newest, derived_upto, mark).await
+        let count = |(room, mark)| {
+            self.count_batches.count(&self.count_limiter, (room, mark), move |marks| async move {
+                let (newest, derived_upto) = self.core.log_end(room, NEWEST_ROWS).await?;
+                counts_from_each(self, room, &newest, derived_upto, &marks).await
+            })
         };
-        read_each(marks.to_vec(), |mark| self.count_limiter.run(count(mark))).await
+        read_each(marks.to_vec(), count).await
     }
 
     async fn log_tail(&self, room: RoomId, near: Seq) -> Result<(Vec<Row>, Seq), StoreError> {

@@ -7,7 +7,10 @@
 
 pub mod erased;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use protocol::{RoomId, Seq};
 
@@ -63,6 +66,33 @@ pub(crate) async fn counts_from(
         counts.deleted.merge(&erased);
     }
     Ok(counts)
+}
+
+/// [`counts_from`] each of these marks. Only the oldest one needs a search for deletions, and the others only their own rows.
+pub(crate) async fn counts_from_each(
+    store: &dyn Store,
+    room: RoomId,
+    newest: &[Row],
+    derived_upto: Seq,
+    marks: &BTreeSet<Seq>,
+) -> Result<BTreeMap<Seq, LogCounts>, StoreError> {
+    let count = |mark| counts_from(store, room, newest.to_vec(), derived_upto, mark);
+    let mut found = BTreeMap::new();
+    let Some(&oldest) = marks.first() else { return Ok(found) };
+    let all = count(oldest).await?;
+    let start = oldest.max(all.removed_upto);
+    let within = marks.iter().copied().filter(|mark| start < *mark && *mark < all.head).collect();
+    let rows = store.rows_at(room, &within).await?;
+    for &mark in marks {
+        let counts = match rows.iter().find(|row| row.seq == mark) {
+            Some(row) => all.after(row),
+            None if mark <= start => all.clone(),
+            // Either nothing is unread, which takes no read, or retention has just removed the row.
+            None => count(mark).await?,
+        };
+        found.insert(mark, counts);
+    }
+    Ok(found)
 }
 
 /// The part of a log in which unread messages may be deleted.
