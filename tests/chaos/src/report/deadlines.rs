@@ -99,8 +99,8 @@ pub(super) struct JoinDeliveries<'f> {
     claims: Vec<(usize, u64)>,
     /// The first ack of each entry during a fault, with the index of that.
     acks: HashMap<(usize, Seq), (u64, usize)>,
-    /// Since when a client receives a room.
-    opened: HashMap<(usize, usize), u64>,
+    /// Since when a client receives a room, and the room's head at that time.
+    opened: HashMap<(usize, usize), (u64, Seq)>,
     deliveries: Vec<Delivery>,
 }
 
@@ -130,7 +130,9 @@ impl<'f> JoinDeliveries<'f> {
     pub(super) fn note(&mut self, client: usize, at: u64, event: &ClientEvent) {
         match event {
             ClientEvent::Connected { .. } => self.opened.retain(|(other, _), _| *other != client),
-            ClientEvent::Opened { room, .. } => _ = self.opened.entry((client, *room)).or_insert(at),
+            ClientEvent::Opened { room, head, .. } => {
+                _ = self.opened.entry((client, *room)).or_insert((at, *head))
+            }
             ClientEvent::Closed { room, .. } => _ = self.opened.remove(&(client, *room)),
             ClientEvent::Acked { room, seq, .. } => {
                 if let Some(fault) =
@@ -142,12 +144,15 @@ impl<'f> JoinDeliveries<'f> {
             }
             ClientEvent::Entries { room, entries } | ClientEvent::Page { room, entries, fills: true, .. } => {
                 let is_relevant = self.faults.iter().any(|(fault, next)| (fault.time.0..*next).contains(&at));
-                let Some(opened_at) = self.opened.get(&(client, *room)).copied().filter(|_| is_relevant)
+                let Some((opened_at, head)) =
+                    self.opened.get(&(client, *room)).copied().filter(|_| is_relevant)
                 else {
                     return;
                 };
                 let delivery = |seq| Delivery { client, entry: (*room, seq), opened_at, at };
-                self.deliveries.extend(entries.iter().map(|entry| delivery(entry.0)));
+                // Earlier entries are history for this client, even if their senders get the acks later.
+                let new = entries.iter().map(|entry| entry.0).filter(|seq| *seq > head);
+                self.deliveries.extend(new.map(delivery));
             }
             _ => {}
         }
@@ -247,9 +252,9 @@ mod tests {
     #[test]
     fn a_delivery_is_late_only_in_a_room_that_moved_and_that_the_client_had_open() {
         let faults = [fault("joins", 10, 20)];
-        let late = |opened_at: u64, moved_at: u64, delivered_at: u64| {
+        let late_after = |head: Seq, opened_at: u64, moved_at: u64, delivered_at: u64| {
             let opened =
-                ClientEvent::Opened { room: 0, asked: None, after: 0, head: 0, incarnation: Incarnation(1) };
+                ClientEvent::Opened { room: 0, asked: None, after: 0, head, incarnation: Incarnation(1) };
             let acked = ClientEvent::Acked { room: 0, writer: WriterId::from_u128(1), n: 1, seq: 1, at: 0 };
             let entries = ClientEvent::Entries { room: 0, entries: vec![Received(1, 0, None, None)] };
             let moved =
@@ -260,6 +265,8 @@ mod tests {
             }
             deliveries.late(&[ConnectionHistory::default(), ConnectionHistory::default()]).len()
         };
+        let late = |opened_at, moved_at, delivered_at| late_after(0, opened_at, moved_at, delivered_at);
         assert_eq!([late(1, 10, 12), late(1, 10, 15), late(14, 10, 15), late(1, 19, 15)], [0, 1, 0, 0]);
+        assert_eq!(late_after(1, 10, 10, 15), 0, "the entry was stored before the client opened the room");
     }
 }
