@@ -113,6 +113,7 @@ macro_rules! suite {
                 deleted_messages_behind_the_mark_are_not_unread,
                 erased_messages_behind_the_mark_are_not_unread,
                 deletions_of_the_first_release_are_not_unread,
+                a_deleted_message_that_kept_the_read_mark_does_not_move_it,
                 deletions_and_own_messages_count_before_the_tables_have_them,
                 mentions_are_kept_until_they_are_read,
                 a_summary_counts_as_the_store_does,

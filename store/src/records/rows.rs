@@ -117,9 +117,9 @@ impl Row {
     }
 
     /// The read mark of its author, if it is a message in the room. Release `d61934f` moved no marks, and its rows stay as unread as
-    /// they were. A reply without its body may have been in a thread.
+    /// they were. An erased row moves none either: it may have been in a thread, or have had `"mark_read": false`.
     pub fn author_mark(&self) -> Option<AuthorMark> {
-        let is_known = self.counts.is_some() && (self.body.is_some() || self.kind == Kind::Message);
+        let is_known = self.counts.is_some() && self.body.is_some();
         (is_known && !self.is_imported() && marks_read(&self.kind, self.target, self.body.as_ref()))
             .then_some(AuthorMark { user: self.from, seq: self.seq })
     }

@@ -245,6 +245,21 @@ pub(crate) async fn deletions_and_own_messages_count_before_the_tables_have_them
     assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [2]);
 }
 
+pub(crate) async fn a_deleted_message_that_kept_the_read_mark_does_not_move_it(store: Arc<dyn Store>) {
+    let ownership = owner_of(&*store, ROOM).await;
+    let epoch = ownership.epoch();
+    let body = Some(Body::new(&json!({ "text": "later", "mark_read": false })).unwrap());
+    let own = Row { from: BOB, body, ..message(2, epoch, 2) };
+    let rows = vec![message(1, epoch, 1), own, about(3, epoch, Kind::Deletion, 2)];
+    drop(committed(ownership.append(&*store, batch(rows, &mut Random(1))).await));
+    assert_eq!(erasure::run_deleted(&*store, ROOM, &[2], 3, 0).await, Ok(1));
+    // A claim derives the marks of the newest rows again.
+    drop(owner_of(&*store, ROOM).await);
+    let (mark, log) = count_unread(&*store, BOB, &[(ROOM, 0)]).await.unwrap().remove(0);
+    assert_eq!((mark, log.unread()), (0, counts(1, 0)));
+    assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [0]);
+}
+
 pub(crate) async fn mentions_are_kept_until_they_are_read(store: Arc<dyn Store>) {
     let other = RoomId::from_u128(1);
     let (mention, own) = (
