@@ -231,7 +231,9 @@ async fn the_actions_of_a_busy_user_take_few_requests_also_at_ten_times_the_size
     for (factor, limits) in [(1, [24, 5, 5, 11, 18, 3]), (10, [24, 12, 5, 83, 18, 3])] {
         let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
         let address = database.address().to_string();
-        let settings = [LIMITS, HIGH_LIMITS, REST_LIMITS, &[("SCYLLA__CONTACT_POINTS", &address)]].concat();
+        // The user's tabs answer no pings while the other actions are measured.
+        let own = [("SCYLLA__CONTACT_POINTS", address.as_str()), ("LIMITS__HEARTBEAT_S", "300")];
+        let settings = [LIMITS, HIGH_LIMITS, REST_LIMITS, &own].concat();
         let nodes = Nodes::three_with(&settings).await;
         let mut user = BusyUser::create(&nodes.servers[0], factor).await;
         let meter = Meter { database, rooms: user.rooms.clone() };
