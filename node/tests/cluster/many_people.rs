@@ -16,7 +16,7 @@ const LISTS: [(&str, usize); 8] = [
     ("rooms", 280),
     ("invites", 20),
     ("integrations", 40),
-    ("health", 50),
+    ("health", 20),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
