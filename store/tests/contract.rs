@@ -234,6 +234,7 @@ macro_rules! suite {
                 a_late_deletion_spares_the_next_document_with_its_key,
                 a_document_holds_the_largest_commit,
                 records_are_listed_by_parent_and_deleted,
+                the_records_of_all_slots_are_listed_by_key,
                 no_concurrent_change_of_a_record_is_lost,
             }
             ownership {

@@ -110,6 +110,8 @@ pub struct Operations {
     pub(crate) relying_party: Option<RelyingParty>,
     pub(crate) administration_cache: AdministrationCache,
     pub(crate) provider_observations: ProviderObservations,
+    /// The uptime at the last search for the users of removed providers, and those whom it could not rule out.
+    pub(crate) possibly_without_provider: Mutex<Option<(Duration, Arc<[UserId]>)>>,
     pub(crate) usage: UsageCounter,
     pub(crate) health_source: OnceLock<Weak<dyn HealthSource>>,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
@@ -170,6 +172,7 @@ impl Operations {
             rates,
             administration_cache: AdministrationCache::default(),
             provider_observations: ProviderObservations::default(),
+            possibly_without_provider: Mutex::default(),
             usage: UsageCounter::default(),
             health_source: OnceLock::new(),
             server_invites: Mutex::default(),

@@ -6,7 +6,11 @@ use async_trait::async_trait;
 use protocol::Millis;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Store, StoreError, backoff::Backoff, traits::kinds::Kind};
+use crate::{
+    Store, StoreError,
+    backoff::Backoff,
+    traits::kinds::{Kind, SLOTS},
+};
 
 /// Most documents that are listed at once.
 pub const MAX_DOCUMENTS: usize = 5_000;
@@ -59,6 +63,20 @@ pub trait Documents: Send + Sync {
         ids: (u128, u128),
         limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError>;
+
+    /// All documents of a kind that is spread over the [`SLOTS`], in any order. A CQL database takes one request for each page of them.
+    async fn documents_in_slots(&self, kind: &'static str) -> Result<Vec<String>, StoreError> {
+        let mut all = Vec::new();
+        for slot in 0..SLOTS {
+            let mut next = Some(0);
+            while let Some(first) = next {
+                let page = self.documents(kind, slot, first).await?;
+                next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
+                all.extend(page.into_iter().map(|(_, json)| json));
+            }
+        }
+        Ok(all)
+    }
 
     /// Stores a document if the present one is `old`; `None`: if there is none. `false` if it is another.
     async fn replace_document(
@@ -121,6 +139,14 @@ impl<'a, R: Record> Records<'a, R> {
             all.extend(page);
         }
         Ok(all)
+    }
+
+    /// All records of a kind that is spread over the [`SLOTS`], by key.
+    pub async fn list_slots(&self) -> Result<Vec<R>, StoreError> {
+        let found = self.store.documents_in_slots(R::KIND.name()).await?;
+        let mut records = found.iter().map(|json| Self::decode(json)).collect::<Result<Vec<R>, _>>()?;
+        records.sort_by_cached_key(R::key);
+        Ok(records)
     }
 
     /// At most [`MAX_DOCUMENTS`] records of a parent, from this id on.

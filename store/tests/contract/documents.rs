@@ -7,10 +7,13 @@ use protocol::{RoomId, UserId, WriterId};
 use rookery_store::{
     Store,
     rules::programs::{
-        bots::{OwnedBot, Position},
+        bots::{ListedBot, OwnedBot, Position},
         integrations::{PreviewPicture, RecordId},
     },
-    traits::documents::{DocumentKey, Lifetime, Record, Records},
+    traits::{
+        documents::{DocumentKey, Lifetime, Record, Records},
+        kinds::SLOTS,
+    },
 };
 
 use crate::support::{ALICE, BOB};
@@ -45,6 +48,17 @@ pub(crate) async fn records_are_listed_by_parent_and_deleted(store: Arc<dyn Stor
     assert_eq!(pictures.get(picture.key()).await.unwrap(), Some(picture));
     store.delete_expired(lifetime.until).await.unwrap();
     assert_eq!(positions.list(ALICE.as_u128()).await.unwrap(), [last], "only what has a lifetime expires");
+}
+
+pub(crate) async fn the_records_of_all_slots_are_listed_by_key(store: Arc<dyn Store>) {
+    let records = Records::<ListedBot>::new(&*store);
+    assert_eq!(records.list_slots().await.unwrap(), []);
+    let bots = [SLOTS, 3, SLOTS + 3, SLOTS - 1].map(|id| ListedBot { bot: UserId::from_u128(id) });
+    for bot in bots.iter().rev() {
+        assert!(records.create(bot).await.unwrap());
+    }
+    assert!(Records::new(&*store).create(&position(UserId::from_u128(3), 1, 1)).await.unwrap());
+    assert_eq!(records.list_slots().await.unwrap(), bots);
 }
 
 pub(crate) async fn no_concurrent_change_of_a_record_is_lost(store: Arc<dyn Store>) {

@@ -77,10 +77,7 @@ impl Record for UnclaimedAccount {
 impl Operations {
     /// By name.
     pub(super) async fn unclaimed_accounts(&self) -> Result<Vec<WaitingAccount>, Error> {
-        let mut claims = Vec::new();
-        for slot in 0..SLOTS {
-            claims.extend(self.records::<UnclaimedAccount>().list_all(slot).await?);
-        }
+        let claims = self.records::<UnclaimedAccount>().list_slots().await?;
         let found = stream::iter(claims).map(|claim| self.if_waiting(claim)).buffer_unordered(CONCURRENT);
         let mut waiting = Vec::from_iter(found.try_collect::<Vec<_>>().await?.into_iter().flatten());
         waiting.sort_by(|one, other| one.account.name.cmp(&other.account.name));
@@ -239,12 +236,10 @@ impl Operations {
     /// Revokes the links of all accounts, and returns their number.
     pub(crate) async fn revoke_claim_links(&self) -> Result<u64, Error> {
         let mut count = 0;
-        for slot in 0..SLOTS {
-            for UnclaimedAccount { user, link, .. } in self.records().list_all(slot).await? {
-                if link.is_some() {
-                    self.revoke_claim_link(user).await?;
-                    count += 1;
-                }
+        for UnclaimedAccount { user, link, .. } in self.records().list_slots().await? {
+            if link.is_some() {
+                self.revoke_claim_link(user).await?;
+                count += 1;
             }
         }
         Ok(count)

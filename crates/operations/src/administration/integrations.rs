@@ -169,13 +169,9 @@ impl Operations {
     pub(super) async fn all_integration_ids(&self) -> Result<Vec<u128>, Error> {
         self.require_bot_list().await?;
         let hooks = self.records::<ListedHook>().list_all(0).await?;
-        let mut ids: Vec<u128> = hooks.iter().map(|hook| hook.id.as_u128()).collect();
-        for slot in 0..SLOTS {
-            ids.extend(
-                self.records::<ListedBot>().list_all(slot).await?.iter().map(|listed| listed.bot.as_u128()),
-            );
-        }
-        Ok(ids)
+        let bots = self.records::<ListedBot>().list_slots().await?;
+        let hook_ids = hooks.iter().map(|hook| hook.id.as_u128());
+        Ok(hook_ids.chain(bots.iter().map(|listed| listed.bot.as_u128())).collect())
     }
 
     async fn require_bot_list(&self) -> Result<(), Error> {

@@ -88,7 +88,7 @@ impl Operations {
     pub async fn reset_links(&self, by: Principal) -> Result<Vec<ResetLink>, Error> {
         self.require_administrator(by).await?;
         let mut valid = Vec::new();
-        for link in self.all_reset_links().await? {
+        for link in self.records::<ResetLink>().list_slots().await? {
             let (stored, account) = tokio::try_join!(
                 self.store.mail_link(link.hash, self.clock.now()),
                 self.store.user(link.user)
@@ -135,19 +135,11 @@ impl Operations {
         &self,
         is_chosen: impl Fn(&ResetLink) -> bool,
     ) -> Result<(), Error> {
-        for link in self.all_reset_links().await? {
+        for link in self.records::<ResetLink>().list_slots().await? {
             if is_chosen(&link) {
                 self.delete_reset_link(link.user).await?;
             }
         }
         Ok(())
-    }
-
-    async fn all_reset_links(&self) -> Result<Vec<ResetLink>, Error> {
-        let mut links = Vec::new();
-        for slot in 0..SLOTS {
-            links.extend(self.records::<ResetLink>().list_all(slot).await?);
-        }
-        Ok(links)
     }
 }

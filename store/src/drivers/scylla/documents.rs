@@ -13,7 +13,10 @@ use super::{
 use crate::{
     Documents, StoreError,
     rules::notifications::inbox::{InboxRecord, InboxUpdate},
-    traits::documents::{DocumentKey, Lifetime, Record, Records},
+    traits::{
+        documents::{DocumentKey, Lifetime, Record, Records},
+        kinds::SLOTS,
+    },
 };
 
 const fn columns(key: DocumentKey) -> (&'static str, [u8; 16], [u8; 16]) {
@@ -73,6 +76,13 @@ impl Documents for ScyllaStore {
         let values =
             (kind, parent.to_be_bytes(), first.to_be_bytes(), last.to_be_bytes(), codec::limit(limit));
         self.core.paged_rows(&self.core.statements.documents, values).await
+    }
+
+    async fn documents_in_slots(&self, kind: &'static str) -> Result<Vec<String>, StoreError> {
+        let values = (kind, Vec::from_iter((0..SLOTS).map(u128::to_be_bytes)));
+        let found: Vec<(String,)> =
+            self.core.paged_rows(&self.core.statements.documents_of_parents, values).await?;
+        Ok(found.into_iter().map(|(json,)| json).collect())
     }
 
     async fn replace_document(

@@ -418,6 +418,7 @@ statements! {
     // Documents.
     document: Read = "SELECT content FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ?";
     documents: Read = "SELECT id, content FROM {ks}.document WHERE kind = ? AND parent = ? AND id >= ? AND id <= ? LIMIT ?";
+    documents_of_parents: Read = "SELECT content FROM {ks}.document WHERE kind = ? AND parent IN ?";
     put_document: Upsert =
         "UPDATE {ks}.document USING TTL ? AND TIMESTAMP ? SET content = ? WHERE kind = ? AND parent = ? AND id = ?";
     replace_document: Conditional =

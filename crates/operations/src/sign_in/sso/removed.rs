@@ -1,6 +1,6 @@
 //! What remains after the operator has removed a provider from the configuration.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use protocol::UserId;
 use store::traits::kinds::SLOTS;
@@ -11,6 +11,8 @@ use crate::{context::Operations, error::Error};
 
 /// Most accounts without a provider that are listed.
 const MAX_LISTED: usize = 100;
+/// How long the result of the search for them is used.
+const SEARCH_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// The pause before the store is asked again after a failure.
 const RETRY: Duration = Duration::from_secs(10);
 
@@ -52,28 +54,44 @@ impl Operations {
 
     /// The first [`MAX_LISTED`] enabled accounts that can't sign in, because all their providers were removed.
     pub(crate) async fn accounts_without_provider(&self) -> Result<Vec<UserId>, Error> {
-        let is_configured = |issuer: &String| self.provider_of(issuer).is_some();
         let mut found = Vec::new();
-        for slot in 0..SLOTS {
-            // The document rules out most users without a further read.
-            for access in self.records::<ProviderAccess>().list_all(slot).await? {
-                if access.link_request.is_some()
-                    || access.wanted.keys().chain(access.profiles.keys()).any(is_configured)
-                {
-                    continue;
-                }
-                let identities = self.identities(access.user).await?;
-                if !identities.is_empty()
-                    && !identities.iter().any(|identity| is_configured(&identity.issuer))
-                    && self.store.user(access.user).await?.is_some_and(|account| !account.is_closed())
-                {
-                    found.push(access.user);
-                }
-                if found.len() == MAX_LISTED {
-                    return Ok(found);
-                }
+        for &user in self.possibly_without_provider().await?.iter() {
+            let identities = self.identities(user).await?;
+            if !identities.is_empty()
+                && !identities.iter().any(|identity| self.provider_of(&identity.issuer).is_some())
+                && self.store.user(user).await?.is_some_and(|account| !account.is_closed())
+                && self.may_lack_provider(&self.provider_access(user).await?)
+            {
+                found.push(user);
+            }
+            if found.len() == MAX_LISTED {
+                break;
             }
         }
         Ok(found)
+    }
+
+    /// The search reads a document for each user of single sign-on, so its result is kept for [`SEARCH_LIFETIME`]. It hardly changes,
+    /// because a provider is only removed with a restart.
+    async fn possibly_without_provider(&self) -> Result<Arc<[UserId]>, Error> {
+        let mut last = self.possibly_without_provider.lock().await;
+        let now = self.clock.uptime();
+        if let Some((at, users)) = &*last
+            && now < *at + SEARCH_LIFETIME
+        {
+            return Ok(Arc::clone(users));
+        }
+        let mut users = Vec::new();
+        for slot in 0..SLOTS {
+            let all = self.records::<ProviderAccess>().list_all(slot).await?;
+            users
+                .extend(all.iter().filter(|access| self.may_lack_provider(access)).map(|access| access.user));
+        }
+        Ok(Arc::clone(&last.insert((now, users.into())).1))
+    }
+
+    fn may_lack_provider(&self, access: &ProviderAccess) -> bool {
+        let mut issuers = access.wanted.keys().chain(access.profiles.keys());
+        access.link_request.is_none() && !issuers.any(|issuer| self.provider_of(issuer).is_some())
     }
 }
