@@ -254,6 +254,8 @@ describe("an item has a state of its own", () => {
     await Promise.all(Array.from({ length: 40 }, (_, at) => reply(`Box ${at}`)));
     await reply("bring gloves", [adaId]);
     await counts(2);
+    // The first mention alone gives that count, and the client may need its socket to load the second.
+    await isNew("bring gloves");
     // The page of replies arrives before the room is open, which must not lead to the first unread reply.
     const openRoom = await ada.page.evaluateHandle(() => {
       const [{ send }, held] = [WebSocket.prototype, [] as (() => void)[]];
