@@ -79,6 +79,10 @@ export class Chromium implements Driver {
     await (await this.#session(page)).send("Input.dispatchTouchEvent", { type, touchPoints: points.map((point, id) => ({ ...point, id })) });
   }
 
+  async tap(target: Locator): Promise<void> {
+    await target.tap();
+  }
+
   async inWorker(expression: string): Promise<unknown> {
     return (this.context.serviceWorkers()[0] ?? (await this.context.waitForEvent("serviceworker"))).evaluate(expression);
   }

@@ -40,6 +40,7 @@ export interface Driver {
   download(page: Page, start: () => Promise<unknown>): Promise<SavedFile>;
   /** Puts fingers down, moves those that are down, or lifts them if there are no points. */
   touch(page: Page, points: Point[]): Promise<void>;
+  tap(target: Locator): Promise<void>;
   /** The value of an expression in the service worker, as far as JSON holds it. */
   inWorker(expression: string): Promise<unknown>;
   /** Hands the service worker of the page a message, as a push service does. */

@@ -175,6 +175,17 @@ export class Firefox implements Driver {
     });
   }
 
+  async tap(target: Locator): Promise<void> {
+    await target.click({ trial: true });
+    const [{ x, y, width, height }, page] = [(await target.boundingBox())!, target.page()];
+    // In one request, so that a slow machine does not make it a long press.
+    const actions = [{ type: "pointerMove", x: x + width / 2, y: y + height / 2 }, { type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }];
+    await session(page).send("input.performActions", {
+      context: session(page).sessionId,
+      actions: [{ type: "pointer", id: "finger 0", parameters: { pointerType: "touch" }, actions }],
+    });
+  }
+
   async inWorker(expression: string): Promise<unknown> {
     // The console of a worker does not wait for promises.
     const outcome = `globalThis.outcome${this.#evaluations++}`;

@@ -217,6 +217,10 @@ export class Person {
     await this.driver.touch(this.page, points);
   }
 
+  async tap(target: Locator): Promise<void> {
+    await this.driver.tap(target);
+  }
+
   /** Runs a function in the service worker, like `evaluate` in a page. Argument and result must fit into JSON. */
   async inWorker<T, A = undefined>(run: (argument: A) => T | Promise<T>, argument?: A): Promise<T> {
     await this.page.evaluate(async () => void (await navigator.serviceWorker.ready));

@@ -29,8 +29,8 @@ test("two people create polls and vote, by keyboard and touch, in a room, a thre
   await ada.isAccessible("the dialog for a poll");
   await keyboard.press("Enter");
   const [asked, shown] = [pollOf(ada, "Where do we eat"), pollOf(grace, "Where do we eat")];
-  await option(shown, "Pizza 0 votes", false).tap();
-  await option(shown, "Salad 0 votes", false).tap();
+  await grace.tap(option(shown, "Pizza 0 votes", false));
+  await grace.tap(option(shown, "Salad 0 votes", false));
   await option(asked, "Salad 1 vote", false).waitFor();
   await option(asked, "Pizza 0 votes", false).waitFor();
   await asked.getByText("grace").waitFor();
