@@ -64,16 +64,22 @@ pub trait Documents: Send + Sync {
         limit: usize,
     ) -> Result<Vec<(u128, String)>, StoreError>;
 
+    /// All documents of a kind and parent in order, however many.
+    async fn documents_of_parent(&self, kind: &'static str, parent: u128) -> Result<Vec<String>, StoreError> {
+        let (mut all, mut next) = (Vec::new(), Some(0));
+        while let Some(first) = next {
+            let page = self.documents(kind, parent, first).await?;
+            next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
+            all.extend(page.into_iter().map(|(_, json)| json));
+        }
+        Ok(all)
+    }
+
     /// All documents of a kind that is spread over the [`SLOTS`], in any order. A CQL database takes one request for each page of them.
     async fn documents_in_slots(&self, kind: &'static str) -> Result<Vec<String>, StoreError> {
         let mut all = Vec::new();
         for slot in 0..SLOTS {
-            let mut next = Some(0);
-            while let Some(first) = next {
-                let page = self.documents(kind, slot, first).await?;
-                next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
-                all.extend(page.into_iter().map(|(_, json)| json));
-            }
+            all.extend(self.documents_of_parent(kind, slot).await?);
         }
         Ok(all)
     }
@@ -132,13 +138,8 @@ impl<'a, R: Record> Records<'a, R> {
 
     /// All records of a parent, however many.
     pub async fn list_all(&self, parent: u128) -> Result<Vec<R>, StoreError> {
-        let (mut all, mut next) = (Vec::new(), Some(0));
-        while let Some(first) = next {
-            let page = self.list_from(parent, first).await?;
-            next = page.get(MAX_DOCUMENTS - 1).and_then(|last| last.key().1.checked_add(1));
-            all.extend(page);
-        }
-        Ok(all)
+        let found = self.store.documents_of_parent(R::KIND.name(), parent).await?;
+        found.iter().map(|json| Self::decode(json)).collect()
     }
 
     /// All records of a kind that is spread over the [`SLOTS`], by key.

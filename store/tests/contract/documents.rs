@@ -6,12 +6,13 @@ use futures_util::future::join_all;
 use protocol::{RoomId, UserId, WriterId};
 use rookery_store::{
     Store,
+    drivers::memory::MemoryStore,
     rules::programs::{
         bots::{ListedBot, OwnedBot, Position},
         integrations::{PreviewPicture, RecordId},
     },
     traits::{
-        documents::{DocumentKey, Lifetime, Record, Records},
+        documents::{DocumentKey, Lifetime, MAX_DOCUMENTS, Record, Records},
         kinds::SLOTS,
     },
 };
@@ -58,6 +59,20 @@ pub(crate) async fn the_records_of_all_slots_are_listed_by_key(store: Arc<dyn St
         assert!(records.create(bot).await.unwrap());
     }
     assert!(Records::new(&*store).create(&position(UserId::from_u128(3), 1, 1)).await.unwrap());
+    assert_eq!(records.list_slots().await.unwrap(), bots);
+}
+
+/// Only in memory, because the other stores would take too long to write so many.
+#[tokio::test]
+async fn a_slot_with_more_than_a_page_is_listed_whole() {
+    let store = MemoryStore::new();
+    let records = Records::<ListedBot>::new(&store);
+    let bot = |number| ListedBot { bot: UserId::from_u128(number * SLOTS) };
+    let bots = Vec::from_iter((0..=MAX_DOCUMENTS as u128).map(bot));
+    for bot in &bots {
+        assert!(records.create(bot).await.unwrap());
+    }
+    assert_eq!(records.list_all(0).await.unwrap(), bots);
     assert_eq!(records.list_slots().await.unwrap(), bots);
 }
 
