@@ -31,8 +31,11 @@ const SESSION_LEASE: Duration = Duration::from_secs(15);
 const READ_LEASE: Duration = Duration::from_secs(5);
 /// The shortest pause of a refused client.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
-/// Pauses are spread over this much for each place that waits.
-const PAUSE_PER_WAITING: Duration = Duration::from_millis(2);
+/// Pauses are spread over so much for each place that waits. The upper limit keeps those of a few clients short while nothing starts.
+const MIN_PAUSE_PER_WAITING: Duration = Duration::from_millis(2);
+const MAX_PAUSE_PER_WAITING: Duration = Duration::from_millis(100);
+/// Pauses are spread over at most this time.
+const MAX_SPREAD: Duration = Duration::from_mins(1);
 
 /// Work of one kind that is running, or waits for it.
 pub(crate) struct AdmissionQueue {
@@ -52,8 +55,18 @@ struct QueueInner {
     /// By the number of the [`Place`], so the oldest is first.
     running: BTreeMap<u64, Lease>,
     started: u64,
+    /// When work last found nothing waiting, and `started` at that time.
+    last_empty: Option<(Instant, u64)>,
     /// Whether a task waits for the end of the oldest lease.
     has_timer: bool,
+}
+
+impl QueueInner {
+    /// The mean time between two starts since the queue was last empty.
+    fn pace(&self) -> Duration {
+        let Some((at, started)) = self.last_empty else { return Duration::ZERO };
+        at.elapsed().div_f64((self.started - started + 1) as f64)
+    }
 }
 
 struct UserQueue {
@@ -150,8 +163,10 @@ impl AdmissionQueue {
 
     fn join(self: &Arc<Self>, user: UserId) -> Option<(Place, Arc<Semaphore>)> {
         let mut inner = self.lock();
-        if self.counters.waiting.get() >= MAX_WAITING {
-            return None;
+        match self.counters.waiting.get() {
+            0 => inner.last_empty = Some((Instant::now(), inner.started)),
+            MAX_WAITING.. => return None,
+            _ => {}
         }
         let permits = if is_system_user(user) { BACKEND_READING } else { self.per_user };
         let new = || UserQueue { permits: Arc::new(Semaphore::new(permits)), places: 0 };
@@ -164,9 +179,11 @@ impl AdmissionQueue {
         Some((Place { queue: Arc::clone(self), user, number: None }, Arc::clone(&of_user.permits)))
     }
 
-    /// How long a refused client should stay away: the more wait, the longer, and not all equally long.
+    /// How long a refused client should stay away. Pauses are spread over three quarters of the time that the waiting work needs. With
+    /// less, a slow server spends its time on refusing the same clients again. With more, the queue runs empty before they are back.
     pub(crate) fn pause(&self, random: u128) -> Duration {
-        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.counters.waiting.get() as u32;
+        let per_waiting = (self.lock().pace() * 3 / 4).clamp(MIN_PAUSE_PER_WAITING, MAX_PAUSE_PER_WAITING);
+        let spread = (MIN_PAUSE + per_waiting * self.counters.waiting.get() as u32).min(MAX_SPREAD);
         MIN_PAUSE + Duration::from_millis((random % spread.as_millis()) as u64)
     }
 
@@ -196,6 +213,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     use futures_util::FutureExt;
+    use rookery_test_support::Random;
     use tokio::{task::JoinSet, time::sleep};
 
     use super::*;
@@ -282,30 +300,54 @@ mod tests {
         assert_eq!((began.elapsed(), queue.counters.overdue.get()), (Duration::from_secs(5), 8));
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_crowd_that_returns_when_told_keeps_the_database_busy_but_not_more() {
+    /// 7,000 clients whose sessions take this long to start, and who return when told. Asserts that the database is always busy, but
+    /// not more. Returns the refusals a second.
+    async fn serve_crowd(start: Duration) -> u64 {
         const CROWD: u32 = 7_000;
         const AT_ONCE: u32 = 64;
-        const READS: Duration = Duration::from_millis(400);
         let (queue, began) = (queue(AT_ONCE as usize), Instant::now());
         let (reading, mut clients) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
-        for number in 0..u128::from(CROWD) {
+        for number in 0..CROWD {
             let (queue, reading) = (Arc::clone(&queue), Arc::clone(&reading));
+            let mut random = Random(number.into());
             clients.spawn(async move {
                 let _place = loop {
-                    match queue.enter(user(number)).await {
+                    match queue.enter(user(number.into())).await {
                         Some(place) => break place,
-                        None => sleep(queue.pause(number * 7_919)).await,
+                        None => sleep(queue.pause(random.draw_u128())).await,
                     }
                 };
                 let at_once = reading.fetch_add(1, Relaxed) + 1;
-                sleep(READS).await;
+                sleep(start).await;
                 reading.fetch_sub(1, Relaxed);
                 at_once
             });
         }
         assert_eq!(clients.join_all().await.into_iter().max(), Some(AT_ONCE as usize));
-        let fastest = READS * CROWD / AT_ONCE;
+        let fastest = start * CROWD / AT_ONCE;
         assert!(began.elapsed() < fastest * 11 / 10, "{:?} instead of {fastest:?}", began.elapsed());
+        queue.counters.refused.get() / began.elapsed().as_secs()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_crowd_that_returns_when_told_keeps_the_database_busy_but_not_more() {
+        serve_crowd(Duration::from_millis(400)).await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_server_has_few_clients_to_refuse() {
+        let refusals = serve_crowd(Duration::from_secs(5)).await;
+        assert!(refusals < 150, "{refusals} refusals a second");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn pauses_stay_short_for_a_few_clients_and_bounded_for_many() {
+        for (clients, longest) in [(10, 3), (5_000, 61)] {
+            let queue = queue(0);
+            let _waiting = join(&queue, 0..clients).await;
+            sleep(Duration::from_secs(5)).await;
+            let pauses = (0..100_000).map(|random| queue.pause(random).as_millis());
+            assert_eq!(pauses.max(), Some(longest * 1_000 - 1));
+        }
     }
 }
