@@ -71,11 +71,16 @@ pub(crate) async fn ask(
     within("an answer", read_answer(&mut socket)).await.expect("an answer")
 }
 
-/// Repeats a request without a body while it gets 503.
-async fn ask_until_available(server: &Server, request: (&str, &str), headers: &[(&str, &str)]) -> HttpAnswer {
+/// Repeats a request while it gets 503.
+pub(crate) async fn ask_until_available(
+    server: &Server,
+    request: (&str, &str),
+    headers: &[(&str, &str)],
+    body: &[u8],
+) -> HttpAnswer {
     within("an available server", async {
         loop {
-            let answer = ask(server, request, headers, b"").await;
+            let answer = ask(server, request, headers, body).await;
             if answer.status != UNAVAILABLE {
                 return answer;
             }
@@ -137,7 +142,7 @@ impl Upload {
     /// Where to go on.
     pub(crate) async fn offset(&self, server: &Server) -> usize {
         let headers = [("authorization", self.token.as_str()), ("tus-resumable", "1.0.0")];
-        let head = ask_until_available(server, ("HEAD", &self.path), &headers).await;
+        let head = ask_until_available(server, ("HEAD", &self.path), &headers, b"").await;
         assert_eq!(head.status, 200, "{head:?}");
         head.headers["upload-offset"].parse().unwrap()
     }
@@ -203,7 +208,7 @@ impl Upload {
         within("the file", async {
             loop {
                 let headers = [("authorization", self.token.as_str())];
-                let upload = ask_until_available(server, ("GET", &self.path), &headers).await.json();
+                let upload = ask_until_available(server, ("GET", &self.path), &headers, b"").await.json();
                 match upload["state"].as_str() {
                     Some("ready") => return upload["file"].clone(),
                     Some("processing") => {}
@@ -253,5 +258,5 @@ pub(crate) async fn link(person: &Rest, room: RoomId, seq: Seq, file: &Value) ->
 
 /// Opens a file by its address.
 pub(crate) async fn open(server: &Server, url: &str) -> HttpAnswer {
-    ask_until_available(server, ("GET", url), &[]).await
+    ask_until_available(server, ("GET", url), &[], b"").await
 }
