@@ -345,6 +345,31 @@ async fn a_leaked_root_of_api_keys_does_not_come_back() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_deletion_of_what_is_gone_anyway_leaves_no_difference() {
+    let mut server = Server::start(&[]);
+    let (ada, bob) = (server.user("ada").await, server.user("bob").await);
+    let room = private_room(&server, &ada, "plans", &["bob"]).await;
+    let send = async |by: &Rest, kind: &str, target: &Value| {
+        let body = if kind == "deletion" { json!({}) } else { json!({ "text": "Withdrawn" }) };
+        let entry = json!({ "kind": kind, "target": target, "body": body });
+        done(by, &format!("POST {room}/entries"), entry).await["seq"].take()
+    };
+    let (erased, edited) =
+        (send(&bob, "message", &Value::Null).await, send(&ada, "message", &Value::Null).await);
+    let edit = send(&ada, "edit", &edited).await;
+    server.admin(&["erase-user", "bob", "--yes"], "");
+    server.admin(&["backup", "backup.db"], "");
+
+    for target in [&erased, &edit, &edited] {
+        send(&ada, "deletion", target).await;
+    }
+    assert_eq!(restore(&mut server), (Vec::new(), String::new()));
+    let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
+    let entries = done(&ada, &format!("GET {room}/entries?after=0"), Value::Null).await.to_string();
+    assert!(entries.contains("Early secret") && !entries.contains("Withdrawn"), "{entries}");
+}
+
 #[tokio::test]
 async fn neither_an_erased_user_of_a_lost_import_nor_an_ended_streamed_message_comes_back() {
     let mut server = Server::start(&[]);

@@ -94,7 +94,10 @@ impl<'a> Comparison<'a> {
         let (old_facts, new_facts) = match old.as_ref().zip(new.as_ref()) {
             Some((old, new)) => {
                 let shared = self.shared_head(room).await?;
-                (before.room(old, new, shared).await?, after.room(new, old, shared).await?)
+                (
+                    before.room(old, after.store, new, shared).await?,
+                    after.room(new, before.store, old, shared).await?,
+                )
             }
             None => (
                 Facts::of_visibility(old.as_ref().map(|old| &old.room)),

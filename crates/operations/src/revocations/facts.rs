@@ -216,10 +216,11 @@ impl<'a> Database<'a> {
         Ok(())
     }
 
-    /// `other` is the same room in the other database.
+    /// `other` is the same room in `other_store`.
     pub(super) async fn room(
         self,
         roster: &RoomMembers,
+        other_store: &dyn Store,
         other: &RoomMembers,
         shared: SharedHead,
     ) -> Result<Facts, Error> {
@@ -239,7 +240,7 @@ impl<'a> Database<'a> {
             retention.map(|of| json!({ "max_age_days": of.max_age_days, "max_entries": of.max_entries }));
         facts.set(None, "retention", limits);
         facts.set(None, "oldest_entry", shared.limit(self.store.retention_state(room).await?.first()));
-        facts.set(None, "deleted_messages", shared.deleted(self.store, room).await?.len());
+        facts.set(None, "deleted_messages", shared.count_deleted(self.store, other_store, room).await?);
         facts.set(None, "reads_from", shared.first_readable(roster, NEWCOMER));
         for member in &roster.members {
             let user = Some(member.user);

@@ -6,6 +6,7 @@ use store::{
     rules::{
         owner::derive_again,
         reading::{
+            deleted::deleted_entries,
             openings::first_for_member,
             reader::{RoomMembers, room_members_for_owner},
         },
@@ -41,6 +42,28 @@ impl SharedHead {
     pub(super) async fn deleted(self, store: &dyn Store, room: RoomId) -> Result<Vec<Seq>, Error> {
         Ok(store.deletions(room, 1, self.0).await?.iter().map(|deletion| deletion.target).collect())
     }
+
+    /// Their number, with those that only `other` has deleted, if they can't be read here either. Such a deletion is not repeated.
+    pub(super) async fn count_deleted(
+        self,
+        store: &dyn Store,
+        other: &dyn Store,
+        room: RoomId,
+    ) -> Result<usize, Error> {
+        let own = self.deleted(store, room).await?;
+        let mut count = own.len();
+        for seq in self.deleted(other, room).await? {
+            count += usize::from(own.binary_search(&seq).is_err() && is_gone(store, room, seq).await?);
+        }
+        Ok(count)
+    }
+}
+
+/// Whether retention or an erasure has removed an entry, or it is deleted with the message that it amends.
+async fn is_gone(store: &dyn Store, room: RoomId, seq: Seq) -> Result<bool, Error> {
+    let rows = store.rows_after(room, seq - 1, seq, 1).await?;
+    let has_body = rows.iter().any(|row| row.body.is_some());
+    Ok(!has_body || deleted_entries(store, room, &rows, Seq::MAX).await?.contains(&seq))
 }
 
 impl Comparison<'_> {
