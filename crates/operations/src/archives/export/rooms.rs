@@ -188,6 +188,10 @@ impl Export<'_> {
             for (_, reason) in lost.into_iter().filter(|(applies, _)| *applies) {
                 self.notes.left_out(reason, format_args!("{} in {}", member.user, record.room));
             }
+            if record.visibility == Visibility::Direct && member.state == MemberState::Left {
+                let text = "a user has left a direct conversation, and is its member again after an import";
+                self.notes.note(text, format_args!("{} in {}", member.user, record.room));
+            }
         }
     }
 
