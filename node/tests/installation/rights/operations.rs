@@ -218,8 +218,9 @@ impl World {
                 let arguments = Vec::from_iter(["admin"].into_iter().chain(request.split(' ')));
                 let input = if arguments[1] == "create-user" { password_for(choice) } else { String::new() };
                 let output = self.site.server.output(&arguments, &input);
-                let last = String::from_utf8(output.stdout).unwrap().lines().next_back()?.to_owned();
-                return output.status.success().then(|| (None, serde_json::from_str(&last).unwrap()));
+                // Many commands print nothing.
+                let last = str::from_utf8(&output.stdout).unwrap().lines().next_back().unwrap_or("null");
+                return output.status.success().then(|| (None, serde_json::from_str(last).unwrap()));
             }
             "admin" => Some(ADMINISTRATOR),
             "backend" => Some(SHOP),
