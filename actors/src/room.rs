@@ -85,7 +85,7 @@ use crate::{
         pending_marks::PendingMarks,
         presence::{PresenceHandle, PresenceMessage},
         threads::ThreadChanges,
-        unread::UnreadHandle,
+        unread::{ClaimStart, UnreadHandle},
     },
 };
 
@@ -117,7 +117,7 @@ pub(crate) enum RoomMessage {
     /// A node tells members of new entries. Only a room that is claimed answers.
     Latest(Box<LatestRequest>, oneshot::Sender<LatestEntries>),
     /// The store has answered the claim.
-    Claimed(Box<Result<ClaimedRoom, ClaimFailure>>),
+    Claimed(Box<Result<(ClaimedRoom, ClaimStart), ClaimFailure>>),
     /// The store allows the next append.
     AppendPermitted(AppendPermit),
     /// The store has answered the append. Log lines about it name the trace.

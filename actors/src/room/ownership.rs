@@ -34,6 +34,7 @@ use crate::{
         wire::{PeerMessage, RawId, WireHandOver},
     },
     session::{Notice, Refusal},
+    users::unread::ClaimStart,
 };
 
 /// How long to wait for the last owner to hand the room over: longer than an append that it has to finish first.
@@ -104,8 +105,13 @@ impl RoomActor {
         tokio::spawn(async move {
             let result = {
                 let _one = context.claims.acquire().await;
-                claim.run(&context.environment, id).await
+                let start = context.unread.summaries().begin_claim(id);
+                claim.run(&context.environment, id).await.map(|claimed| (claimed, start))
             };
+            if matches!(result, Err(ClaimFailure::NotFound)) {
+                // Requests for ids that don't exist must not displace the summaries of rooms.
+                context.unread.summaries().forget(id);
+            }
             // If the actor has ended, the next one claims the room again.
             let _ = myself.cast(RoomMessage::Claimed(Box::new(result)));
         });
@@ -115,7 +121,7 @@ impl RoomActor {
         &self,
         myself: &ActorRef<RoomMessage>,
         actor: &mut RoomActorState,
-        result: Result<ClaimedRoom, ClaimFailure>,
+        result: Result<(ClaimedRoom, ClaimStart), ClaimFailure>,
     ) {
         let waiting = match std::mem::replace(&mut actor.phase, Phase::Stopped) {
             Phase::Claiming(waiting) => waiting,
@@ -129,12 +135,14 @@ impl RoomActor {
             return;
         }
         match result {
-            Ok(ClaimedRoom { ownership, recovery, derived }) => {
+            Ok((ClaimedRoom { ownership, recovery, derived }, start)) => {
                 let record = recovery.roster.as_ref().map(|roster| &roster.room);
-                self.summaries().claimed(self.id, record, &recovery.rows, recovery.log_head);
+                let is_current =
+                    self.summaries().claimed(self.id, start, record, &recovery.rows, recovery.log_head);
                 let state = Box::new(RoomState::new(self.id, recovery));
                 // The claim has completed the derived tables.
-                self.summaries().set_overview(self.id, state.overview(ownership.member_seq()));
+                self.summaries()
+                    .set_overview(self.id, state.overview(ownership.member_seq()).filter(|_| is_current));
                 tracing::debug!(room.id = %self.id, epoch = state.epoch(), head = state.head(), "room claimed");
                 self.announce_owner(actor, &state, &derived);
                 let looks_back = state::retention::may_have_old_buckets(ownership.head());

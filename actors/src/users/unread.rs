@@ -24,6 +24,8 @@ mod previous_release;
 mod query;
 mod state;
 mod summaries;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::HashMap,
@@ -44,7 +46,11 @@ use self::{
     query::{Answer, Sources},
     state::{Output, UnreadState},
 };
-pub(crate) use self::{lists::Listed, query::RoomLookups, summaries::Summaries};
+pub(crate) use self::{
+    lists::Listed,
+    query::RoomLookups,
+    summaries::{ClaimStart, Summaries},
+};
 use crate::{
     environment::Environment,
     peers::PeerId,

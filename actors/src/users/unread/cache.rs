@@ -103,6 +103,8 @@ impl Slot {
             Log::Unsettled(_) => Ok(Counts::Unknown),
             Log::Deleted => Ok(Counts::Deleted),
             Log::Ephemeral => Ok(Counts::Ephemeral),
+            // Another node has written since. Its announcement, or the next request, drops this summary.
+            Log::Durable(log) if log.head() < mark => Ok(Counts::Unknown),
             Log::Durable(log) => match log.counts(mark) {
                 Some(counts) => Ok(Counts::Durable(Box::new(counts), log.mentions(mark))),
                 None => Err(read(Part::LogFrom(mark))),

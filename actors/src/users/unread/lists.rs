@@ -51,7 +51,7 @@ impl UnreadHandle {
             }
             match summary.counts {
                 Counts::Durable(log, _) if log.authors.iter().any(|author| author.user == user) => {
-                    logs.push((room, self.sources.after_own_message(user, room, &log).await?));
+                    logs.push((room, self.sources.after_stored_mark(user, room, mark, *log).await?));
                     continue; // these counts are newer than the overview
                 }
                 Counts::Durable(log, _) => logs.push((room, (mark, *log))),

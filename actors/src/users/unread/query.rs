@@ -87,6 +87,8 @@ pub(super) struct LoadedUser {
 pub(super) struct Lookup {
     pub(super) room: RoomId,
     pub(super) mark: Seq,
+    /// Whether `mark` comes from the announcement of a join, so the store may have a later one.
+    pub(super) checks_join: bool,
     pub(super) purpose: Purpose,
     /// The number of the event with which this node began to watch the room, its head, and its durability, as the state knew them.
     pub(super) watched_since: u64,
@@ -109,7 +111,7 @@ pub(super) enum Purpose {
 pub(super) enum Counted {
     Deleted,
     Ephemeral(ReadPosition),
-    /// From this mark on. It is later than that of the lookup if the member has written since.
+    /// From this mark on. It is later than that of the lookup if the member has written or read since.
     Durable(Seq, Box<LogCounts>, RecentMentions),
 }
 
@@ -204,10 +206,10 @@ impl Sources {
             |error: &StoreError| tracing::debug!(%error, "can't count unread messages: trying again");
         let counted = match (summary.inspect_err(failed).map(|summary| summary.counts), lookup.purpose) {
             (Ok(Counts::Durable(log, mentions)), Purpose::Member(user))
-                if log.authors.iter().any(|it| it.user == user) =>
+                if lookup.may_be_outdated(&log) || log.authors.iter().any(|it| it.user == user) =>
             {
-                let counted =
-                    Box::pin(self.after_own_message(user, lookup.room, &log)).await.inspect_err(failed);
+                let counted = Box::pin(self.after_stored_mark(user, lookup.room, lookup.mark, *log)).await;
+                let counted = counted.inspect_err(failed);
                 counted.ok().map(|(mark, log)| Counted::Durable(mark, Box::new(log), mentions))
             }
             (Ok(Counts::Durable(log, mentions)), _) => Some(Counted::Durable(lookup.mark, log, mentions)),
@@ -223,22 +225,26 @@ impl Sources {
         (lookup, counted)
     }
 
+    /// The user's stored mark with the counts after it, or `counted_from` and `log` if the stored one is not later.
+    ///
     /// A room whose owner has crashed lacks the read marks of its last authors until it is used again. So the user's is stored here,
-    /// before anybody sees it. Returns it, with the counts after it.
-    pub(super) async fn after_own_message(
+    /// before anybody sees it.
+    pub(super) async fn after_stored_mark(
         &self,
         user: UserId,
         room: RoomId,
-        log: &LogCounts,
+        counted_from: Seq,
+        log: LogCounts,
     ) -> Result<(Seq, LogCounts), StoreError> {
-        let mark = log
-            .authors
-            .iter()
-            .filter(|author| author.user == user)
-            .map(|author| author.seq)
-            .max()
-            .unwrap_or(0);
-        self.owners.store.put_read_mark(user, room, mark).await?;
+        let store = &self.owners.store;
+        let mark =
+            match log.authors.iter().filter(|author| author.user == user).map(|author| author.seq).max() {
+                Some(written) => store.put_read_mark(user, room, written).await?,
+                None => store.read_marks(user, &[room]).await?.pop().unwrap_or(0),
+            };
+        if mark <= counted_from {
+            return Ok((counted_from, log));
+        }
         let wanted = (Request { mark: Some(mark), ..Request::of(room) }, true);
         match self.owners.get_all(&[wanted]).await?.pop().map(|summary| summary.counts) {
             Some(Counts::Durable(log, _)) => Ok((mark, *log)),
@@ -266,6 +272,12 @@ impl Sources {
 }
 
 impl Lookup {
+    /// Whether a removal may have followed the join. A log with only messages after it has none, which saves a read.
+    fn may_be_outdated(self, log: &LogCounts) -> bool {
+        let has_only_messages = self.mark + log.total.since(log.read).messages == log.head;
+        self.checks_join && (!has_only_messages || log.head < self.head)
+    }
+
     fn wanted(self, now: Instant) -> Wanted {
         let max_age = if let Purpose::Loss(at) = self.purpose { Some(now - at + FRESH) } else { None };
         let request = Request { mark: Some(self.mark), max_age, ..Request::of(self.room) };

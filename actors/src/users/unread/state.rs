@@ -79,6 +79,8 @@ pub(super) struct UnreadState {
     early_mentions: HashMap<UserId, Vec<(RoomId, Mention)>>,
     /// The rooms in which a user has no count until a lookup is answered.
     awaited: HashMap<UserId, HashSet<RoomId>>,
+    /// Members whose read mark is only that of their join, until a lookup has checked it.
+    unchecked_joins: HashSet<(UserId, RoomId)>,
     /// The members whose counts are being looked up, and the lookups that have yet to begin.
     asked: HashSet<(UserId, RoomId)>,
     lookups: Vec<Lookup>,
@@ -386,8 +388,12 @@ impl UnreadState {
     }
 
     fn joined(&mut self, user: UserId, room: RoomId, head: Seq) {
+        if !self.is_alone {
+            // An owner that was cut off may tell late of a join, when the user has read on and was removed again.
+            self.unchecked_joins.insert((user, room));
+        }
         // The updates that followed the join may have come before this.
-        if !self.watch(user, room, head, head.saturating_sub(1)).is_known {
+        if !self.watch(user, room, head, head.saturating_sub(1)).is_known || !self.is_alone {
             self.await_summary(user, room);
         }
         for (room, mention) in self.early_mentions.get(&user).cloned().unwrap_or_default() {
@@ -428,6 +434,7 @@ impl UnreadState {
     fn unwatch(&mut self, user: UserId, room: RoomId) {
         self.mentions.remove(&(user, room));
         self.asked.remove(&(user, room));
+        self.unchecked_joins.remove(&(user, room));
         self.stop_awaiting(user, room);
         self.totals.user_changed(user);
         if let Entry::Occupied(mut watched) = self.rooms.entry(room) {

@@ -76,6 +76,10 @@ struct State {
     reads: HashMap<Read, Reading>,
 }
 
+/// When a claim began.
+#[derive(Clone, Copy)]
+pub(crate) struct ClaimStart(Instant);
+
 /// How long a node may wait for the store before it answers these requests.
 pub(super) fn patience(requests: &[Request]) -> Duration {
     if requests.iter().any(|request| request.with_overview) { LIST_PATIENCE } else { PATIENCE }
@@ -108,21 +112,37 @@ impl Summaries {
         self.state().cache.change(room, || self.is_here(room), change)
     }
 
-    /// A room was claimed. Its log ends with these rows, and the claim has completed the derived tables.
-    pub(crate) fn claimed(&self, room: RoomId, record: Option<&RoomRecord>, rows: &[Row], head: Seq) {
-        let log = match record.and_then(without_counts) {
-            _ if !self.keeps_counts => return,
-            Some(log) => log,
-            None if rows.last().map_or(0, |row| row.seq) == head => Log::Durable(LogSummary::of(rows, head)),
-            None => Log::Unread,
-        };
-        self.change(room, |slot| {
-            // The known one may reach further back.
-            if slot.head() < Some(head) || matches!(log, Log::Deleted | Log::Ephemeral) {
-                slot.set_log(log);
+    /// To be called before a room is claimed, so that what drops its summary also voids the result of the claim.
+    pub(crate) fn begin_claim(&self, room: RoomId) -> ClaimStart {
+        self.change(room, |_| ());
+        ClaimStart(Instant::now())
+    }
+
+    /// A room was claimed. Its log ends with these rows, and the claim has completed the derived tables. Returns `false` if what it
+    /// has read may be outdated: a slow claim can end when another node has long taken the room, and written to it.
+    pub(crate) fn claimed(
+        &self,
+        room: RoomId,
+        ClaimStart(start): ClaimStart,
+        record: Option<&RoomRecord>,
+        rows: &[Row],
+        head: Seq,
+    ) -> bool {
+        let take = |slot: &mut Slot| {
+            let is_current = slot.since <= start && slot.head() <= Some(head);
+            match record.and_then(without_counts) {
+                Some(log) => slot.set_log(log),
+                // The known one may reach further back.
+                None if slot.head() >= Some(head) => {}
+                None if is_current && rows.last().map_or(0, |row| row.seq) == head => {
+                    slot.set_log(Log::Durable(LogSummary::of(rows, head)));
+                }
+                None => slot.set_log(Log::Unread),
             }
             slot.checked_at = Instant::now();
-        });
+            is_current
+        };
+        !self.keeps_counts || self.change(room, take).unwrap_or(false)
     }
 
     /// A room has committed these entries. To be called before anybody is told of them.
@@ -170,7 +190,7 @@ impl Summaries {
         self.change(room, set).flatten().is_some()
     }
 
-    /// Retention or an erasure has removed content of a room, or its actor has failed.
+    /// Retention or an erasure has removed content of a room, its actor has failed, or it does not exist.
     pub(crate) fn forget(&self, room: RoomId) {
         self.state().cache.remove_if(room, |_| true);
     }

@@ -38,7 +38,9 @@ impl UnreadState {
     pub(super) fn lookup(&self, room: RoomId, mark: Seq, purpose: Purpose) -> Option<Lookup> {
         let watched = self.rooms.get(&room)?;
         let (watched_since, head, durability) = (watched.since.1, watched.head.seq, watched.durability);
-        Some(Lookup { room, mark, purpose, watched_since, head, durability })
+        let checks_join =
+            matches!(purpose, Purpose::Member(user) if self.unchecked_joins.contains(&(user, room)));
+        Some(Lookup { room, mark, checks_join, purpose, watched_since, head, durability })
     }
 
     /// Takes the answers, and sends what has waited for them.
@@ -56,7 +58,11 @@ impl UnreadState {
             if let Purpose::Member(user) = lookup.purpose {
                 self.asked.remove(&(user, room));
                 users.insert(user);
-                if counted.is_some() { self.stop_awaiting(user, room) } else { self.ask(user, room) }
+                if counted.is_some() && lookup.checks_join {
+                    self.unchecked_joins.remove(&(user, room));
+                }
+                let is_counted = counted.is_some() && !self.unchecked_joins.contains(&(user, room));
+                if is_counted { self.stop_awaiting(user, room) } else { self.ask(user, room) }
             }
             match counted {
                 Some(Counted::Durable(mark, log, mentions)) => {

@@ -432,6 +432,27 @@ fn a_removal_from_before_the_user_came_back_is_ignored() {
 }
 
 #[test]
+fn a_join_that_is_announced_late_does_not_move_the_mark_back() {
+    let mut state = UnreadState::with_reader();
+    // Another member keeps the room known.
+    state.watch(UserId::from_u128(2), ROOM, 5, 5);
+    let earlier = state.read(4);
+    state.changed(MemberState::Kicked, 6);
+    let joined = state.changed(MemberState::Joined, 2);
+    assert!(matches!(joined.lookups()[..], [Lookup { mark: 2, checks_join: true, .. }]));
+    assert_eq!(state.read(2).frames, []);
+    let outdated = state.found(earlier.lookups(), |_| {
+        Some(Counted::Durable(2, Box::new(log(2, 5)), RecentMentions::default()))
+    });
+    assert_eq!(outdated.frames, [], "that lookup has not checked the join");
+    let stored = |_| Some(Counted::Durable(5, Box::new(log(5, 6)), RecentMentions::default()));
+    let told = state.found(joined.lookups(), stored);
+    assert_eq!((told.marks(2), told.marks(5)), (vec![], vec![1]));
+    assert_eq!(state.tick(0).heads(), [(1, 6, 1, 0)]);
+    assert!(state.unchecked_joins.is_empty());
+}
+
+#[test]
 fn no_head_passes_the_entries_that_are_being_fetched() {
     let (mut state, (browser, sees)) = (UnreadState::default(), session(USER, 1));
     *sees.latest.lock().unwrap() = Some(Vec::new());
