@@ -90,3 +90,23 @@ async fn after_the_last_provider_is_removed_its_sessions_end_and_health_names_wh
     server.administer(&boss, &format!("POST users/{}/unlink", ann.id), json!({})).await.expect(204);
     assert_eq!(server.admin_get(&boss, "health").await["problems"], json!([]));
 }
+
+#[tokio::test]
+async fn health_finds_an_account_that_an_earlier_server_creates_within_ten_minutes() {
+    let provider = TestProvider::start("staff").await;
+    let source: Arc<dyn HealthSource> = Arc::new(HealthyCluster);
+    let before = server_of(vec![provider.plain()]).await;
+    before.administrator("boss").await;
+    let server = nth_server(1, before.store.clone(), Vec::new(), Policy::default()).await;
+    server.operations.set_health_source(Arc::downgrade(&source));
+    let named = async || {
+        let health = server.admin_get(&server.sign_in("boss").await, "health").await;
+        column(&health["accounts_without_provider"], "/name")
+    };
+    assert!(named().await.is_empty());
+    provider.new_user(&before, "ann", &[]).await;
+    server.clock.advance(9 * MINUTE);
+    assert!(named().await.is_empty(), "the result of the search is kept");
+    server.clock.advance(MINUTE);
+    assert_eq!(named().await, ["ann"]);
+}
