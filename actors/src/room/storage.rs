@@ -235,8 +235,6 @@ async fn erase_part(
 
 /// Reads what has to be known of an entry to edit or delete it.
 async fn target_of(store: &dyn Store, id: RoomId, target: Seq) -> Result<Option<TargetEntry>, StoreError> {
-    let rows = store.rows_after(id, target - 1, target, 1).await?;
-    let deleted = store::rules::reading::deleted::deleted_entries(store, id, &rows, Seq::MAX).await?;
-    let is_masked = |row: &store::traits::log::Row| deleted.contains(&row.seq) || row.body.is_none();
-    Ok(rows.first().map(|row| TargetEntry::new(row.from, &row.kind, row.body.as_ref(), is_masked(row))))
+    let found = store::rules::reading::deleted::row_at(store, id, target).await?;
+    Ok(found.map(|(row, is_masked)| TargetEntry::new(row.from, &row.kind, row.body.as_ref(), is_masked)))
 }

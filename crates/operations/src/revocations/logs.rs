@@ -6,7 +6,7 @@ use store::{
     rules::{
         owner::derive_again,
         reading::{
-            deleted::deleted_entries,
+            deleted::row_at,
             openings::first_for_member,
             reader::{RoomMembers, room_members_for_owner},
         },
@@ -61,9 +61,7 @@ impl SharedHead {
 
 /// Whether retention or an erasure has removed an entry, or it is deleted with the message that it amends.
 async fn is_gone(store: &dyn Store, room: RoomId, seq: Seq) -> Result<bool, Error> {
-    let rows = store.rows_after(room, seq - 1, seq, 1).await?;
-    let has_body = rows.iter().any(|row| row.body.is_some());
-    Ok(!has_body || deleted_entries(store, room, &rows, Seq::MAX).await?.contains(&seq))
+    Ok(row_at(store, room, seq).await?.is_none_or(|(_, is_masked)| is_masked))
 }
 
 impl Comparison<'_> {

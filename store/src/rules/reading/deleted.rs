@@ -50,6 +50,19 @@ pub async fn deleted_entries(
     deleted_in_page(store, room, rows, LogEnd::read(store, room, head).await?).await
 }
 
+/// One row, and whether it is deleted or erased. `None` if retention has removed it.
+///
+/// # Errors
+/// When the store fails.
+pub async fn row_at(store: &dyn Store, room: RoomId, seq: Seq) -> Result<Option<(Row, bool)>, StoreError> {
+    let mut rows = store.rows_after(room, seq - 1, seq, 1).await?;
+    let deleted = deleted_entries(store, room, &rows, Seq::MAX).await?;
+    Ok(rows.pop().map(|row| {
+        let is_masked = deleted.contains(&row.seq) || row.body.is_none();
+        (row, is_masked)
+    }))
+}
+
 /// As [`deleted_entries`], if the end of the log is known. The newest page of a log needs no read, unless it refers to older entries.
 pub(crate) async fn deleted_in_page(
     store: &dyn Store,
