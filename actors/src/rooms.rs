@@ -191,7 +191,7 @@ impl Rooms {
         }
     }
 
-    /// Creates a room. An existing direct room is returned unchanged; any other existing id is a `conflict`.
+    /// Creates a room. An existing direct room is returned with both its people; any other existing id is a `conflict`.
     ///
     /// # Errors
     /// The reason why it was not created.

@@ -23,6 +23,8 @@ use crate::{
 
 /// Answers that can wait for one send: two sessions with some attempts each. Another one replaces the oldest.
 const MAX_REPLIES: usize = 8;
+/// The entry with which the creator joins a room, right after its first one.
+const CREATOR_JOINS: Seq = 2;
 
 /// An accepted entry on its way into the log.
 #[derive(Debug)]
@@ -76,9 +78,10 @@ impl EntryEffect {
     }
 
     /// Whether members have to learn of it before the next entry. In a direct room, that entry may be the message that
-    /// brings somebody back.
+    /// brings somebody back. But such a room is stored with both people at once, or a crash would leave it with one.
     fn ends_group(&self) -> bool {
-        let changes_direct = self.room.visibility == Visibility::Direct && self.member.is_some();
+        let changes_member = self.member.is_some_and(|member| member.changed_seq != CREATOR_JOINS);
+        let changes_direct = self.room.visibility == Visibility::Direct && changes_member;
         self.removed.is_some() || self.deleted || changes_direct
     }
 }
@@ -139,8 +142,8 @@ impl PendingEntry {
 /// Takes the next group off the queue. A group becomes durable, and then visible, as a whole.
 ///
 /// It has at most [`MAX_APPEND_ROWS`] entries and [`MAX_APPEND_BYTES`], all in one bucket of the log. The end of a membership
-/// also ends the group: that user gets nothing after it. So does every membership entry of a direct room. In an ephemeral
-/// room a group has either logged entries or messages.
+/// also ends the group: that user gets nothing after it. So does every membership entry of a direct room but its creator's. In an
+/// ephemeral room a group has either logged entries or messages.
 pub(crate) fn take_group(queue: &mut VecDeque<PendingEntry>, durability: Durability) -> Vec<PendingEntry> {
     let Some(first) = queue.front() else { return Vec::new() };
     let logged = |waiting: &PendingEntry| durability == Durability::Durable || waiting.change.is_some();

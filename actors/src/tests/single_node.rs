@@ -8,7 +8,11 @@ mod retention;
 use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
-use protocol::{CloseCode, ErrorCode, Kind, ServerFrame, UserId, client::PresenceStatus, entry::Durability};
+use protocol::{
+    CloseCode, ErrorCode, Kind, ServerFrame, UserId,
+    client::PresenceStatus,
+    entry::{Durability, Visibility},
+};
 use store::{
     Marks, RoomLog,
     drivers::memory::MemoryStore,
@@ -19,7 +23,7 @@ use telemetry::Tracer;
 use crate::{
     audience::AudienceMessage,
     environment::{ActorSettings, Environment},
-    messages::{NewEntry, RoomCommand},
+    messages::{NewEntry, NewRoom, RoomCommand},
     room::RoomMessage,
     session::{Notice, Session},
     start::Actors,
@@ -206,6 +210,20 @@ async fn a_full_room_refuses_messages_until_it_has_stored_what_waits() {
     for n in 9..=20 {
         assert_eq!(node.post(n, "again").await, Ok(n + 2));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_direct_room_is_never_stored_with_only_its_creator() {
+    let delay = || -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        Box::pin(tokio::time::sleep(Duration::from_millis(10)))
+    };
+    let store = MemoryStore::new();
+    let node = TestNode::over(store.shared(Arc::new(delay)), ActorSettings::default()).await;
+    let head = || store.heads(&[ROOM]).now_or_never().unwrap().unwrap()[0];
+    let new = NewRoom { peer: Some(BOB), visibility: Visibility::Direct, ..public_room(Durability::Durable) };
+    let first_head = until(|| head() > 0).map(|()| head());
+    let (created, first_head) = tokio::join!(node.actors.rooms.create(new), first_head);
+    assert_eq!((created.unwrap().joined, first_head), (2, 3));
 }
 
 #[tokio::test]

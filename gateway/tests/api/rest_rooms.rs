@@ -1,7 +1,11 @@
 //! Rooms, members, history and invitations, asked as a client asks.
 
+use actors::rooms::{NewRoom, direct_room};
 use http::StatusCode;
-use protocol::{RoomId, WriterId};
+use protocol::{
+    RoomId, WriterId,
+    entry::{Durability, HistoryAccess, Visibility},
+};
 use serde_json::{Value, json};
 
 use crate::support::rest::{RestServer, SignedInUser, TestResponse, server};
@@ -348,6 +352,34 @@ async fn two_users_share_one_direct_room() {
     server.put(nobody).by(&ann).send().await.expect(404).refused("not_found");
     let path = format!("/v1/rooms/{}/invites", one["id"].as_str().unwrap());
     server.post(&path).by(&ann).send().await.expect(403).refused("forbidden");
+}
+
+#[tokio::test]
+async fn either_user_completes_a_direct_room_that_an_earlier_release_left_with_only_its_creator() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    for (name, creator_asks) in [("bob", true), ("eve", false)] {
+        let other = server.sign_up(name).await;
+        let room = direct_room(ann.id, other.id);
+        let new = NewRoom {
+            room,
+            by: ann.id,
+            peer: None,
+            name: String::new(),
+            topic: String::new(),
+            visibility: Visibility::Direct,
+            durability: Durability::Durable,
+            history: HistoryAccess::All,
+        };
+        server.actors.rooms.create(new).await.unwrap();
+        let unseen = server.send_message(&ann, room, "Are you there?").await;
+        let (by, peer) = if creator_asks { (&ann, &other) } else { (&other, &ann) };
+        let answer = server.put(&format!("/v1/direct/{}", peer.id)).by(by).send().await.expect(200).json();
+        assert_eq!((&answer["peer"]["name"], &answer["member_count"]), (&json!(peer.name), &json!(2)));
+        let seen = server.get(&format!("/v1/rooms/{room}")).by(&other).send().await.expect(200).json();
+        let role = if creator_asks { "member" } else { "owner" };
+        assert_eq!((&seen["last"]["seq"], &seen["role"]), (&json!(unseen), &json!(role)));
+    }
 }
 
 #[tokio::test]

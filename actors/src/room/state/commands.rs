@@ -36,7 +36,12 @@ impl RoomState {
         if let Some(record) = &self.record {
             let same = record.visibility == Visibility::Direct && new.visibility == Visibility::Direct;
             let result = if same && !record.deleted {
-                Ok(record.clone())
+                let record = record.clone();
+                // Up to release 0.3.0, a crash could leave a direct room with only its creator.
+                if self.add_first_members(&new, now) {
+                    return self.respond_when_durable(reply);
+                }
+                Ok(record)
             } else {
                 Err(Refusal::new(ErrorCode::Conflict, "the room exists already"))
             };
@@ -44,11 +49,21 @@ impl RoomState {
         }
         let change = self.begin_record(&new, now);
         self.enqueue_room(new.by, &change, now, TraceContext::NONE);
-        self.enqueue_member(new.by, &joined(new.by, Role::Owner), now, TraceContext::NONE);
-        if let Some(peer) = new.peer {
-            self.enqueue_member(new.by, &joined(peer, Role::Member), now, TraceContext::NONE);
-        }
+        self.add_first_members(&new, now);
         self.respond_when_durable(reply);
+    }
+
+    /// Adds the creator and the peer, unless they have been members before. Returns whether it added one.
+    fn add_first_members(&mut self, new: &NewRoom, now: Millis) -> bool {
+        let before = self.last_log_seq;
+        for (user, role) in
+            std::iter::once((new.by, Role::Owner)).chain(new.peer.map(|peer| (peer, Role::Member)))
+        {
+            if !self.member(user).is_known() {
+                self.enqueue_member(new.by, &joined(user, role), now, TraceContext::NONE);
+            }
+        }
+        self.last_log_seq > before
     }
 
     /// Sets the record of a new room, and returns its first entry.

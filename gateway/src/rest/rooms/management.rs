@@ -148,13 +148,24 @@ async fn direct(
     Path(peer): Path<UserId>,
 ) -> Result<Answer<MyRoom>, Problem> {
     let id = direct_room(caller.user, peer);
-    if rest.store.room(id).await?.is_none() {
+    if !direct_exists(&rest, caller.user, peer).await? {
         create_direct(&rest, caller, peer).await?;
     }
     if !rest.store.member(id, caller.user).await?.is_some_and(|member| member.has_accepted()) {
         rest.rooms.command(id, caller.user, RoomCommand::Join { invite: None }).await?;
     }
     show_room(&rest, id, caller).await.map(Answer)
+}
+
+/// Up to release 0.3.0, a crash could leave a direct room with only its creator. Creating it again completes it.
+async fn direct_exists(rest: &Rest, by: UserId, peer: UserId) -> Result<bool, Problem> {
+    let id = direct_room(by, peer);
+    let Some(record) = rest.store.room(id).await? else { return Ok(false) };
+    if peer == by || record.joined > 1 || record.deleted {
+        return Ok(true);
+    }
+    let other = if record.created_by == by { peer } else { by };
+    Ok(rest.store.member(id, other).await?.is_some())
 }
 
 async fn create_direct(rest: &Rest, caller: SignedIn, peer: UserId) -> Result<(), Problem> {
