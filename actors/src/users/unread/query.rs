@@ -14,7 +14,7 @@ use store::{
     traits::{
         log::LogCounts,
         marks::{self, MAX_MENTIONS},
-        members::Mention,
+        members::{MemberState, Mention},
         paging::{Pager, joined_rooms},
     },
 };
@@ -80,6 +80,8 @@ pub(super) struct LoadedUser {
     /// Each with the user's read mark, and its durability if that was read, too.
     pub(super) rooms: Vec<(RoomId, Seq, Option<Durability>)>,
     pub(super) mentions: Vec<(RoomId, Mention)>,
+    /// Each with the entry that has invited the user.
+    pub(super) invitations: Vec<(RoomId, Seq)>,
 }
 
 /// A request for the counts of a room after a read mark.
@@ -163,6 +165,8 @@ impl Sources {
             let mut pager = Pager::default();
             while pager.has_more() {
                 let page = pager.advance(store.memberships_of(user, pager.cursor(), MAX_ROOMS).await?);
+                let invited = page.iter().filter(|(_, member)| member.state == MemberState::Invited);
+                loaded.invitations.extend(invited.map(|(room, member)| (*room, member.changed_seq)));
                 let joined = page.into_iter().filter(|(_, member)| member.is_joined());
                 loaded.rooms.extend(joined.map(|(room, member)| (room, member.joined_seq, None)));
             }

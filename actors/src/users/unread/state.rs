@@ -5,9 +5,10 @@
 //! * [`loading`]: how users come and go; [`repairs`]: what is read again after a loss;
 //! * [`news`]: which sessions get new heads, and when; [`latest`]: the entries that precede heads, and their [`tails`];
 //! * [`owed`]: what a session can't be told yet; [`totals`]: sums for users in many rooms;
-//! * [`authors`]: which readers hear of a changed profile.
+//! * [`authors`]: which readers hear of a changed profile; [`invitations`]: what invited users are told.
 
 mod authors;
+mod invitations;
 mod latest;
 mod loading;
 mod lookups;
@@ -35,7 +36,8 @@ use store::{
 };
 
 use self::{
-    loading::Load, owed::Owed, repairs::Repairs, room::WatchedRoom, tails::Tails, totals::UserTotals,
+    invitations::Invitations, loading::Load, owed::Owed, repairs::Repairs, room::WatchedRoom, tails::Tails,
+    totals::UserTotals,
 };
 use super::{
     latest_frame::{Detail, LatestFrame},
@@ -85,6 +87,7 @@ pub(super) struct UnreadState {
     asked: HashSet<(UserId, RoomId)>,
     lookups: Vec<Lookup>,
     owed: HashMap<(UserId, SessionId), Owed>,
+    invitations: Invitations,
     repairs: Repairs,
     /// Rooms of which all sessions have to be told.
     news: HashSet<RoomId>,
@@ -356,12 +359,7 @@ impl UnreadState {
         let code = match state {
             MemberState::Joined if connected.is_in(room) => return,
             MemberState::Joined => return self.joined(user, room, head),
-            MemberState::Invited => {
-                let frame = heads_frame(vec![Head { room, head, unread: 0, mentions: 0 }]);
-                let push =
-                    |to: &UnreadSession| Output::Push(to.session.clone(), frame.clone(), FrameClass::Answer);
-                return out.extend(connected.sessions.iter().map(push));
-            }
+            MemberState::Invited => return self.invitation_announced(user, room, head, out),
             MemberState::Banned => ErrorCode::Banned,
             MemberState::Left | MemberState::Kicked => ErrorCode::NotAMember,
         };

@@ -61,6 +61,7 @@ impl UnreadState {
     pub(crate) fn left(&mut self, user: UserId) {
         if self.users.get(&user).is_some_and(|connected| connected.sessions.is_empty()) {
             self.totals.forget(user);
+            self.invitations.remove(&user);
             let memberships = self.users.remove(&user).into_iter().flat_map(|gone| gone.memberships);
             memberships.for_each(|membership| self.unwatch(user, membership.room));
         }
@@ -132,6 +133,9 @@ impl UnreadState {
                     }
                 }
             }
+        }
+        if load.scope > Scope::Marks && !self.is_alone {
+            self.invitations_found(user, &loaded.invitations, out);
         }
         load.marks.into_iter().for_each(|(room, seq)| self.mark_found(user, room, seq, out));
         for (room, mention) in

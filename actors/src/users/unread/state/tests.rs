@@ -84,7 +84,7 @@ fn update(after: Seq, head: Seq) -> HeadUpdate {
 
 /// A user who has read the room up to this entry.
 fn reader(mark: Seq) -> LoadedUser {
-    LoadedUser { rooms: vec![(ROOM, mark, None)], mentions: Vec::new() }
+    LoadedUser { rooms: vec![(ROOM, mark, None)], ..LoadedUser::default() }
 }
 
 fn owner() -> PeerId {
@@ -264,7 +264,7 @@ fn deletions_that_an_update_does_not_name_cost_one_lookup_at_a_time() {
 fn a_failed_node_has_only_its_rooms_looked_up_and_no_mentions_read() {
     let mut state = UnreadState::default();
     let connected = state.connected(1);
-    let both = || LoadedUser { rooms: vec![(ROOM, 3, None), (OTHER_ROOM, 3, None)], mentions: Vec::new() };
+    let both = || LoadedUser { rooms: vec![(ROOM, 3, None), (OTHER_ROOM, 3, None)], ..LoadedUser::default() };
     let loaded = state.loaded(&connected, both());
     state.counted(&loaded, 5);
     state.updated(update(5, 6));
@@ -303,7 +303,7 @@ fn a_slow_room_delays_no_other_count_and_the_session_is_starting_until_it_is_cou
     let (mut state, guard) = (UnreadState::default(), Arc::new(()));
     let connected = state.step(|state, out| state.connect(session(USER, 1).0, Some(guard.clone()), out));
     let rooms = vec![(ROOM, 3, None), (OTHER_ROOM, 1, None)];
-    let mut slow = state.loaded(&connected, LoadedUser { rooms, mentions: Vec::new() }).lookups();
+    let mut slow = state.loaded(&connected, LoadedUser { rooms, ..LoadedUser::default() }).lookups();
     let quick = Effects { queries: vec![Query::Rooms(slow.split_off(1))], ..Effects::default() };
     assert_eq!((state.counted(&quick, 5).heads(), Arc::strong_count(&guard)), (vec![(1, 5, 4, 0)], 2));
     let again = state.found(slow, |_| None);
@@ -450,6 +450,33 @@ fn a_join_that_is_announced_late_does_not_move_the_mark_back() {
     assert_eq!((told.marks(2), told.marks(5)), (vec![], vec![1]));
     assert_eq!(state.tick(0).heads(), [(1, 6, 1, 0)]);
     assert!(state.unchecked_joins.is_empty());
+}
+
+#[test]
+fn an_invitation_that_is_announced_after_the_join_leaves_the_counts() {
+    let mut state = UnreadState::with_reader();
+    assert_eq!(state.changed(MemberState::Invited, 2).frames, []);
+}
+
+#[test]
+fn an_invitation_that_a_failed_node_has_not_announced_is_told_once_and_so_is_its_end() {
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    let invited =
+        |rooms: &[(RoomId, Seq)]| LoadedUser { invitations: rooms.to_vec(), ..LoadedUser::default() };
+    assert_eq!(state.loaded(&connected, invited(&[(OTHER_ROOM, 2)])).frames, [], "the client has asked");
+    assert_eq!(state.changed(MemberState::Invited, 4).heads(), [(1, 4, 0, 0)]);
+    for (stored, told) in [
+        (vec![(OTHER_ROOM, 2), (ROOM, 4)], vec![]),
+        (vec![(ROOM, 4)], vec![(1, 2, 0, 0)]),
+        (vec![(OTHER_ROOM, 7), (ROOM, 4)], vec![(1, 7, 0, 0)]),
+        (vec![(OTHER_ROOM, 7), (ROOM, 4)], vec![]),
+    ] {
+        let repair = state.step(|state, _| state.repair(Loss::Of(owner(), Instant::now()), Instant::now()));
+        assert_eq!(state.loaded(&repair, invited(&stored)).heads(), told, "{stored:?}");
+    }
+    state.disconnect(USER, SessionId::from_u128(1));
+    assert!(state.invitations.is_empty());
 }
 
 #[test]
