@@ -364,6 +364,8 @@ async fn a_deletion_of_what_is_gone_anyway_leaves_no_difference() {
     for target in [&erased, &edit, &edited] {
         send(&ada, "deletion", target).await;
     }
+    let rehearsal = server.admin(&["restore", "backup.db", "--in-place", "--dry-run"], "");
+    assert_eq!(rehearsal.last().unwrap()["repeated"]["deleted_messages"], 1, "only the edited message");
     assert_eq!(restore(&mut server), (Vec::new(), String::new()));
     let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
     let entries = done(&ada, &format!("GET {room}/entries?after=0"), Value::Null).await.to_string();

@@ -60,7 +60,7 @@ impl SharedHead {
 }
 
 /// Whether retention or an erasure has removed an entry, or it is deleted with the message that it amends.
-async fn is_gone(store: &dyn Store, room: RoomId, seq: Seq) -> Result<bool, Error> {
+pub(super) async fn is_gone(store: &dyn Store, room: RoomId, seq: Seq) -> Result<bool, Error> {
     Ok(row_at(store, room, seq).await?.is_none_or(|(_, is_masked)| is_masked))
 }
 

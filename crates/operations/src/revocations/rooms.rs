@@ -14,7 +14,7 @@ use store::{
 
 use super::{
     Comparison, PAGE,
-    logs::{SharedHead, roster},
+    logs::{SharedHead, is_gone, roster},
     members::RoomChanges,
 };
 use crate::{
@@ -113,7 +113,7 @@ impl Comparison<'_> {
     async fn delete_messages(&mut self, room: RoomId, shared: SharedHead) -> Result<(), Error> {
         let known = shared.deleted(&*self.restored.store, room).await?;
         for seq in shared.deleted(self.replaced, room).await? {
-            if known.binary_search(&seq).is_err() {
+            if known.binary_search(&seq).is_err() && !is_gone(&*self.restored.store, room, seq).await? {
                 self.restored.delete_entry(room, seq, OPERATOR).await?;
                 self.count("deleted_messages");
             }
