@@ -189,7 +189,7 @@ impl Export<'_> {
                 self.notes.left_out(reason, format_args!("{} in {}", member.user, record.room));
             }
             if record.visibility == Visibility::Direct && member.state == MemberState::Left {
-                let text = "a user has left a direct conversation, and is its member again after an import";
+                let text = "a user has left a direct conversation, and is its member again if it is imported";
                 self.notes.note(text, format_args!("{} in {}", member.user, record.room));
             }
         }
