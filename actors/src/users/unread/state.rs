@@ -363,6 +363,7 @@ impl UnreadState {
             MemberState::Banned => ErrorCode::Banned,
             MemberState::Left | MemberState::Kicked => ErrorCode::NotAMember,
         };
+        self.end_invitation(user, room);
         // An owner that was cut off may tell late of a removal. Who has read what came after it is back.
         let is_back = !self.is_alone && self.membership(user, room).is_some_and(|it| it.mark.seq > head);
         if !is_back || self.rooms.get(&room).is_some_and(WatchedRoom::is_ephemeral) {

@@ -1,7 +1,7 @@
 //! Tells sessions that an invitation has begun, changed or ended, so that their clients request its room. A node that fails may have
-//! stored that without announcing it. So in a cluster, each load compares a user's invitations with those of the last one.
+//! stored that without announcing it. So in a cluster, each load compares a user's invitations with those that the sessions know.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use protocol::{RoomId, Seq, UserId, server::Head};
 
@@ -13,10 +13,10 @@ pub(super) type Invitations = HashMap<UserId, BTreeMap<RoomId, Invitation>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Invitation {
-    /// The last load has found it, by this entry.
-    Stored(Seq),
-    /// Sessions were told of it since the last load, so what the next one finds is no news.
-    Announced,
+    /// By this entry.
+    Pending(Seq),
+    /// The user was removed. The owner announces the invitation once more, for its end.
+    Ending,
 }
 
 impl UnreadState {
@@ -33,30 +33,48 @@ impl UnreadState {
         };
         out.extend(connected.sessions.iter().map(|to| push(to, room, head)));
         if !self.is_alone {
-            self.invitations.entry(user).or_default().insert(room, Invitation::Announced);
+            let known = self.invitations.entry(user).or_default();
+            if known.insert(room, Invitation::Pending(head)) == Some(Invitation::Ending) {
+                known.remove(&room);
+            }
         }
     }
 
-    /// Takes all invitations of a user, after their memberships. Clients request their rooms when they connect.
-    pub(super) fn invitations_found(&mut self, user: UserId, found: &[(RoomId, Seq)], out: &mut Vec<Output>) {
-        let known = self.invitations.remove(&user).unwrap_or_default();
-        let stored = BTreeMap::from_iter(found.iter().map(|&(room, seq)| (room, Invitation::Stored(seq))));
-        let is_new = |(room, seq): &(RoomId, Seq)| match known.get(room) {
-            Some(Invitation::Stored(before)) => before != seq,
-            Some(Invitation::Announced) => false,
-            None => true,
-        };
-        let ended = known.iter().filter_map(|(room, invitation)| match invitation {
-            Invitation::Stored(seq) if !stored.contains_key(room) => Some((*room, *seq)),
-            _ => None,
-        });
-        for (room, head) in found.iter().copied().filter(is_new).chain(ended) {
-            if self.membership(user, room).is_none() {
-                out.extend(self.told_sessions(user).map(|to| push(to, room, head)));
+    /// The user has left a room, or was removed from it.
+    pub(super) fn end_invitation(&mut self, user: UserId, room: RoomId) {
+        if let Some(invitation) = self.invitations.get_mut(&user).and_then(|known| known.get_mut(&room)) {
+            *invitation = Invitation::Ending;
+        }
+    }
+
+    /// Takes all invitations of a user, after their memberships. What was announced of the `changed` rooms is newer. Sessions that
+    /// wait for this load are not told: clients request their rooms when they connect.
+    pub(super) fn invitations_found(
+        &mut self,
+        user: UserId,
+        found: Vec<(RoomId, Seq)>,
+        changed: &HashSet<RoomId>,
+        out: &mut Vec<Output>,
+    ) {
+        let mut before = self.invitations.remove(&user).unwrap_or_default();
+        let mut known = BTreeMap::from_iter(before.extract_if(.., |room, _| changed.contains(room)));
+        let mut news = Vec::new();
+        for (room, seq) in found.into_iter().filter(|(room, _)| !changed.contains(room)) {
+            known.insert(room, Invitation::Pending(seq));
+            if !matches!(before.remove(&room), Some(Invitation::Pending(_))) {
+                news.push((room, seq));
             }
         }
-        if !stored.is_empty() {
-            self.invitations.insert(user, stored);
+        for (room, ended) in before {
+            if let Invitation::Pending(seq) = ended {
+                news.push((room, seq));
+            }
+        }
+        for (room, head) in news.into_iter().filter(|(room, _)| self.membership(user, *room).is_none()) {
+            out.extend(self.told_sessions(user).map(|to| push(to, room, head)));
+        }
+        if !known.is_empty() {
+            self.invitations.insert(user, known);
         }
     }
 }

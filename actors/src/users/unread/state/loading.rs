@@ -135,7 +135,7 @@ impl UnreadState {
             }
         }
         if load.scope > Scope::Marks && !self.is_alone {
-            self.invitations_found(user, &loaded.invitations, out);
+            self.invitations_found(user, loaded.invitations, &load.joined_or_left, out);
         }
         load.marks.into_iter().for_each(|(room, seq)| self.mark_found(user, room, seq, out));
         for (room, mention) in

@@ -480,6 +480,24 @@ fn an_invitation_that_a_failed_node_has_not_announced_is_told_once_and_so_is_its
 }
 
 #[test]
+fn the_end_of_an_invitation_that_no_load_has_found_yet_is_told_once() {
+    for is_announced in [false, true] {
+        let mut state = UnreadState::default();
+        let connected = state.connected(1);
+        state.loaded(&connected, LoadedUser::default());
+        state.changed(MemberState::Invited, 4);
+        let mut told = Vec::new();
+        if is_announced {
+            state.changed(MemberState::Kicked, 5);
+            told.extend(state.changed(MemberState::Invited, 4).heads());
+        }
+        let later = state.tick(10);
+        told.extend(state.loaded(&later, LoadedUser::default()).heads());
+        assert_eq!((told, state.invitations.len()), (vec![(1, 4, 0, 0)], 0), "{is_announced}");
+    }
+}
+
+#[test]
 fn no_head_passes_the_entries_that_are_being_fetched() {
     let (mut state, (browser, sees)) = (UnreadState::default(), session(USER, 1));
     *sees.latest.lock().unwrap() = Some(Vec::new());
