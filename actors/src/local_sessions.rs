@@ -260,7 +260,7 @@ impl Allowance {
             wait = taken.saturating_sub(now + self.burst.max(per_send));
             (wait == 0).then_some(taken)
         };
-        match self.full_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next) {
+        match self.full_at.try_update(Ordering::Relaxed, Ordering::Relaxed, next) {
             Ok(_) => Ok(()),
             Err(_) => Err(self.next_retry(now + wait, per_send) - now),
         }
@@ -269,8 +269,7 @@ impl Allowance {
     /// When the next refused send may come again, if the first one fits at `first`.
     fn next_retry(&self, first: Millis, per_send: Millis) -> Millis {
         let next = |last: Millis| (last + per_send).clamp(first, first + per_send * SPREAD_RETRIES);
-        let last =
-            self.last_retry.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(next(last)));
+        let last = self.last_retry.try_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(next(last)));
         next(last.unwrap_or_else(|last| last))
     }
 

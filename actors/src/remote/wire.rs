@@ -9,6 +9,9 @@
 
 pub(crate) mod summaries;
 
+use std::convert::Infallible;
+
+use postcard::{DeserializerError, UnexpectedEnd};
 use protocol::{
     Body, DeviceId, Entry, ErrorCode, Incarnation, Kind, Millis, RoomId, Seq, SessionId, UserId, WriterId,
     client::PresenceStatus,
@@ -402,18 +405,15 @@ pub(crate) enum WireMemberState {
 impl<'a> PeerMessage<'a> {
     /// The message as bytes.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("nothing in a message has an unknown length")
+        postcard::to_vec(self).expect("nothing in a message has an unknown length")
     }
 
     /// Reads a message.
     ///
     /// # Errors
     /// When these are not the bytes of a message.
-    pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, postcard::Error> {
-        match postcard::take_from_bytes(bytes)? {
-            (message, []) => Ok(message),
-            _ => Err(postcard::Error::DeserializeBadEncoding),
-        }
+    pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, DeserializerError<UnexpectedEnd, Infallible>> {
+        postcard::from_bytes_exact(bytes)
     }
 }
 

@@ -484,7 +484,7 @@ impl SharedGroup {
     fn with(&self, acks: Option<&Vec<WireAck>>) -> Bytes {
         let Some(acks) = acks else { return self.0.clone() };
         let mut bytes = self.0[..self.0.len() - 1].to_vec();
-        bytes.extend(postcard::to_stdvec(acks).expect("acknowledgements have a known length"));
+        bytes.extend(postcard::to_vec(acks).expect("acknowledgements have a known length"));
         bytes.into()
     }
 }

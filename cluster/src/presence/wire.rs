@@ -186,15 +186,14 @@ fn from_text(text: &str) -> Result<Vec<u8>, PresenceDecodeError> {
 }
 
 fn encode<T: Serialize>(content: &T) -> Vec<u8> {
-    postcard::to_allocvec(&(FORMAT, content)).expect("numbers and lists of known length always encode")
+    postcard::to_vec(&(FORMAT, content)).expect("numbers and lists of known length always encode")
 }
 
 fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, PresenceDecodeError> {
     match bytes.split_first() {
-        Some((&FORMAT, content)) => match postcard::take_from_bytes(content) {
-            Ok((content, [])) => Ok(content),
-            Ok(_) | Err(_) => Err(PresenceDecodeError::Invalid),
-        },
+        Some((&FORMAT, content)) => {
+            postcard::from_bytes_exact(content).map_err(|_| PresenceDecodeError::Invalid)
+        }
         Some((format, _)) => Err(PresenceDecodeError::Format(*format)),
         None => Err(PresenceDecodeError::Invalid),
     }

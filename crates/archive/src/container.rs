@@ -210,8 +210,7 @@ fn open_zip(
         tick()?;
         let file = zip.by_index(index).map_err(damaged)?;
         listed.insert(file.central_header_start());
-        // Many programs write UTF-8 without the flag that says so.
-        let (name, size) = (str::from_utf8(file.name_raw()).unwrap_or(file.name()).to_owned(), file.size());
+        let (name, size) = (file.name().map_err(damaged)?.into_owned(), file.size());
         if file.is_symlink() {
             return refused(format!("{name:?} is a symbolic link, which could leave the archive"));
         }

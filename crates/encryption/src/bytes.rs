@@ -24,7 +24,7 @@ pub type KeyId = Array<16>;
 
 /// The [postcard](https://postcard.jamesmunns.com/wire-format) form of a value, in which every field has a known length.
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("all sequences have a known length")
+    postcard::to_vec(value).expect("all sequences have a known length")
 }
 
 /// Bytes behind the value are ignored: they are padding, or fields of a later version.

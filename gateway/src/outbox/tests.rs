@@ -464,7 +464,7 @@ async fn what_comes_during_a_pause_leaves_in_one_write() {
     session.poll(&outbox);
     let written = || (socket.writes.load(SeqCst), String::from_utf8(socket.written()).unwrap());
     assert_eq!(written(), (1, "--".to_owned()), "the first one does not wait");
-    [b'a', b'b'].into_iter().for_each(|byte| push_deferrable(&outbox, byte));
+    b"ab".iter().for_each(|&byte| push_deferrable(&outbox, byte));
     assert_eq!(written().0, 1);
     pause().await;
     assert_eq!(written(), (2, "--aabb".to_owned()));
@@ -481,7 +481,7 @@ async fn without_load_no_socket_pauses() {
     push_deferrable(&outbox, b'a');
     outbox.scheduler.record_load(0.1);
     pause().await;
-    [b'b', b'c'].into_iter().for_each(|byte| push_deferrable(&outbox, byte));
+    b"bc".iter().for_each(|&byte| push_deferrable(&outbox, byte));
     assert_eq!((socket.writes.load(SeqCst), socket.written()), (4, b"--aabbcc".to_vec()));
 }
 

@@ -86,8 +86,7 @@ impl<'a> Reader<'a> {
             if !config.endpoint.is_empty() {
                 let own = |signal| config.destination(&config.endpoint, config.protocol, Some(signal));
                 let (traces, metrics) = (own("traces"), own("metrics"));
-                (config.traces, config.metrics) =
-                    (Some(traces), Some(metrics).filter(|_| config.metrics_s > 0));
+                (config.traces, config.metrics) = (Some(traces), (config.metrics_s > 0).then_some(metrics));
             }
             return;
         }

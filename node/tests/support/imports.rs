@@ -197,7 +197,7 @@ pub(crate) fn unzipped(bytes: Vec<u8>) -> BTreeMap<String, String> {
     let read = |index| {
         let (mut file, mut bytes) = (zip.by_index(index).unwrap(), Vec::new());
         file.read_to_end(&mut bytes).unwrap();
-        (file.name().to_owned(), String::from_utf8_lossy(&bytes).into_owned())
+        (file.name().unwrap().into_owned(), String::from_utf8_lossy(&bytes).into_owned())
     };
     indexes.map(read).collect()
 }

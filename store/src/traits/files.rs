@@ -324,8 +324,12 @@ mod hexadecimal {
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[u8; 32], D::Error> {
         let text = String::deserialize(deserializer)?;
-        let digits =
-            text.as_bytes().chunks_exact(2).map(|pair| std::str::from_utf8(pair).unwrap_or_default());
+        let digits = text
+            .as_bytes()
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .map(|pair| std::str::from_utf8(pair).unwrap_or_default());
         let bytes: Result<Vec<u8>, _> = digits.map(|pair| u8::from_str_radix(pair, 16)).collect();
         let bytes = bytes.map_err(D::Error::custom)?;
         bytes.try_into().map_err(|_| D::Error::custom("a hash has 32 bytes"))

@@ -33,7 +33,6 @@ fn main() -> ExitCode {
     }
 }
 
-#[expect(clippy::print_stderr, reason = "the one place that tells a person why nothing was run")]
 fn complain(what: &str) -> ExitCode {
     eprintln!("rookery-test-cassandra: {what}");
     ExitCode::FAILURE

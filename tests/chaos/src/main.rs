@@ -200,7 +200,6 @@ fn execute(cli: Cli) -> Result<ExitCode> {
     Ok(if report.is_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-#[expect(clippy::print_stdout, reason = "the table is the result")]
 fn run_soak(plan: SoakPlan) -> Result<ExitCode> {
     let seed = plan.seed.unwrap_or_else(random_seed);
     let (levels, report) = runtime()?.block_on(soak::run(plan, seed))?;

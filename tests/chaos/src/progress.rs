@@ -5,7 +5,6 @@ use tokio::time::Instant;
 use crate::{faults::Planned, workload::Workload};
 
 /// Prints a line.
-#[expect(clippy::print_stderr, reason = "progress is for the person who waits")]
 pub fn say(line: &str) {
     eprintln!("{line}");
 }

@@ -1,7 +1,5 @@
 //! Hand-broken histories: the check rejects each for the promise that it breaks, and accepts the one that they are made from.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::collections::BTreeSet;
 
 use protocol::{

@@ -35,7 +35,6 @@ impl Collector {
     ///
     /// # Panics
     /// When it can't: then there is nothing to test.
-    #[expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
     pub fn start() -> Self {
         let listen = || {
             let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();

@@ -53,7 +53,6 @@ impl Inbox {
 }
 
 /// OTLP/gRPC.
-#[expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 pub(crate) async fn grpc(listener: TcpListener, inbox: Arc<Inbox>) {
     let incoming = TcpIncoming::from(tokio::net::TcpListener::from_std(listener).unwrap());
     let traces = TraceServiceServer::new(Service(Arc::clone(&inbox)));
@@ -87,7 +86,6 @@ impl MetricsService for Service {
 }
 
 /// OTLP/HTTP with protobuf.
-#[expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 pub(crate) async fn http(listener: TcpListener, inbox: Arc<Inbox>) {
     let listener = tokio::net::TcpListener::from_std(listener).unwrap();
     loop {

@@ -7,8 +7,6 @@
 //! The unit tests of `actors` and `encryption` can't use this crate: it implements the traits of another copy of their crate.
 //! Support that needs neither of the two belongs in `rookery-test-support`.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 pub mod devices;
 mod environment;
 pub mod fcm;

@@ -157,13 +157,11 @@ async fn execute(cli: &Cli) -> Result<()> {
 }
 
 /// Prints progress to stderr.
-#[expect(clippy::print_stderr, reason = "the report is what goes to stdout")]
 fn progress(line: &str) {
     eprintln!("{line}");
 }
 
 /// Prints a line of the results to stdout.
-#[expect(clippy::print_stdout, reason = "reports go to who started the program")]
 fn print(line: &str) {
     println!("{line}");
 }

@@ -1,7 +1,5 @@
 //! The scripts that write measurements into the docs.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::{collections::BTreeMap, fs, path::Path, process::Command};
 
 use tempfile::TempDir;

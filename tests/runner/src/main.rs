@@ -6,8 +6,6 @@
 //! * [`vitest`]: runs the tests of the web client;
 //! * [`summary`]: the results, and how they are shown.
 
-#![expect(clippy::print_stdout, reason = "the results are the output of this program")]
-
 mod cargo;
 mod lanes;
 mod libtest;

@@ -142,8 +142,14 @@ fn vitest(
     let file = tempfile::NamedTempFile::new()?;
     let mut npm = suite.lane.command("npm");
     npm.current_dir(WEB).args(["run", suite.script, "--"]).args(filters);
-    npm.args(["--passWithNoTests", "--reporter=default", "--reporter=json", "--outputFile.json"])
-        .arg(file.path());
+    npm.args([
+        "--passWithNoTests",
+        "--no-color",
+        "--reporter=default",
+        "--reporter=json",
+        "--outputFile.json",
+    ])
+    .arg(file.path());
     let (has_passed, _) = run(suite.lane, suite.name, npm)?;
     let report = serde_json::from_slice(&fs::read(file.path())?);
     Ok((has_passed, report.with_context(|| format!("`npm run {}` has ended without results", suite.script))?))

@@ -1,5 +1,4 @@
 //! An HTTPS server on loopback with a certificate authority of its own.
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::{
     convert::Infallible,

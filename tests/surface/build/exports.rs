@@ -12,7 +12,10 @@ use std::{
 
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
-use syn::{Fields, FnArg, ImplItem, Item, ItemMacro, ReturnType, Signature, TraitItem, UseTree, Visibility};
+use syn::{
+    Fields, FnArg, ImplItem, Item, ItemMacro, ReceiverKind, ReturnType, Signature, TraitItem, UseTree,
+    Visibility,
+};
 
 /// Lists the exports of the crate in `folder`, with `name` as the first part of each path.
 ///
@@ -237,7 +240,7 @@ impl Exports<'_> {
         }
         let sources = self.sources;
         for block in sources.implementations(place, name) {
-            if let Some((_, implemented, _)) = &block.trait_ {
+            if let Some((implemented, _)) = &block.trait_ {
                 // Users can't tell a derived trait from one written by hand.
                 self.say(format!("{path} is {}", text(implemented).replace("<'de>", "")));
                 continue;
@@ -378,7 +381,11 @@ fn signature(signature: &Signature, path: &str) -> String {
     let inputs: Vec<String> = inputs
         .iter()
         .map(|input| match input {
-            FnArg::Receiver(receiver) => text(&receiver.ty).replace("Self", "self"),
+            FnArg::Receiver(receiver) => match &receiver.kind {
+                ReceiverKind::Value => "self".to_owned(),
+                ReceiverKind::Typed(_, ty) => text(ty).replace("Self", "self"),
+                _ => text(receiver),
+            },
             FnArg::Typed(input) => text(&input.ty),
         })
         .collect();

@@ -8,6 +8,7 @@ mod summaries;
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
+use postcard::{DecodeError, DeserializerError};
 use protocol::{
     Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, RoomId, SessionId, StreamedId,
     UserId, WriterId,
@@ -401,7 +402,7 @@ fn messages_between_nodes_have_the_bytes_of_the_release() {
 fn every_message_between_nodes_has_a_fixture() {
     // The first byte selects the variant. A known one is complete or lacks the rest; an unknown one is another error.
     let is_known = |which: &u8| {
-        matches!(PeerMessage::decode(&[*which]), Ok(_) | Err(postcard::Error::DeserializeUnexpectedEnd))
+        matches!(PeerMessage::decode(&[*which]), Ok(_) | Err(DeserializerError::Decode(DecodeError::Pop(_))))
     };
     let known: Vec<u8> = (0..=u8::MAX).take_while(is_known).collect();
     let mut shown: Vec<u8> = messages().values().map(|bytes| unhex(bytes)[0]).collect();

@@ -217,7 +217,7 @@ pub(super) fn split_brackets(text: &str) -> Option<(&str, &str, &str)> {
     let text = text.strip_prefix('<')?;
     let (inside, rest) = text.split_at(text.find(['<', '>'])?);
     let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
-    Some((target, label, rest.strip_prefix('>')?)).filter(|_| !target.trim().contains('\n'))
+    (!target.trim().contains('\n')).then_some((target, label, rest.strip_prefix('>')?))
 }
 
 /// A mention, with a space if the `rest` of the text would otherwise continue its name.
@@ -230,7 +230,7 @@ fn separated(mention: String, rest: &str) -> Run {
 /// The name in `<at>name</at>`, and what follows it.
 fn split_teams_mention(text: &str) -> Option<(&str, &str)> {
     let (tag, _, text) = split_brackets(text)?;
-    let text = Some(text).filter(|_| tag == "at" || tag.starts_with("at id="))?;
+    let text = (tag == "at" || tag.starts_with("at id=")).then_some(text)?;
     let (name, rest) = text.split_at(text.find('<')?);
     Some((name, rest.strip_prefix("</at>")?))
 }

@@ -156,7 +156,8 @@ impl Operations {
             let (output, (named, notes, totals)) =
                 (Output { written: Rc::default(), reader }, Default::default());
             let writer = ArchiveWriter::new(output.clone());
-            Export { operations, scope, files, backends, writer, output, named, notes, totals }.run().await
+            let export = Export { operations, scope, files, backends, writer, output, named, notes, totals };
+            Box::pin(export.run()).await
         })
         .await
     }

@@ -105,7 +105,7 @@ impl Addresses {
             expires_at,
             grant,
         };
-        Some(target).filter(|_| is_ours && expires_at > now)
+        (is_ours && expires_at > now).then_some(target)
     }
 
     fn sign(&self, signed: &[u8]) -> [u8; SIGNATURE] {

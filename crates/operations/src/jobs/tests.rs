@@ -77,7 +77,7 @@ impl Cluster {
             Box::pin(async move {
                 attempts.lock().unwrap().push((job, clock.uptime().as_secs()));
                 let fails = failures
-                    .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1))
+                    .try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1))
                     .is_ok();
                 sleep(duration).await;
                 if fails { Err(Error::new(ErrorCode::Unavailable, "as asked")) } else { Ok(()) }

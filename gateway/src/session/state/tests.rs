@@ -58,7 +58,7 @@ fn close(id: RequestId, number: u128) -> ClientFrame {
 }
 
 fn opens(id: Option<RequestId>, number: u128, after: Option<Seq>) -> SessionAction {
-    let incarnation = Some(INCARNATION).filter(|_| after == Some(5));
+    let incarnation = (after == Some(5)).then_some(INCARNATION);
     SessionAction::OpenRoom { room: room(number), id, after, incarnation }
 }
 

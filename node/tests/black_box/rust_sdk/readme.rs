@@ -66,31 +66,41 @@ fn succeed(command: &mut Command) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// The builds of a library that Cargo has made, newest first.
-fn builds(deps: &Path, name: &str) -> Vec<PathBuf> {
-    let prefix = format!("lib{name}-");
-    let files = fs::read_dir(deps).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let files = files.filter(|file| file.starts_with(&prefix) && file.ends_with(".rlib"));
-    let mut builds: Vec<PathBuf> = files.map(|file| deps.join(file)).collect();
+fn entries(folder: impl AsRef<Path>) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path())
+}
+
+/// Cargo puts each build of a package into `build/PACKAGE/HASH/out`.
+fn output_folders(package: PathBuf) -> impl Iterator<Item = PathBuf> {
+    entries(package).map(|build| build.join("out"))
+}
+
+/// The builds of a package's library, newest first.
+fn builds(package: PathBuf) -> Vec<PathBuf> {
+    let files = output_folders(package).flat_map(entries);
+    let mut builds: Vec<PathBuf> =
+        files.filter(|file| file.extension().is_some_and(|it| it == "rlib")).collect();
     builds.sort_by_key(|path| std::cmp::Reverse(fs::metadata(path).unwrap().modified().unwrap()));
     builds
 }
 
 #[tokio::test]
 async fn the_examples_run_with_only_the_two_dependencies_that_the_readme_names() {
-    let deps = env::current_exe().unwrap().parent().unwrap().to_owned();
-    let client = builds(&deps, "rookery_client").remove(0);
+    let packages = env::current_exe().unwrap().ancestors().nth(4).unwrap().to_owned();
+    let client = builds(packages.join("rookery-client")).remove(0);
     // A library names the builds that it depends on by the hash in their file names.
     let metadata = fs::read(client.with_extension("rmeta")).unwrap();
     let metadata = String::from_utf8_lossy(&metadata);
     let is_used =
         |path: &PathBuf| metadata.contains(&path.file_stem().unwrap().to_str().unwrap()["libtokio".len()..]);
-    let tokio = builds(&deps, "tokio").into_iter().find(is_used).unwrap();
+    let tokio = builds(packages.join("tokio")).into_iter().find(is_used).unwrap();
     run_examples(|source, program| {
         fs::write(program.with_extension("rs"), source).unwrap();
         let mut rustc = Command::new("rustc");
         rustc.args(["--edition=2024", "-Dwarnings", "-Cstrip=debuginfo"]);
-        rustc.arg(format!("-Ldependency={}", deps.display()));
+        rustc.args(
+            entries(&packages).flat_map(output_folders).map(|out| format!("-Ldependency={}", out.display())),
+        );
         rustc.arg(format!("--extern=rookery_client={}", client.display()));
         rustc.arg(format!("--extern=tokio={}", tokio.display()));
         succeed(rustc.arg(program.with_extension("rs")).arg("-o").arg(program));

@@ -55,7 +55,7 @@ impl CountLimiter {
     }
 
     fn change_limit(&self, change: impl FnMut(usize) -> Option<usize>) -> bool {
-        self.limit.fetch_update(Relaxed, Relaxed, change).is_ok()
+        self.limit.try_update(Relaxed, Relaxed, change).is_ok()
     }
 }
 

@@ -52,7 +52,7 @@ impl Drop for HeldPermit {
 /// Lowers a count by at most so much, and returns by how much.
 fn take_up_to(count: &AtomicUsize, most: usize) -> usize {
     let lower = |count: usize| (count > 0).then(|| count.saturating_sub(most));
-    count.fetch_update(Relaxed, Relaxed, lower).unwrap_or(0).min(most)
+    count.try_update(Relaxed, Relaxed, lower).unwrap_or(0).min(most)
 }
 
 /// Adapts the limit to the response times. Contains no clock.

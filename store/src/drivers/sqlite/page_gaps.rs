@@ -83,7 +83,7 @@ fn gap(page: &[u8]) -> Option<Range<usize>> {
     };
     let gap = header_bytes + 2 * number(&page[3..])..number(&page[5..]);
     page.get(gap.clone())?;
-    let mut cells = page[header_bytes..gap.start].chunks_exact(2).map(number);
+    let mut cells = page[header_bytes..gap.start].as_chunks::<2>().0.iter().map(|pair| number(pair));
     cells.all(|cell| cell >= gap.end).then_some(gap)
 }
 

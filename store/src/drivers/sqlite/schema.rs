@@ -5,10 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rusqlite::{
-    Connection, OptionalExtension, TransactionBehavior,
-    types::{ToSqlOutput, ValueRef},
-};
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior, types::ValueRef};
 
 use super::codec::SqliteError;
 use crate::{StoreError, drivers::folder};
@@ -52,7 +49,7 @@ fn back_up(db: &Connection, file: &Path, version: u32) -> Result<PathBuf, Sqlite
     // The copy gets its final name only when it is complete and synced.
     let part = file.with_extension("part");
     folder::create_new_private(&part)?;
-    let name = ToSqlOutput::Borrowed(ValueRef::Text(part.as_os_str().as_bytes()));
+    let name = ValueRef::Text(part.as_os_str().as_bytes());
     if let Err(error) = db.execute("VACUUM INTO ?1", [name]) {
         // On a full disk, the database itself needs the space.
         let _ = std::fs::remove_file(&part);

@@ -94,7 +94,7 @@ impl ChangeList {
 
     pub(crate) fn decode(target: Seq, bucket: u64, bytes: &[u8]) -> Self {
         let all = [Change::Edit, Change::Reply, Change::Reaction, Change::ReplacedReaction];
-        let codes = bytes.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]]));
+        let codes = bytes.as_chunks().0.iter().map(|pair| u16::from_be_bytes(*pair));
         let change = |code: u16| {
             let seq = bucket * BUCKET_ROWS + u64::from(code) % BUCKET_ROWS + 1;
             (seq, all[usize::from(code >> OFFSET_BITS) % all.len()])
