@@ -89,7 +89,7 @@ class _Turn:
         self._failures = 0
         self._deadline: float | None = None
 
-    async def text(self, call: Callable[[], object], stopped: Flag) -> AsyncGenerator[TextItem, None]:
+    async def text(self, call: Callable[[], object], stopped: Flag) -> AsyncGenerator[TextItem]:
         """One attempt. It begins when this copy holds the message, and raises the handler's error if another attempt should follow."""
         deadline = self._deadline = self._deadline or time.monotonic() + self._limits.deadline
         self.is_blank = True
@@ -110,7 +110,7 @@ class _Turn:
             yield self._limits.failure_text if self.is_blank else f"\n\n{self._limits.failure_text}"
             raise Abandoned from error
 
-    async def _until_interrupted(self, call: Callable[[], object], seconds: float) -> AsyncGenerator[Any, None]:
+    async def _until_interrupted(self, call: Callable[[], object], seconds: float) -> AsyncGenerator[Any]:
         """Raises as soon as the time is up or the question is withdrawn, even if the handler hangs."""
         late = _Late(f"the answer has not ended within {self._limits.deadline} s")
         if self.withdrawn.done() or seconds <= 0:
@@ -150,7 +150,7 @@ async def _produce(call: Callable[[], object], queue: asyncio.Queue[object]) -> 
         queue.put_nowait(error)
 
 
-async def _items_of(call: Callable[[], object]) -> AsyncGenerator[object, None]:
+async def _items_of(call: Callable[[], object]) -> AsyncGenerator[object]:
     with closing(_BlockingCalls()) as thread:
         reply = await thread.run(call)
         while inspect.isawaitable(reply):

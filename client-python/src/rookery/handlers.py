@@ -6,9 +6,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import Future
 from threading import Event as Flag
 from threading import Lock, Thread
-from typing import Any, TypeVar
-
-Result = TypeVar("Result")
+from typing import Any
 
 
 class HandlerFailure(Exception):
@@ -61,7 +59,7 @@ class Runner:
             raise HandlerFailure(error) from error
         return result
 
-    def submit(self, coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
+    def submit[Result](self, coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
         with self._lock:
             if not self._thread:
                 self._thread = Thread(target=asyncio.run, args=(self._serve(),), name="rookery-handler", daemon=True)

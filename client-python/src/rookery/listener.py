@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from threading import Condition, Thread
 from threading import Event as Flag
-from typing import Literal, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 from .assistant import Assistant
 from .backlog import Backlog
@@ -33,7 +33,6 @@ READ_INTERVAL, SAVE_INTERVAL = 0.05, 0.25
 
 Returned: TypeAlias = str | TextStream | Answer | None
 Handler: TypeAlias = Callable[[Event], Returned | Awaitable[Returned]] | Callable[[Event, Flag], Returned | Awaitable[Returned]]
-Result = TypeVar("Result")
 
 
 class Source(Protocol):
@@ -266,7 +265,7 @@ def _is_for_handler(event: Event) -> bool:
 def _begin(answer: object) -> Awaitable[None] | None:
     """Runs a generator up to its first item, because it may be the handler itself."""
 
-    async def begin(items: AsyncGenerator[object, None]) -> None:
+    async def begin(items: AsyncGenerator[object]) -> None:
         await anext(items, None)
         await items.aclose()
 
@@ -291,7 +290,7 @@ def _is_about_answer(refusal: Refusal) -> bool:
     return refusal.status == 413 or (refusal.status != 401 and refusal.code not in ("other", "untrusted"))
 
 
-def _repeat(request: Callable[[], Result], stop: Flag) -> Result:
+def _repeat[Result](request: Callable[[], Result], stop: Flag) -> Result:
     pauses = backoff()
     while True:
         try:

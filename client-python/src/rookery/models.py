@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal, TypeAlias
 from uuid import UUID
 
 Id: TypeAlias = str | int | UUID
@@ -22,10 +22,8 @@ TextStream: TypeAlias = Iterator[TextItem] | AsyncIterable[TextItem]
 # Events for the backend alone. An answer to a report would tell the reported user of it.
 PRIVATE_EVENTS = ("report", "block", "unblock", "erasure", "unattended")
 
-Model = TypeVar("Model")
 
-
-def parse(model: type[Model], value: Mapping[str, Any]) -> Model:
+def parse[Model](model: type[Model], value: Mapping[str, Any]) -> Model:
     """Ignores the fields that later servers add. `null` gives the default."""
     names = (one.name for one in fields(model))  # type: ignore[arg-type]
     return model(**{name: found for name in names if (found := value.get(name.removesuffix("_"))) is not None})
@@ -231,7 +229,7 @@ class Batch:
     """Events before these have expired, or the server was restored from a backup."""
 
     @classmethod
-    def from_json(cls, value: Json) -> "Batch":
+    def from_json(cls, value: Json) -> Batch:
         return parse(cls, {**value, "events": [parse(Event, event) for event in value["events"]]})
 
 
@@ -282,7 +280,7 @@ class MessagePage:
     """`after` of the next page, if there is one."""
 
     @classmethod
-    def from_json(cls, value: Json) -> "MessagePage":
+    def from_json(cls, value: Json) -> MessagePage:
         users = {user["id"]: user for user in value["users"]}
 
         def message(item: Json) -> CurrentMessage:

@@ -2,12 +2,9 @@
 
 import os
 from collections.abc import Callable
-from typing import Generic, TypeVar
-
-Value = TypeVar("Value")
 
 
-class PerProcess(Generic[Value]):
+class PerProcess[Value]:
     """Creates a value at its first use, and again after a fork or after pickling."""
 
     def __init__(self, create: Callable[[], Value]) -> None:

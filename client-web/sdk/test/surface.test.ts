@@ -9,7 +9,7 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 /** The public surface of all releases; `make surface` adds new lines. */
 const RELEASED = here("../../../tests/surface/released");
 
-/** Released signatures that now accept more, and therefore have another text. A `Rookery` implements the unexported interface `Client`. */
+/** Released signatures that now accept more, or are written differently. A `Rookery` implements the unexported interface `Client`. */
 const WIDENED: Record<string, string> = {
   'BackendEvent.type: Kind | "block" | "erasure" | "report" | "unblock" | "unread"':
     'BackendEvent.type: Kind | "block" | "erasure" | "report" | "unattended" | "unblock" | "unread"',
@@ -36,6 +36,8 @@ const WIDENED: Record<string, string> = {
     "Backend.listen: (StreamingEventHandler, ?ListenOptions) => Promise<void>",
   "answerMessages: (Rookery, string, BotHandler, ?BotOptions) => Promise<void>":
     "answerMessages: (Rookery, string, StreamingBotHandler, ?BotOptions) => Promise<void>",
+  "Batch.from_json returns 'Batch'": "Batch.from_json returns Batch",
+  "MessagePage.from_json returns 'MessagePage'": "MessagePage.from_json returns MessagePage",
   "Answer.text: str": "Answer.text: str | TextStream",
   "Backend.answer(answer): str | Answer": "Backend.answer(answer): str | TextStream | Answer",
   "Backend.listen(handler): Callable[[Event], str | Answer | None]":
