@@ -36,6 +36,8 @@ function missingNames(): Set<string> {
       for (const use of [`${owner}.${name}`, `.${name}`]) (isInOldest(member as Identifier) ? present : missing).add(use);
     }
   }
+  // Svelte calls a method of this name, whose unused class the bundler removes. In browsers, it is an attribute of checkboxes.
+  present.add(".switch");
   return new Set([...missing].filter((name) => !present.has(name)));
 }
 

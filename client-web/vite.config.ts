@@ -3,7 +3,7 @@ import lightDark from "@csstools/postcss-light-dark-function";
 import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { defineConfig, type UserConfig } from "vite";
 import { oldestBrowsers } from "./browsers.js";
-import { element, inShadowRoot } from "./embed.js";
+import { APPLICATION_ONLY, element, inShadowRoot } from "./embed.js";
 import { emoji } from "./emoji.js";
 import { worker } from "./worker.js";
 
@@ -30,6 +30,8 @@ const application = (): UserConfig => ({
     // The server's policy allows files of its own and nothing inline.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
+    // One script for the first page needs fewer requests, and compresses better.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] } } },
   },
   server: {
     fs: { allow: [here("."), here("../examples")] },
@@ -49,7 +51,7 @@ const embed = (): UserConfig => ({
     emptyOutDir: true,
     reportCompressedSize: false,
     // The element never loads the shell, which would only take time to compile.
-    rollupOptions: { external: /Shell\.svelte$/ },
+    rolldownOptions: { external: [/Shell\.svelte$/, APPLICATION_ONLY] },
     lib: { entry: { chat: here("app/src/embed/element.ts"), client: here("app/src/embed/client.ts") }, formats: ["es"] },
   },
 });

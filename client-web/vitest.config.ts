@@ -7,12 +7,12 @@ import { defineConfig, type ViteUserConfig } from "vitest/config";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 // The longer names first: the last one is their prefix.
 const alias = {
-  "@rookery/sdk/backend": here("sdk/src/backend/node.ts"), "@rookery/sdk/react": here("sdk/src/react/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
+  "@rookery/sdk/backend": here("sdk/src/backend/index.ts"), "@rookery/sdk/react": here("sdk/src/react/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
   "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"),
   "@rookery/sdk/blocks": here("sdk/src/blocks/index.ts"),
   "@rookery/sdk/push": here("sdk/src/push/index.ts"),
   "@rookery/sdk/native": here("sdk/src/native/index.ts"), "@rookery/sdk/receipts": here("sdk/src/receipts/index.ts"),
-  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
+  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
 };
 
 /** Files that run alone, after the others. */
@@ -36,14 +36,13 @@ function withServer(mode: string): ViteUserConfig {
     resolve: { alias },
     test: {
       name, env, include: [path(files)], exclude: except.map(path), sequence: { groupOrder },
-      testTimeout: patience, hookTimeout: patience, setupFiles: ["test/node.ts"],
+      testTimeout: patience, hookTimeout: patience,
     },
   });
   const alone = ALONE[mode] ?? [];
   return {
     test: {
       // Each file has its own server and browsers.
-      minWorkers: 1,
       maxWorkers: isFirefox ? 1 : Math.min(2, availableParallelism()),
       projects: [project(mode, 0, "*", alone), ...alone.map((name, at) => project(name, at + 1, name))],
     },
@@ -63,7 +62,6 @@ export default defineConfig(({ mode }) => {
       include: ["sdk/test/**/*.test.ts", "app/test/**/*.test.ts"],
       // For failures only: a busy machine is slow.
       testTimeout: 30_000,
-      setupFiles: ["test/node.ts"],
     },
   };
 });

@@ -1,6 +1,6 @@
 /** Makes `sw.js` for the bundler: the service worker that keeps the files of one build, so that the application opens offline. */
 import { createHash } from "node:crypto";
-import type { Plugin, Rollup } from "vite";
+import type { Plugin, Rolldown } from "vite";
 import { de } from "./app/src/texts/de.js";
 import { en } from "./app/src/texts/en.js";
 
@@ -147,7 +147,7 @@ async function renew(cache, pathname, copy, asked) {
 const TEXTS = Object.fromEntries(Object.entries({ en, de }).map(([code, { nameInRoom, withoutText }]) => [code, { inRoom: nameInRoom("NAME", "ROOM"), ...withoutText }]));
 
 /** These scripts and all that they can't begin without. */
-function withImports(bundle: Rollup.OutputBundle, names: string[]): Set<string> {
+function withImports(bundle: Rolldown.OutputBundle, names: string[]): Set<string> {
   const all = new Set(names);
   // A set gives what is added while it is read, too.
   for (const name of all) {

@@ -58,7 +58,7 @@ export class Example {
 
   async #startBackend(): Promise<void> {
     const [cwd, outfile] = [join(root, "examples", this.name), join(this.server.folder, "backend.mjs")];
-    const alias = { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/node.ts") };
+    const alias = { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/index.ts") };
     await build({ entryPoints: [join(cwd, "backend.ts")], outfile, alias, bundle: true, platform: "node", format: "esm" });
     const env = { ROOKERY_URL: this.server.page, ROOKERY_KEY: this.key, PORT: new URL(this.url).port };
     const child = (this.#backend = spawn(process.execPath, [outfile], { cwd, env }));

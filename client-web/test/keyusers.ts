@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Id, RookeryOptions } from "@rookery/sdk";
 import type { Encryption } from "@rookery/sdk/encryption";
 // By path: measurements run with the aliases of the page.
-import { Rookery } from "../sdk/src/node.js";
+import { Rookery } from "../sdk/src/index.js";
 import { until, type Server } from "./server.js";
 import { PASSWORD } from "./users.js";
 

@@ -1,10 +1,6 @@
-import { File as NodeFile } from "node:buffer";
 import { readFileSync } from "node:fs";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { withoutLocation } from "../src/lib/files/location.js";
-
-// Node 18 has no such global.
-vi.stubGlobal("File", NodeFile);
 
 /** Written by libheif, with "Secret Street" in both Exif and XMP. */
 const photo = readFileSync(new URL("../../test/fixtures/located.heic", import.meta.url), "latin1");

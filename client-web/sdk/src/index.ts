@@ -12,7 +12,7 @@
  * - `rest/`: the REST API and its types.
  * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing. `filter` lets `blocks/` hide users.
  * - `runtime/`: what the SDK needs from a browser or from Node (`platform`), events and deadlines.
- * - `client` and `rookery` put the parts together, and `node` is the entry in Node.
+ * - `client` and `rookery` put the parts together.
  * - `bot`, `backend/`, `blocks/`, `encryption/`, `native/`, `react/`, `receipts/`, `signin/` and `streamed/` are the other entries, such as `@rookery/sdk/bot`.
  */
 export * from "./protocol/wire.js";

@@ -621,7 +621,7 @@ describe("staying connected", () => {
     const alice = await opened();
     const waits: number[] = [];
     alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - world.clock.now()); });
-    world.server.refusesLikeNode20 = true;
+    world.server.refusesWithoutClose = true;
     world.server.kill();
     const killed = world.clock.now();
     await until(() => waits.length === 3, "three attempts");

@@ -145,7 +145,7 @@ export class FakeServer {
   ignores = new Set<ClientFrame["type"]>();
   answersPings = true;
   /** Refused connections report an error and are never closed. */
-  refusesLikeNode20 = false;
+  refusesWithoutClose = false;
   heartbeat = 25_000;
   limits = { ...DEFAULT_LIMITS };
   knowsAuthors = true;
@@ -197,7 +197,7 @@ export class FakeServer {
   }
 
   dialled(socket: FakeSocket): void {
-    if (!this.up) return this.refusesLikeNode20 ? socket.onerror?.({}) : socket.closed(1006);
+    if (!this.up) return this.refusesWithoutClose ? socket.onerror?.({}) : socket.closed(1006);
     socket.readyState = 1;
     this.sockets.add(socket);
     socket.onopen?.({});

@@ -1,9 +1,9 @@
-/** `examples/expo/`: bundled by Metro, compiled for Hermes, and run in Chromium. `make expo-test` installs it and sets `ROOKERY_TEST_EXPO_NODE`. */
+/** `examples/expo/`: bundled by Metro, compiled for Hermes, and run in Chromium. `make expo-test` installs it and sets `ROOKERY_TEST_EXPO`. */
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { Backend } from "@rookery/sdk/backend";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -11,19 +11,17 @@ import { root } from "../readmes.js";
 import { Server } from "../server.js";
 import { Chromium } from "./chromium.js";
 
-/** Expo needs a newer Node.js than the other tests. */
-const NODE = process.env["ROOKERY_TEST_EXPO_NODE"] ?? "";
 const APP = join(root, "examples/expo");
 const BUILD_MS = 900_000;
 const PATIENCE = { timeout: 30_000 };
 /** The first bytes of a file with Hermes bytecode. */
 const HERMES = "c61fbc03c103191f";
 
-describe.runIf(NODE)("the Expo app", () => {
+describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
   let folder: string, page: string, server: Server, backend: Backend, browser: Chromium | undefined, env: Record<string, string>;
   const children: ChildProcess[] = [];
 
-  const run = (script: string, ...args: string[]) => promisify(execFile)(NODE, [join("node_modules", script), ...args], { cwd: APP, env, timeout: BUILD_MS });
+  const run = (script: string, ...args: string[]) => promisify(execFile)(process.execPath, [join("node_modules", script), ...args], { cwd: APP, env, timeout: BUILD_MS });
 
   /** Starts a program, and returns the URL that it prints. */
   async function serve(program: string, args: string[], cwd: string, more: Record<string, string> = {}): Promise<string> {
@@ -35,13 +33,13 @@ describe.runIf(NODE)("the Expo app", () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "rookery-expo-"));
     // Metro's cache and Expo's settings stay in the folder, and Expo contacts no service.
-    env = { PATH: `${dirname(NODE)}:${process.env["PATH"]}`, HOME: folder, TMPDIR: folder, CI: "1", EXPO_OFFLINE: "1", EXPO_NO_TELEMETRY: "1" };
+    env = { PATH: process.env["PATH"]!, HOME: folder, TMPDIR: folder, CI: "1", EXPO_OFFLINE: "1", EXPO_NO_TELEMETRY: "1" };
     page = await serve("python3", ["-u", "-m", "http.server", "0", "--bind", "127.0.0.1", "--directory", "built"], folder);
     server = await new Server({ ROOKERY__LISTEN__ORIGINS: page }).start();
     const key = String(server.admin(["create-key", "shop"])[0]!["key"]);
     backend = new Backend(server.url, key);
     env["EXPO_PUBLIC_ROOKERY_URL"] = server.url;
-    env["EXPO_PUBLIC_BACKEND_URL"] = await serve(NODE, ["backend.mts"], APP, { ROOKERY_URL: server.url, ROOKERY_KEY: key, PORT: "0", APP_ORIGIN: page });
+    env["EXPO_PUBLIC_BACKEND_URL"] = await serve(process.execPath, ["backend.mts"], APP, { ROOKERY_URL: server.url, ROOKERY_KEY: key, PORT: "0", APP_ORIGIN: page });
     await run("expo/bin/cli", "export", "--platform", "all", "--output-dir", join(folder, "built"));
   }, BUILD_MS);
 

@@ -38,10 +38,10 @@ beforeAll(async () => {
   // One file starts many times faster than sources that are compiled at each start.
   await build({
     configFile: false, logLevel: "error",
-    resolve: { alias: { "@rookery/sdk/bot": here("../../sdk/src/bot.ts"), "@rookery/sdk": here("../../sdk/src/node.ts") } },
+    resolve: { alias: { "@rookery/sdk/bot": here("../../sdk/src/bot.ts"), "@rookery/sdk": here("../../sdk/src/index.ts") } },
     build: {
-      ssr: here("../../../examples/echo-bot.ts"), target: "node18", outDir: join(server.folder, "bot"),
-      rollupOptions: { output: { entryFileNames: "bot.mjs", inlineDynamicImports: true } },
+      ssr: here("../../../examples/echo-bot.ts"), target: "node26", outDir: join(server.folder, "bot"),
+      rolldownOptions: { output: { entryFileNames: "bot.mjs", codeSplitting: false } },
     },
   });
 });

@@ -1,9 +1,8 @@
 /** Files in encrypted rooms with the SDK in Node, against a real server. */
 import { randomBytes } from "node:crypto";
-import { MemoryStore, Rookery, type FileInfo, type Id, type Platform, type RookeryOptions, type Seq } from "@rookery/sdk";
+import { MemoryStore, Rookery, type FileInfo, type Id, type Platform, type RookeryOptions, type Seq, type Socket } from "@rookery/sdk";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { sunrise } from "../../demo/pictures.js";
-import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { MemoryFiles } from "../../sdk/test/fakefiles.js";
 import { enter, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { leaked, LOCATION } from "../secrets.js";
@@ -30,7 +29,7 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
       return url.includes("/v1/files/") ? new Response(new Uint8Array(made.alter(await bytesOf(response))), { status: response.status }) : response;
     },
     socket(url, protocol) {
-      const socket = new NodeSocket(url, protocol);
+      const socket = new WebSocket(url, protocol) as Socket;
       const send = socket.send.bind(socket);
       socket.send = (text) => void (traffic.push(Buffer.from(text)), send(text));
       return socket;

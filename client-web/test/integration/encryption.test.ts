@@ -8,7 +8,6 @@ import { answerMessages } from "@rookery/sdk/bot";
 import type { MessageVersion } from "@rookery/sdk/encryption";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { FolderKeys } from "../../sdk/src/encryption/folder.js";
-import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { enter, keyFolder, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
@@ -38,7 +37,7 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
       return new Response(made.alter(await answer.text()) || null, answer);
     },
     socket(url, protocol) {
-      const inner = new NodeSocket(url, protocol);
+      const inner = new WebSocket(url, protocol);
       const outer: Socket = {
         readyState: 1, onopen: null, onmessage: null, onclose: null, onerror: null, close: (code) => inner.close(code),
         send: (text) => void (sent.push(text), inner.send(text)),

@@ -7,7 +7,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
-import { build, transformWithEsbuild, type Rollup } from "vite";
+import { transform } from "esbuild";
+import { build, type Rolldown } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createRepository } from "../shop/installs.js";
 
@@ -55,15 +56,15 @@ test("Node finds the entry for streamed messages", async () => {
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
 });
 
-test("the entry for backends signs tokens, in Node without a global `crypto` and where there is nothing of Node", async () => {
+test("the entry for backends signs tokens, in Node and where there is nothing of Node", async () => {
   const sign = `console.log((await new Backend("localhost", "rkk_shop_${"k".repeat(48)}").token(42)).split(".").length);`;
   const script = ways.map((way) => `{ const { Backend } = await import("${way}/backend"); ${sign} }`);
-  expect(await run(project, "node", "--input-type=module", "--eval", `delete globalThis.crypto; ${script.join("\n")}`)).toBe("3\n".repeat(ways.length));
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("3\n".repeat(ways.length));
 
   writeFileSync(join(project, "edge.js"), 'export * from "packed/backend";');
   const [library] = await build({
     root: project, configFile: false, logLevel: "error", build: { write: false, lib: { entry: "edge.js", formats: ["iife"], name: "sdk" } },
-  }) as Rollup.RollupOutput[];
+  }) as Rolldown.RolldownOutput[];
   const printed: unknown[] = [];
   const edge = { crypto, TextEncoder, URL, btoa, console: { log: (line: unknown) => printed.push(line) } };
   await runInNewContext(`${library!.output[0].code}; const { Backend } = sdk; (async () => { ${sign} })()`, edge);
@@ -95,9 +96,9 @@ test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {
   const target = "es2022";
   const [library] = await build({
     root: project, configFile: false, logLevel: "error", build: { target, write: false, lib: { entry: `${way}.js`, formats: ["es"] } },
-  }) as Rollup.RollupOutput[];
+  }) as Rolldown.RolldownOutput[];
   // With the code that is loaded on demand. Vite leaves libraries readable; in a page they are minified.
-  const minified = library!.output.map((file) => transformWithEsbuild((file as Rollup.OutputChunk).code, file.fileName, { target, minify: true }));
+  const minified = library!.output.map((file) => transform((file as Rolldown.OutputChunk).code, { target, minify: true, charset: "utf8" }));
   const code = (await Promise.all(minified)).map((chunk) => chunk.code).join("");
   expect(code).toContain("/v1/socket");
   expect(gzipSync(code).length).toBeLessThan(BUDGET_BYTES);

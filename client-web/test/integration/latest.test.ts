@@ -1,7 +1,6 @@
 /** The server sends the entries of closed rooms in `latest` frames, so the list of rooms needs no requests. */
-import { textOf, type Id, type Kind, type Platform, type Seq } from "@rookery/sdk";
+import { textOf, type Id, type Kind, type Platform, type Seq, type Socket } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { enter, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 
@@ -11,7 +10,7 @@ let bob: KeyDevice;
 /** The types of Bob's frames, and the paths of his requests. */
 const sent: string[] = [];
 
-class RecordingSocket extends NodeSocket {
+class RecordingSocket extends WebSocket {
   override send(text: string): void {
     sent.push((JSON.parse(text) as { type: string }).type);
     super.send(text);
@@ -21,7 +20,7 @@ class RecordingSocket extends NodeSocket {
 beforeAll(async () => {
   server = await new Server(WITHOUT_LIMITS).start();
   const platform: Partial<Platform> = {
-    socket: (url, protocol) => new RecordingSocket(url, protocol),
+    socket: (url, protocol) => new RecordingSocket(url, protocol) as Socket,
     fetch: (url, init) => (sent.push(new URL(url).pathname), fetch(url, init)),
   };
   [ada, bob] = [await newDevice(server), await newDevice(server, { platform })];

@@ -1,7 +1,6 @@
 /**
  * Every code block of every README is run by a test. Examples for Node run here, those for pages in `browser/page.test.ts`, those in Rust
- * in `node/tests/black_box/rust_sdk/readme.rs`. `make readme-test` sets `ROOKERY_TEST_NODES`: then they run on each of these programs,
- * and the commands that take long run, too.
+ * in `node/tests/black_box/rust_sdk/readme.rs`. `make readme-test` sets `ROOKERY_TEST_LONG`: then the commands that take long run, too.
  */
 import { execFile, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -14,7 +13,6 @@ import { Server, until } from "../server.js";
 import { connectUser } from "../users.js";
 import { createBot } from "./botaccounts.js";
 
-const nodes = process.env["ROOKERY_TEST_NODES"]?.split(" ");
 /** Longest time of a command that compiles the server. */
 const BUILD_MS = 3_600_000;
 const INSTALL = "npm install ../rookery/client-web/sdk";
@@ -125,20 +123,20 @@ test("the examples have strict types", async () => {
   await run(project, join(root, "client-web/node_modules/.bin/tsc"), "--noEmit", "--module", "nodenext", "--target", "es2022", ...strict, ...files);
 });
 
-describe.each(nodes ?? [process.execPath])("on %s", (node) => {
+describe("in Node", () => {
   const forNode = examples(ADDRESS).filter(({ isForPage }) => !isForPage);
   let runs = 0;
   async function check({ program, prints }: Example): Promise<void> {
     const file = `hello-${++runs}.mjs`;
     writeFileSync(join(project, file), program.replaceAll(ADDRESS, server.url));
     expect(prints.length).toBeGreaterThan(0);
-    expect(await run(project, node, file)).toEqual({ stdout: `${prints.join("\n")}\n`, stderr: "" });
+    expect(await run(project, process.execPath, file)).toEqual({ stdout: `${prints.join("\n")}\n`, stderr: "" });
   }
   test("the first example works alone", () => check(forNode[0]!));
   test.concurrent.each(forNode)("$name prints what it says, and ends", check);
 });
 
-if (nodes) test.each(Object.entries(SERVING))("%s gets ready", async (command, { folder: where, after, ready }) => {
+if (process.env["ROOKERY_TEST_LONG"]) test.each(Object.entries(SERVING))("%s gets ready", async (command, { folder: where, after, ready }) => {
   const owner = await connectUser(server, `owner-${Object.keys(SERVING).indexOf(command)}`);
   const room = await owner.rest.createRoom({ name: "Engines", visibility: "public" });
   const { token } = await createBot(owner, room.id);

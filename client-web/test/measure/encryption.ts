@@ -2,7 +2,6 @@
  * Measures a large encrypted room on a phone, beside a plain one with the same people and messages, and prints tables. The processor is
  * slowed over the DevTools protocol; the network is not. `PEOPLE=5` makes a short run.
  */
-import "../node.js";
 import { readdirSync, readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { createRoomToEncrypt, saveCode, switchOn } from "../browser/encrypting.js";

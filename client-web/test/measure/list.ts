@@ -1,5 +1,4 @@
 /** Measures the message list with many entries, and prints a table. */
-import "../node.js";
 import { Person } from "../browser/person.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";

@@ -2,7 +2,6 @@
  * Measures how soon the application can be read on a slow phone, and prints a table. The
  * processor is slowed over the DevTools protocol; the network by a proxy, because the service worker has its own.
  */
-import "../node.js";
 import { Person } from "../browser/person.js";
 import { SlowNetwork } from "../network.js";
 import { Server, WITHOUT_LIMITS } from "../server.js";

@@ -1,5 +1,4 @@
 /** Measures scrolling in a list of 200 rooms, and prints the result. */
-import "../node.js";
 import { withMentions } from "@rookery/sdk";
 import { Person } from "../browser/person.js";
 import { Server, WITHOUT_LIMITS } from "../server.js";

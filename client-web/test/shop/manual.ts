@@ -46,7 +46,7 @@ export async function createProject(server: Server, language: Language, code?: s
   writeFileSync(join(project, "package.json"), '{ "type": "module" }');
   await build({
     entryPoints: [join(project, "backend.ts")], outdir: project, bundle: true, platform: "node", format: "esm",
-    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/node.ts") }, nodePaths: [join(root, "client-web/node_modules")],
+    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/index.ts") }, nodePaths: [join(root, "client-web/node_modules")],
   });
   return project;
 }

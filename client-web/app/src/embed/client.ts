@@ -9,8 +9,6 @@ import { restoringVariables } from "./rendering.svelte.js";
 import { session } from "./session.svelte.js";
 
 export { prefill, send } from "./writing.js";
-// The SDK loads it on demand. As a file of its own, it would share code and state with all copies of this client.
-export { decryptFile } from "../../../sdk/src/files/download.js";
 
 /** The build replaces this name with all styles. */
 declare const ROOKERY_STYLES: string;

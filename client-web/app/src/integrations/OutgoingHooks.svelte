@@ -1,6 +1,7 @@
 <script lang="ts">
   import { HOOK_EVENTS, type HookEvent, type HookFormat, type Id, type OutgoingHook } from "@rookery/sdk";
   import { onMount } from "svelte";
+  import { withChoice } from "../lib/input/choices.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { moment, t, wholeMoment } from "../lib/settings/language.svelte.js";
@@ -96,7 +97,7 @@
     </div>
     <fieldset>
       <legend>{words.whatToSend}</legend>
-      <div class="events">{#each offered as kind (kind)}<label class="check"><input type="checkbox" value={kind} bind:group={events} />{words.events[kind]}</label>{/each}</div>
+      <div class="events">{#each offered as kind (kind)}<label class="check"><input type="checkbox" value={kind} bind:checked={() => events.includes(kind), (isOn) => (events = withChoice(HOOK_EVENTS, events, kind, isOn))} />{words.events[kind]}</label>{/each}</div>
     </fieldset>
     <SecretField bind:value={existingSecret} />
   {/snippet}

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { BOT_SCOPES, type BotScope, type BotToken, type Id } from "@rookery/sdk";
+  import { withChoice } from "../lib/input/choices.js";
   import { chat } from "../lib/chat.svelte.js";
   import { clock } from "../lib/time/clock.svelte.js";
   import { isConversation } from "../lib/rooms/conversations.js";
@@ -58,7 +59,7 @@
     <fieldset>
       <legend>{words.allowedTo}</legend>
       {#each BOT_SCOPES as scope (scope)}
-        <label class="check"><input type="checkbox" value={scope} bind:group={scopes} /><span>{words.scopes[scope].name} <span class="soft">· {words.scopes[scope].help}</span></span></label>
+        <label class="check"><input type="checkbox" value={scope} bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(BOT_SCOPES, scopes, scope, isOn))} /><span>{words.scopes[scope].name} <span class="soft">· {words.scopes[scope].help}</span></span></label>
       {/each}
     </fieldset>
     <div class="pair">

@@ -3,7 +3,7 @@
  *
  * In reading order: `types` (the JSON objects) · `backend` (the calls) · `transport` (retries them) · `listener` (follows the feed) ·
  * `backlog` (orders its events) · `assistant` (attempts and deadlines) · `conversation` (what an assistant answers) ·
- * `../writing/` (streamed messages) · `signatures` (tokens and webhooks) · `node` (the entry in Node).
+ * `../writing/` (streamed messages) · `signatures` (tokens and webhooks).
  */
 import { withTexts } from "./events.js";
 import { verifyRequest, type WebhookBody, type WebhookHeaders } from "./signatures.js";

@@ -247,7 +247,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };
-    // `close` follows, but not in Node 20 when the connection is refused.
+    // `close` follows, but not in every WebSocket client when the connection is refused.
     socket.onerror = () => { if (socket === this.#socket && socket.readyState === 0) this.#closed(SILENT, ""); };
   }
 

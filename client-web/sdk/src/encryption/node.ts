@@ -1,11 +1,11 @@
 /** The entry `@rookery/sdk/encryption` in Node. */
-import { webcrypto } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { decryptFile as decrypt } from "../files/download.js";
 import { Refusal } from "../protocol/refusal.js";
 import type { EncryptionModule } from "../rookery.js";
 import { FolderKeys } from "./folder.js";
 import { EncryptionHooks } from "./hooks.js";
+
+export { decryptFile } from "../files/download.js";
 
 /** Shared by all clients of this process. */
 let compiled: Promise<WebAssembly.Module> | undefined;
@@ -13,22 +13,11 @@ let compiled: Promise<WebAssembly.Module> | undefined;
 /** Called by the client. */
 export const attach: EncryptionModule["attach"] = (client, { keys, server = "", refreshToken }, platform, conversations) => {
   if (!keys) throw new Refusal("no_storage", "encrypted rooms need the option `keys`: a folder", 0);
-  provideCrypto();
   const storage = typeof keys === "string" ? new FolderKeys(keys) : keys;
   return new EncryptionHooks({
     client, platform, conversations, server, refreshToken, storage, isOfOneServer: false, library: () => (compiled ??= loadLibrary()),
   });
 };
-
-export const decryptFile: typeof decrypt = (url, file, options) => {
-  provideCrypto();
-  return decrypt(url, file, options);
-};
-
-/** Files and the library's random numbers need it, and Node 18 lacks it. */
-function provideCrypto(): void {
-  globalThis.crypto ??= webcrypto as Crypto;
-}
 
 async function loadLibrary(): Promise<WebAssembly.Module> {
   const bytes = await readFile(new URL("../../encryption.wasm", import.meta.url)).catch(() => {

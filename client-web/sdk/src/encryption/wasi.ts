@@ -11,7 +11,7 @@ export async function instantiate<In, Out>(module: WebAssembly.Module): Promise<
   let input: Uint8Array = new Uint8Array();
   let output: Uint8Array[] = [];
   const view = (): DataView => new DataView(exports.memory.buffer);
-  const bytesAt = (at: number, length: number): Uint8Array => new Uint8Array(exports.memory.buffer, at, length);
+  const bytesAt = (at: number, length: number): Uint8Array<ArrayBuffer> => new Uint8Array(exports.memory.buffer, at, length);
 
   /** Passes each buffer of a list to `use`, and stores the sum of the results. */
   function transfer(list: number, count: number, sumAt: number, use: (buffer: Uint8Array) => number): void {

@@ -22,7 +22,7 @@ export interface StreamOptions {
   signal?: AbortSignal;
 }
 
-/** Leases and ids must be unique, but not secret. Node 18 has no global `crypto`. */
+/** Leases and ids must be unique, but not secret. React Native has no global `crypto`. */
 const randomId = (): string => Array.from({ length: 32 }, () => Math.floor(Math.random() * 16).toString(16)).join("");
 
 const shared = new WeakMap<Rookery, Additions>();

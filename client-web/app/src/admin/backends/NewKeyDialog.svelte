@@ -1,5 +1,6 @@
 <script lang="ts">
   import { untrack } from "svelte";
+  import { withChoice } from "../../lib/input/choices.js";
   import Field from "../../integrations/Field.svelte";
   import { isolated } from "../../lib/markup/direction.js";
   import type { Password } from "../../signin/proof.svelte.js";
@@ -39,7 +40,7 @@
     <legend>{words.scopes}</legend>
     {#each KEY_SCOPES as scope (scope)}
       <label class="choice">
-        <input type="checkbox" value={scope} bind:group={scopes} {@attach invalid(scopes.length ? "" : words.noScopes)} /><span>{words.scopeHelp[scope]} <code>{scope}</code></span>
+        <input type="checkbox" value={scope} bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(KEY_SCOPES, scopes, scope, isOn))} {@attach invalid(scopes.length ? "" : words.noScopes)} /><span>{words.scopeHelp[scope]} <code>{scope}</code></span>
       </label>
     {/each}
   </fieldset>
