@@ -1,16 +1,16 @@
 # The image of a server: the program with its web client, the libraries that it loads, CA certificates, and nothing else.
 # `make image` builds it; docs/operate/install.md shows how to run it.
 
-FROM docker.io/library/rust:1.95-bookworm AS sources
+FROM docker.io/library/rust:1.100-bookworm AS sources
 # Otherwise rust-toolchain.toml would install rustfmt and Clippy, too.
-ENV RUSTUP_TOOLCHAIN=1.95.0
+ENV RUSTUP_TOOLCHAIN=1.100.1
 WORKDIR /src
 COPY . .
 
 FROM sources AS wasm
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target scripts/wasm
 
-FROM docker.io/library/node:22-bookworm-slim AS web
+FROM docker.io/library/node:26-bookworm-slim AS web
 WORKDIR /src
 COPY client-web/package.json client-web/package-lock.json ./
 RUN npm ci --no-audit --no-fund

@@ -1,10 +1,9 @@
 # `make help` lists the main targets, and CONTRIBUTING.md the others.
 #
 # Missing tools are installed from Debian's archive if the user may do that (root, or sudo without a password), and named
-# otherwise. Rust must be installed with rustup.
+# otherwise. Rust must be installed with rustup, and Node.js, Python and Go in the versions of scripts/language.
 
 SHELL := /bin/sh
-NODE_LEAST := 18
 DATA ?= data
 # The build of `make run` and `make cluster`: the one of the tests, or `release`.
 PROFILE := dev
@@ -223,7 +222,7 @@ test-installation: rust web cassandra
 	$(run_ignored_tests)
 
 test-integrations: rust web chromium cassandra python-tools shell-tools
-	@scripts/need go "Go: https://go.dev/dl/"
+	@scripts/language go
 	$(run_ignored_tests)
 	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 BOT_KILLS=1000 SHOP_KILLS=100 \
 		&& npm run test:integration -- assist bot-kills embedding python && npm run test:browser -- element embedding \
@@ -293,13 +292,10 @@ webkit-test: program
 	@scripts/need xauth xauth
 	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run test:webkit
 
-# Expo needs a newer version than the web client.
-EXPO_NODE := 22.22.3
-
 # With ROOKERY_BIN=FILE, nothing is compiled.
 expo-test: $(if $(ROOKERY_BIN),,program) chromium client-web/node_modules/.package-lock.json
-	node=$$(scripts/node $(EXPO_NODE)) && (cd examples/expo && PATH="$$(dirname "$$node"):$$PATH" npm ci) && cd client-web \
-		&& ROOKERY_BIN="$(abspath $(or $(ROOKERY_BIN),$(PROGRAMS)/rookery))" ROOKERY_TEST_EXPO_NODE="$$node" npx vitest run --mode browser browser/expo
+	cd examples/expo && npm ci
+	cd client-web && ROOKERY_BIN="$(abspath $(or $(ROOKERY_BIN),$(PROGRAMS)/rookery))" ROOKERY_TEST_EXPO=1 npx vitest run --mode browser browser/expo
 
 proxy-test: rust
 	@scripts/need nginx nginx
@@ -331,12 +327,9 @@ INSTALL ?=
 install-test: rust web chromium
 	scripts/install-test $(INSTALL)
 
-NODES := 18.20.5 20.20.2 22.22.3
-
 readme-test: dist program shell-tools
-	@scripts/need python3 python3
-	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
-		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
+	@scripts/language python
+	cd client-web && ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_LONG=1 npm run test:integration -- readmes
 
 docs-test: docs-check chromium client-web/node_modules/.package-lock.json
 	cd client-web && ROOKERY_TEST_SITE=1 npx vitest run --mode browser manual-site
@@ -385,10 +378,7 @@ rust:
 	@scripts/need pkg-config pkg-config
 
 node:
-	@scripts/need node nodejs
-	@scripts/need npm npm
-	@node -e 'process.exit(parseInt(process.versions.node) >= $(NODE_LEAST) ? 0 : 1)' \
-		|| { echo "$$(node --version) is too old: the web client needs Node.js $(NODE_LEAST) or later" >&2; exit 1; }
+	@scripts/language node
 
 chromium:
 	@scripts/need chromium chromium
@@ -399,8 +389,9 @@ shell-tools:
 	@scripts/need curl curl
 	@scripts/need jq jq
 
+# Cassandra 5 does not run on a later version.
 java:
-	@scripts/need java openjdk-17-jre-headless
+	@scripts/java >/dev/null 2>&1 || scripts/need "/usr/lib/jvm/java-17-openjdk-$$(dpkg --print-architecture)/bin/java" openjdk-17-jre-headless
 	@scripts/need mvn maven
 
 cassandra: java

@@ -26,7 +26,7 @@ jobs:
       - uses: actions/configure-pages@v6
         id: pages
       # The references come from the compiled server.
-      - run: rustup toolchain install
+      - uses: ./.github/actions/languages
       - run: make docs-check
         env:
           SITE_URL: ${{ steps.pages.outputs.base_url }}/

@@ -47,13 +47,13 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     # A program that was built on Debian 12 also runs on older distributions.
-    container: docker.io/library/rust:1.95-bookworm
+    container: docker.io/library/rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: rustup toolchain install
+      - uses: ./.github/actions/languages
       - run: make dist
       - name: Install the package and run its program
         run: |

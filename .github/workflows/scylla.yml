@@ -17,5 +17,5 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The tests build the previous release.
-      - run: rustup toolchain install
+      - uses: ./.github/actions/languages
       - run: make test-scylla

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 180
     container:
       # The Makefile installs its tools from Debian 12.
-      image: docker.io/library/rust:1.95-bookworm
+      image: docker.io/library/rust:1.100-bookworm
       # Chaos runs create network namespaces, killed servers have to be reaped, and Chromium needs shared memory.
       options: --privileged --init --shm-size 2g
     steps:
@@ -29,10 +29,6 @@ jobs:
           # The update tests build earlier releases.
           fetch-depth: 0
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: rustup toolchain install
+      - uses: ./.github/actions/languages
       - run: .ci/run test-extended

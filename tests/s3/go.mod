@@ -1,6 +1,6 @@
 module rookery/tests/s3
 
-go 1.26.8
+go 1.27.0
 
 tool github.com/versity/versitygw/cmd/versitygw
 

@@ -1,6 +1,6 @@
 module rookery/load/peers/tinode
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/tinode/chat/server
