@@ -11,6 +11,7 @@ import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { json, text } from "node:stream/consumers";
 import Provider from "oidc-provider";
+import { createMemoryAdapter } from "oidc-provider/lib/adapters/memory_adapter.js";
 
 const CLIENT = { client_id: "rookery", client_secret: "test-secret", token_endpoint_auth_method: "client_secret_basic" };
 /** Longer than any test. */
@@ -23,7 +24,7 @@ const COUNTED = { "/jwks": "jwks", "/.well-known/openid-configuration": "discove
 
 // The library prints its notices to stdout, which is only for the issuer.
 console.info = console.error;
-// It also warns, for each configuration, that it keeps everything in memory.
+// It also warns, for each configuration, of settings that are only for development.
 console.warn = () => {};
 
 const [host = "127.0.0.1", wantedPort = 0, pemFile] = process.argv.slice(2);
@@ -47,8 +48,10 @@ const latestSids = new Map();
 const browsers = new Map();
 const stats = { jwks: 0, discovery: 0, token: 0, userinfo: 0 };
 let isDown = false;
-/** Set to `null` after a change, because a provider's configuration is fixed. Sessions and tokens are global, and remain. */
+/** Set to `null` after a change, because a provider's configuration is fixed. */
 let configured = null;
+/** Keeps sessions and tokens from one configuration to the next. */
+const adapter = createMemoryAdapter();
 
 function newKey() {
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -74,6 +77,7 @@ function configuration() {
       backchannel_logout_uri: client.logoutUri,
       backchannel_logout_session_required: client.hasSid,
     }],
+    adapter,
     jwks: { keys },
     claims: { ...scoped, profile: [...new Set(["name", "preferred_username", ...others])] },
     conformIdTokenClaims: client.claimsIn === "userinfo",
@@ -83,8 +87,10 @@ function configuration() {
     rotateRefreshToken: true,
     cookies: { keys: ["test"], names: cookieNames, long: { sameSite: "lax" } },
     ttl: Object.fromEntries(["AccessToken", "AuthorizationCode", "Grant", "IdToken", "Interaction", "RefreshToken", "Session"].map((kind) => [kind, LIFETIME_S])),
-    // The servers of the API tests have this name and no socket, so it is not looked up.
-    httpOptions: ({ hostname }) => ({ signal: hostname === "chat.test" ? AbortSignal.abort() : AbortSignal.timeout(LOGOUT_MS) }),
+    // The library's dispatcher refuses loopback. The servers of the API tests are called `chat.test` and have no socket, so that is not looked up.
+    fetch: (url, options) => fetch(url, {
+      ...options, dispatcher: undefined, signal: new URL(url).hostname === "chat.test" ? AbortSignal.abort() : AbortSignal.timeout(LOGOUT_MS),
+    }),
     // The library's own pages load fonts from the internet.
     renderError: (context, { error, error_description }) => void (context.body = page("Error", escaped(`${error}: ${error_description}`))),
     features: {

@@ -56,7 +56,7 @@ async function startShop(language: Language, source: Source): Promise<Shop> {
   const project = mkdtempSync(join(folder, "shop-"));
   await (language === "Python" ? installPython : installSdk)(project, source, repository);
   writeBackend(project, language, server);
-  const options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"];
+  const options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022", "--types", "node"];
   if (language === "TypeScript") await run(project, join(root, "client-web/node_modules/.bin/tsc"), ...options, "backend.ts");
   const shop = new Shop(project, language, { ROOKERY_KEY: key });
   onTestFinished(async () => void (await shop.kill()));
