@@ -57,7 +57,7 @@ impl SendTest {
         ClientFrame::Send(Send { room, writer, n, kind, target: None, body, traceparent: None })
     }
 
-    async fn ask(&self, socket: &mut Socket, send: &ClientFrame) -> Result<Ack, Refused> {
+    async fn ask(&self, socket: &mut Socket, send: &ClientFrame) -> Result<Ack, Box<Refused>> {
         socket.send(send).await.unwrap();
         answer(socket).await
     }
@@ -69,10 +69,10 @@ impl SendTest {
     }
 }
 
-async fn answer(socket: &mut Socket) -> Result<Ack, Refused> {
+async fn answer(socket: &mut Socket) -> Result<Ack, Box<Refused>> {
     frame_that(socket, |frame| match frame {
         ServerFrame::Ack(ack) => Some(Ok(ack)),
-        ServerFrame::Refused(refused) => Some(Err(refused)),
+        ServerFrame::Refused(refused) => Some(Err(refused.into())),
         _ => None,
     })
     .await
