@@ -20,7 +20,7 @@ use rookery_store::{
         documents::DocumentKey,
     },
 };
-use rookery_test_support::Random;
+use rookery_test_support::{Random, add_stray_copies};
 
 use crate::support::{ALICE, ROOM, account, fill, owner_of};
 
@@ -179,22 +179,22 @@ async fn deleted_text_is_neither_in_a_backup_nor_in_the_file_after_a_stop() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
     let has_copy = |name| String::from_utf8_lossy(&fs::read(file(name)).unwrap()).contains("erasable");
-    let options = SqliteOptions { synchronous: Synchronous::Normal, ..SqliteOptions::default() };
-    let store = SqliteStore::open(&file("data"), options).unwrap();
+    let options = || SqliteOptions { synchronous: Synchronous::Normal, ..SqliteOptions::default() };
+    let open = || SqliteStore::open(&file("data"), options()).unwrap();
+    let store = open();
     let key = |id: u32| DocumentKey { kind: "draft", parent: 0, id: id.into() };
     let text = |id: u32| ["kept", "erasable"][id as usize % 2].repeat(id as usize * 37 % 100);
     for id in 0..1_000 {
-        assert!(store.replace_document(key(id), None, "", None).await.unwrap());
+        assert!(store.replace_document(key(id), None, &text(id), None).await.unwrap());
     }
-    // Rows that grow in a scattered order move between pages.
-    for id in (0..1_000).map(|step| step * 377 % 1_000) {
-        assert!(store.replace_document(key(id), Some(""), &text(id), None).await.unwrap());
-    }
+    drop(store);
+    add_stray_copies(&file("data/rookery.db"), "erasable");
+    let store = open();
     for id in (1..1_000).step_by(2) {
         assert!(store.delete_document(key(id)).await.unwrap());
     }
     duplicate(&file("data"), folder.path()).unwrap();
-    assert!(has_copy("rookery.db"), "SQLite has left no copy");
+    assert!(has_copy("rookery.db"), "no stray copy is left");
 
     back_up_quietly(&file("data"), &file("backup")).unwrap();
     assert!(!has_copy("backup"));

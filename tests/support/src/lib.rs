@@ -6,6 +6,7 @@
 //! * [`switch`]: a network between nodes that can be partitioned;
 //! * [`mail`]: an SMTP server that collects mails;
 //! * [`https`]: an HTTPS server with its own certificate authority;
+//! * [`add_stray_copies`]: leaves text in the unused space of a SQLite file;
 //! * [`BackgroundRuntime`]: runs servers for tests that block or have no runtime.
 //!
 //! Of Rookery's crates, it depends only on `protocol`, so that the unit tests of all others can use it. Support that needs more
@@ -17,12 +18,14 @@ pub mod mail;
 mod random;
 pub mod relay;
 mod runtime;
+mod stray_copies;
 pub mod switch;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 pub use random::Random;
 pub use runtime::BackgroundRuntime;
+pub use stray_copies::add_stray_copies;
 
 /// Listening on this address takes a free port of 127.0.0.1.
 pub const ANY_LOOPBACK_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);

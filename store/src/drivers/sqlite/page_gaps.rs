@@ -1,8 +1,8 @@
 //! Overwrites the last copies of deleted rows.
 //!
-//! `secure_delete` overwrites a row where it is stored now. But when SQLite has moved a row to another page, an old copy may remain in
-//! the first page's gap: the unallocated space between the cell pointers and the cells. SQLite never reads a gap. See "B-tree Pages"
-//! in <https://sqlite.org/fileformat.html>.
+//! `secure_delete` overwrites a row where it is stored now. But when the SQLite of a release up to 0.3.0 moved a row to another page,
+//! an old copy could remain in the first page's gap: the unallocated space between the cell pointers and the cells. SQLite never reads a
+//! gap. See "B-tree Pages" in <https://sqlite.org/fileformat.html>.
 
 use std::{
     fs::{self, File},
@@ -100,7 +100,7 @@ mod tests {
         let path = folder.join("db");
         let db = Connection::open(&path).unwrap();
         db.execute_batch(
-            "PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON; PRAGMA busy_timeout = 0;
+            "PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON;
              CREATE TABLE log (room, seq, body, PRIMARY KEY (room, seq)) WITHOUT ROWID;
              WITH RECURSIVE n (seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM n WHERE seq < 5000)
              INSERT INTO log SELECT seq * seq % 41, seq, iif(seq % 2, 'secret', 'kept') || printf('%.*c', seq * 37 % 200, '.') FROM n;
@@ -109,7 +109,13 @@ mod tests {
              PRAGMA wal_checkpoint(TRUNCATE)",
         )
         .unwrap();
-        assert!(has_secret(&path), "SQLite has left no copy");
+        drop(db);
+        rookery_test_support::add_stray_copies(&path, "secret");
+        assert!(has_secret(&path));
+        // The query fills the connection's cache with these pages.
+        let db = Connection::open(&path).unwrap();
+        db.execute_batch("PRAGMA secure_delete = ON; PRAGMA busy_timeout = 0; SELECT count(body) FROM log")
+            .unwrap();
         (db, File::options().read(true).write(true).open(&path).unwrap(), path)
     }
 
