@@ -387,6 +387,7 @@ impl UnreadState {
     }
 
     fn joined(&mut self, user: UserId, room: RoomId, head: Seq) {
+        self.forget_invitation(user, room);
         if !self.is_alone {
             // An owner that was cut off may tell late of a join, when the user has read on and was removed again.
             self.unchecked_joins.insert((user, room));

@@ -11,12 +11,11 @@ use crate::session::FrameClass;
 /// Only of connected users who have any.
 pub(super) type Invitations = HashMap<UserId, BTreeMap<RoomId, Invitation>>;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Invitation {
-    /// By this entry.
-    Pending(Seq),
-    /// The user was removed. The owner announces the invitation once more, for its end.
-    Ending,
+pub(super) struct Invitation {
+    /// The entry that has invited the user.
+    seq: Seq,
+    /// The user was removed, and sessions don't know that yet. The owner announces the invitation once more, unless it fails first.
+    is_ending: bool,
 }
 
 impl UnreadState {
@@ -34,7 +33,7 @@ impl UnreadState {
         out.extend(connected.sessions.iter().map(|to| push(to, room, head)));
         if !self.is_alone {
             let known = self.invitations.entry(user).or_default();
-            if known.insert(room, Invitation::Pending(head)) == Some(Invitation::Ending) {
+            if known.insert(room, Invitation { seq: head, is_ending: false }).is_some_and(|it| it.is_ending) {
                 known.remove(&room);
             }
         }
@@ -43,7 +42,14 @@ impl UnreadState {
     /// The user has left a room, or was removed from it.
     pub(super) fn end_invitation(&mut self, user: UserId, room: RoomId) {
         if let Some(invitation) = self.invitations.get_mut(&user).and_then(|known| known.get_mut(&room)) {
-            *invitation = Invitation::Ending;
+            invitation.is_ending = true;
+        }
+    }
+
+    /// The user has joined, so sessions hear of the room as of any other.
+    pub(super) fn forget_invitation(&mut self, user: UserId, room: RoomId) {
+        if let Some(known) = self.invitations.get_mut(&user) {
+            known.remove(&room);
         }
     }
 
@@ -60,16 +66,12 @@ impl UnreadState {
         let mut known = BTreeMap::from_iter(before.extract_if(.., |room, _| changed.contains(room)));
         let mut news = Vec::new();
         for (room, seq) in found.into_iter().filter(|(room, _)| !changed.contains(room)) {
-            known.insert(room, Invitation::Pending(seq));
-            if !matches!(before.remove(&room), Some(Invitation::Pending(_))) {
+            known.insert(room, Invitation { seq, is_ending: false });
+            if before.remove(&room).is_none_or(|it| it.is_ending) {
                 news.push((room, seq));
             }
         }
-        for (room, ended) in before {
-            if let Invitation::Pending(seq) = ended {
-                news.push((room, seq));
-            }
-        }
+        news.extend(before.into_iter().map(|(room, ended)| (room, ended.seq)));
         for (room, head) in news.into_iter().filter(|(room, _)| self.membership(user, *room).is_none()) {
             out.extend(self.told_sessions(user).map(|to| push(to, room, head)));
         }

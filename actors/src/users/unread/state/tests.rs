@@ -481,20 +481,32 @@ fn an_invitation_that_a_failed_node_has_not_announced_is_told_once_and_so_is_its
 
 #[test]
 fn the_end_of_an_invitation_that_no_load_has_found_yet_is_told_once() {
-    for is_announced in [false, true] {
+    // The owner fails before, between or after its two announcements.
+    for announced in 0..=2 {
         let mut state = UnreadState::default();
         let connected = state.connected(1);
         state.loaded(&connected, LoadedUser::default());
         state.changed(MemberState::Invited, 4);
         let mut told = Vec::new();
-        if is_announced {
-            state.changed(MemberState::Kicked, 5);
-            told.extend(state.changed(MemberState::Invited, 4).heads());
+        for &(change, seq) in &[(MemberState::Kicked, 5), (MemberState::Invited, 4)][..announced] {
+            told.extend(state.changed(change, seq).heads());
         }
         let later = state.tick(10);
         told.extend(state.loaded(&later, LoadedUser::default()).heads());
-        assert_eq!((told, state.invitations.len()), (vec![(1, 4, 0, 0)], 0), "{is_announced}");
+        assert_eq!((told, state.invitations.len()), (vec![(1, 4, 0, 0)], 0), "{announced}");
     }
+}
+
+#[test]
+fn an_accepted_invitation_is_not_told_again_after_a_removal() {
+    let mut state = UnreadState::default();
+    let connected = state.connected(1);
+    state.loaded(&connected, LoadedUser::default());
+    for (change, seq) in [(MemberState::Invited, 4), (MemberState::Joined, 5), (MemberState::Kicked, 6)] {
+        state.changed(change, seq);
+    }
+    let later = state.tick(10);
+    assert_eq!(state.loaded(&later, LoadedUser::default()).heads(), []);
 }
 
 #[test]
