@@ -25,10 +25,10 @@ export type * from "./types.js";
 
 /** Returns the events of a webhook request. Rejects with a `Refusal` of status 401 if it is forged, or older than five minutes. */
 export function verifyWebhook(secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<EventBatch> {
-  return verifyRequest<EventBatch>(globalThis.crypto, secret, headers, body).then(withTexts);
+  return verifyRequest<EventBatch>(secret, headers, body).then(withTexts);
 }
 
 /** Returns the message that a request to the message hook is about. Respond with a `MessageVerdict`. Rejects as `verifyWebhook` does. */
 export function verifyMessageHook(secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<ProposedMessage> {
-  return verifyRequest(globalThis.crypto, secret, headers, body);
+  return verifyRequest(secret, headers, body);
 }

@@ -36,7 +36,8 @@ export async function signToken({ subtle }: Crypto, key: string, user: ExternalI
 }
 
 /** Returns the JSON of a request that is signed as described at https://www.standardwebhooks.com. */
-export async function verifyRequest<T>({ subtle }: Crypto, secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<T> {
+export async function verifyRequest<T>(secret: string, headers: WebhookHeaders, body: WebhookBody): Promise<T> {
+  const { subtle } = globalThis.crypto;
   const encodedKey = /^whsec_([A-Za-z0-9+/]{32,}=*)$/.exec(secret)?.[1];
   if (!encodedKey) throw new TypeError("expected a webhook's secret, which begins with whsec_");
   const bytes = bytesOf(body);
