@@ -1,13 +1,18 @@
-//! Lets the linker merge identical functions in release builds, where each crate has its own copies of the generic code that it uses.
+//! Chooses the linker's options for the program.
 
 use std::{fs, io, path::Path, process::Command};
 
 use crate::from_cargo;
 
-/// LLD, mold and gold have this option. GNU ld does not.
+/// Profiles and debuggers find the symbols of a build by its id. Only some builds of GCC ask the linker for one.
+const BUILD_ID: &str = "-Wl,--build-id";
+/// Merges the copies of generic code that each crate of a release build has. LLD, mold and gold have this option. GNU ld does not.
 const FOLD_IDENTICAL_CODE: &str = "-Wl,--icf=all";
 
 pub(crate) fn choose_options() -> io::Result<()> {
+    if from_cargo("CARGO_CFG_TARGET_OS") == "linux" {
+        println!("cargo:rustc-link-arg-bins={BUILD_ID}");
+    }
     if from_cargo("PROFILE") == "release" && linker_accepts(FOLD_IDENTICAL_CODE)? {
         println!("cargo:rustc-link-arg-bins={FOLD_IDENTICAL_CODE}");
     }

@@ -286,6 +286,7 @@ async fn the_flame_graph_of_a_busy_server_names_its_functions() {
         loop {
             let samples = profile_busy(&server, &["--raw"]).await;
             assert!(!samples.to_string().contains("rookery_gateway"), "{samples}");
+            assert_ne!(samples["stacks"]["build_id"].as_str().unwrap(), "");
             server.write_file("samples.json", &samples.to_string());
             server.admin(&["profile", "--from", "samples.json", "-o", "later.svg"], "");
             if picture("later.svg").contains("operations::auth::passwords") {
