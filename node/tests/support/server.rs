@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, OpenOptions},
     io::{BufRead, BufReader, Write},
+    net::SocketAddrV4,
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Output, Stdio},
     sync::mpsc,
@@ -14,6 +15,7 @@ use client::{Rest, check::Log, net::Server as Address, rest::HttpMethod};
 use protocol::{Incarnation, RoomId};
 use serde_json::Value;
 use tempfile::TempDir;
+use tokio::net::TcpSocket;
 
 use super::{CANARY, PASSWORD, PATIENCE, within};
 
@@ -29,6 +31,7 @@ pub(crate) struct Server {
     url: String,
     /// Whether `url` is not the public URL that the server prints.
     keeps_url: bool,
+    reserved_port: Option<TcpSocket>,
 }
 
 impl Server {
@@ -53,7 +56,15 @@ impl Server {
         default("LIMITS__REQUESTS_PER_ADDRESS_BURST", "5000".to_owned());
         default("LIMITS__REQUESTS_PER_USER_BURST", "5000".to_owned());
         let program = PathBuf::from(env!("CARGO_BIN_EXE_rookery"));
-        Self { program, folder, variables: all, child: None, url: String::new(), keeps_url: false }
+        Self {
+            program,
+            folder,
+            variables: all,
+            child: None,
+            url: String::new(),
+            keeps_url: false,
+            reserved_port: None,
+        }
     }
 
     /// Uses another build of `rookery` for commands and from the next start on.
@@ -184,7 +195,17 @@ impl Server {
         if let Some(mut child) = self.child.take() {
             child.kill().unwrap();
             child.wait().unwrap();
+            self.reserve_port();
         }
+    }
+
+    /// Keeps the system from giving the port to another test before a restart. The socket does not listen, so connections are
+    /// refused, and a server can still bind the port.
+    fn reserve_port(&mut self) {
+        let Ok(address) = self.variables["ROOKERY__LISTEN__ADDRESS"].parse::<SocketAddrV4>() else { return };
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.set_reuseaddr(true).unwrap();
+        self.reserved_port = socket.bind(address.into()).is_ok().then_some(socket);
     }
 
     /// The id of the running process.
@@ -204,6 +225,7 @@ impl Server {
         let mut child = self.child.take().unwrap();
         let waiting = tokio::task::spawn_blocking(move || child.wait().unwrap());
         let status = within("the end of the process", waiting).await.unwrap();
+        self.reserve_port();
         (status, begun.elapsed())
     }
 
