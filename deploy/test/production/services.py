@@ -36,7 +36,7 @@ class Services:
         """One certificate serves the Ingress, the object store and the provider."""
         create = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-days", "2"]
         key = self.scope.folder / "ca.key"
-        run(*create, "-subj", "/CN=Test CA", "-keyout", key, "-out", self.ca)
+        run(*create, "-subj", "/CN=Test CA", "-addext", "keyUsage=critical,keyCertSign", "-keyout", key, "-out", self.ca)
         extensions = ["-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=DNS:localhost,IP:{self.address}"]
         self.pem.write_text(run(*create, "-subj", "/CN=localhost", "-CA", self.ca, "-CAkey", key, "-keyout", "-", *extensions))
 
