@@ -1,11 +1,9 @@
 //! The events that a receiver gets.
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::collections::BTreeSet;
 
 use cards::slack;
+use jiff::Timestamp;
 use protocol::{Entry, Millis, Seq, threads::ThreadReply};
 use serde_json::{Value, json};
 use store::{
@@ -79,8 +77,8 @@ fn event(hook: &OutgoingHook, entry: &Entry, roots: &[Row]) -> Option<Event> {
 }
 
 fn envelope(kind: &str, at: Millis, data: &Value) -> Value {
-    let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(at)).to_string();
-    json!({ "type": kind, "timestamp": timestamp, "data": data })
+    let at = Timestamp::from_millisecond(at.cast_signed()).unwrap_or(Timestamp::MAX);
+    json!({ "type": kind, "timestamp": format!("{at:.3}"), "data": data })
 }
 
 /// `None` for a deleted message.
