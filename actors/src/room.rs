@@ -138,8 +138,8 @@ pub(crate) enum RoomMessage {
     Erase { user: UserId, reply: Responder<Erased> },
     /// The store has finished a part of the erasure.
     ErasurePartDone(Result<ErasedPart, EraseError>),
-    /// A run over deleted content has ended. It has to be repeated for these entries.
-    DeletedErased { left: Vec<Seq> },
+    /// A run over deleted content has ended. If it has failed, it has to be repeated from this deletion on.
+    DeletedErased { repeat_from: Option<Seq> },
     /// The store has looked up whether this is still the owner: the newest entry in the log, or `None` if not.
     EpochRead(Result<Option<Seq>, StoreError>),
     /// Answers have waited too long for an append.
@@ -369,8 +369,8 @@ impl Actor for RoomActor {
                 self.summaries().set_overview(self.id, None);
                 self.take(&myself, actor, RoomInput::ErasurePartDone(part));
             }
-            RoomMessage::DeletedErased { left } => {
-                self.take(&myself, actor, RoomInput::DeletedErased { left })
+            RoomMessage::DeletedErased { repeat_from } => {
+                self.take(&myself, actor, RoomInput::DeletedErased { repeat_from })
             }
             RoomMessage::EpochRead(newest) => self.epoch_read(&myself, actor, newest),
             RoomMessage::AppendOverdue => self.append_overdue(&myself, actor),
@@ -454,7 +454,7 @@ impl RoomActor {
             RoomOutput::DropBelow { below } => self.drop_below(actor, below),
             RoomOutput::AnswerRetention { to, result } => to.send(result),
             RoomOutput::Erase { user, after, upto } => self.erase(myself, actor, user, after, upto),
-            RoomOutput::EraseDeleted { targets, upto } => self.erase_deleted(myself, targets, upto),
+            RoomOutput::EraseDeleted { first, head } => self.erase_deleted(myself, first, head),
             RoomOutput::EraseFromMemory { user } => self.erase_from_memory(actor, user),
             RoomOutput::AnswerErasure { to, result } => self.answer_erasure(actor, to, result),
             RoomOutput::Admit(admit) => self.admit(actor, admit),

@@ -180,6 +180,7 @@ macro_rules! suite {
                 its_records_only_move_forward_and_go_with_their_bucket,
                 a_replaced_reaction_counts_before_its_successor_and_after_its_deletion,
                 a_page_spans_buckets_and_ends_where_retention_has_cut,
+                a_deletion_erases_indexed_and_new_changes_in_all_buckets,
             }
             current {
                 a_message_has_its_newest_edit_however_the_log_was_written,

@@ -251,7 +251,7 @@ impl RoomState {
                     self.writers.trim(marked_upto);
                 }
             }
-            RoomInput::DeletedErased { left } => self.deleted_content.run_done(left),
+            RoomInput::DeletedErased { repeat_from } => self.deleted_content.run_done(repeat_from),
             RoomInput::AppendRefused(error) => return self.refuse_all(&error, out),
         }
         self.deleted_content.start(self.head, out);

@@ -174,22 +174,22 @@ impl RoomActor {
     }
 
     /// Removes the content of deleted entries. Runs beside the appends.
-    pub(super) fn erase_deleted(&self, myself: &ActorRef<RoomMessage>, targets: Vec<Seq>, upto: Seq) {
+    pub(super) fn erase_deleted(&self, myself: &ActorRef<RoomMessage>, first: Seq, head: Seq) {
         let (environment, id, myself) = (self.context.environment.clone(), self.id, myself.clone());
         tokio::spawn(async move {
             let now = environment.clock.now();
-            let run = erasure::run_deleted(&*environment.store, id, &targets, upto, now);
+            let run = erasure::run_deleted(&*environment.store, id, first, head, now);
             let run = run.await.inspect_err(|error| {
                 tracing::warn!(room.id = %id, %error, "deleted content is hidden, but not yet removed from the database");
             });
             // If the actor has ended, the next one looks for what is left.
             match run {
                 Ok(_) | Err(StoreError::Corrupt(_) | StoreError::Invalid(_)) => {
-                    let _ = myself.cast(RoomMessage::DeletedErased { left: Vec::new() });
+                    let _ = myself.cast(RoomMessage::DeletedErased { repeat_from: None });
                 }
-                Err(_) => drop(
-                    myself.send_after(ERASE_AGAIN_AFTER, || RoomMessage::DeletedErased { left: targets }),
-                ),
+                Err(_) => drop(myself.send_after(ERASE_AGAIN_AFTER, move || RoomMessage::DeletedErased {
+                    repeat_from: Some(first),
+                })),
             }
         });
     }

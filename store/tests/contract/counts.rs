@@ -116,7 +116,7 @@ pub(crate) async fn deleted_messages_behind_the_mark_are_not_unread(store: Arc<d
     let marks = [0, 5, base, base + 2, base + 6, base + 7];
     let expected = [base + 1, base - 3, 2, 1, 1, 0].map(|messages| counts(messages, 0));
     assert_eq!(unread(&*store, &marks).await, expected);
-    erasure::run_deleted(&*store, ROOM, &targets, ownership.head(), 0).await.unwrap();
+    erasure::run_deleted(&*store, ROOM, base + 8, ownership.head(), 0).await.unwrap();
     assert_eq!(unread(&*store, &marks).await, expected, "without their bodies");
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     assert_eq!(unread(&*store, &[0]).await[0].messages, 1, "what retention has removed is subtracted once");
@@ -149,7 +149,7 @@ pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
         targets.iter().zip(base + 16..).map(|(target, seq)| about(seq, epoch, Kind::Deletion, *target)),
     );
     let head = committed(ownership.append(&*store, batch(rows, &mut random)).await).head();
-    erasure::run_deleted(&*store, ROOM, &targets, head, 0).await.unwrap();
+    erasure::run_deleted(&*store, ROOM, base + 16, head, 0).await.unwrap();
     for (oldest, near) in [(0, 0), (0, head), (1, 1)] {
         store.set_oldest_bucket(ROOM, oldest).await.unwrap();
         let (rows, derived_upto) = read_tail(&*store, ROOM, near).await.unwrap();
@@ -252,7 +252,7 @@ pub(crate) async fn a_deleted_message_that_kept_the_read_mark_does_not_move_it(s
     let own = Row { from: BOB, body, ..message(2, epoch, 2) };
     let rows = vec![message(1, epoch, 1), own, about(3, epoch, Kind::Deletion, 2)];
     drop(committed(ownership.append(&*store, batch(rows, &mut Random(1))).await));
-    assert_eq!(erasure::run_deleted(&*store, ROOM, &[2], 3, 0).await, Ok(1));
+    assert_eq!(erasure::run_deleted(&*store, ROOM, 3, 3, 0).await, Ok(1));
     // A claim derives the marks of the newest rows again.
     drop(owner_of(&*store, ROOM).await);
     let (mark, log) = count_unread(&*store, BOB, &[(ROOM, 0)]).await.unwrap().remove(0);

@@ -176,7 +176,7 @@ pub(crate) async fn a_file_is_shown_by_messages_of_its_user_until_they_are_delet
     assert!(is_shown(&file(COPY, ALICE)).await);
     let asked = store.due_file_checks(50, 10).await.unwrap();
     assert_eq!(asked, []);
-    assert_eq!(run_deleted(&*store, ROOM, &[1], owner.head(), 50).await, Ok(2));
+    assert_eq!(run_deleted(&*store, ROOM, 4, owner.head(), 50).await, Ok(2));
     let asked = store.due_file_checks(50, 10).await.unwrap();
     let mut asked: Vec<u128> = asked.iter().map(|check| check.subject).collect();
     asked.sort_unstable();

@@ -295,11 +295,11 @@ pub(crate) async fn what_belongs_to_a_deleted_message_goes_with_it(store: Arc<dy
             assert!(!serde_json::to_string(&entry).unwrap().contains("secret"), "entry {}", entry.seq);
         }
     }
-    assert_eq!(run_deleted(&*store, ROOM, &[told], reply, 50).await, Ok(4));
+    assert_eq!(run_deleted(&*store, ROOM, deletion, reply, 50).await, Ok(4));
     let rows = store.rows_after(ROOM, 0, reply, 99).await.unwrap();
     let empty: Vec<Seq> = rows.iter().filter(|row| row.body.is_none()).map(|row| row.seq).collect();
     assert_eq!(empty, hidden, "the database has forgotten them, and nothing else");
-    assert_eq!(run_deleted(&*store, ROOM, &[told], reply, 50).await, Ok(0), "once is enough");
+    assert_eq!(run_deleted(&*store, ROOM, deletion, reply, 50).await, Ok(0), "once is enough");
     let page = room.page(ALICE, None, 50).await.unwrap();
     let shown: Vec<Seq> =
         page.entries.iter().filter(|entry| entry.masked.is_none()).map(|entry| entry.seq).collect();
@@ -327,7 +327,7 @@ pub(crate) async fn a_reaction_to_an_edit_of_a_deleted_message_is_deleted_on_eve
                 assert_eq!(entry.masked, expected, "entry {} among {limit} after {after}", entry.seq);
             }
         }
-        assert_eq!(run_deleted(&*store, ROOM, &[told], head, 50).await, Ok(emptied));
+        assert_eq!(run_deleted(&*store, ROOM, head, head, 50).await, Ok(emptied));
     }
 }
 

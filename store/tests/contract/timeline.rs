@@ -8,7 +8,11 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    rules::reading::{readable::Readable, timeline},
+    drivers::memory::MemoryStore,
+    rules::{
+        reading::{readable::Readable, timeline},
+        removal::erasure::run_deleted,
+    },
     traits::{
         log::{BUCKET_ROWS, Row},
         log_index::{BucketLayout, Change, ChangeList},
@@ -16,7 +20,10 @@ use rookery_store::{
 };
 use serde_json::json;
 
-use super::current::{Room, row, saying};
+use super::{
+    check::all_rows,
+    current::{Room, row, saying},
+};
 use crate::support::{ROOM, owner_of};
 
 async fn newest(log: &Readable<'_>) -> TimelinePage {
@@ -93,6 +100,50 @@ pub(crate) async fn a_page_spans_buckets_and_ends_where_retention_has_cut(store:
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     let page = newest(&log).await;
     assert_eq!((shown(&page), page.first, page.older), (vec![(reply, None)], BUCKET_ROWS + 1, None));
+}
+
+pub(crate) async fn a_deletion_erases_indexed_and_new_changes_in_all_buckets(store: Arc<dyn Store>) {
+    let mut room = Room::new(Arc::clone(&store)).await;
+    room.append(2, saying(Kind::Message, None, "sent")).await;
+    let mut hidden = vec![1, room.append(1, reaction("x", false)).await];
+    for count in [2_000, 2_200] {
+        room.append(count, saying(Kind::Edit, Some(2), "stays")).await;
+        hidden.push(room.append(1, reaction("x", true)).await);
+        hidden.push(room.append(1, saying(Kind::Edit, Some(1), "secret")).await);
+        room.append(1, row(Kind::Reply, Some(1), &json!({ "thread": true }))).await;
+        newest(&room.readable().await).await;
+    }
+    hidden.push(room.append(1, row(Kind::Reaction, Some(hidden[3]), &json!({ "emoji": "y" }))).await);
+    let deletion = room.append(1, row(Kind::Deletion, Some(1), &json!({}))).await;
+    // As after a failover, when the former owner's run goes on.
+    let run = || run_deleted(&*store, ROOM, deletion, deletion, 0);
+    tokio::try_join!(run(), run()).unwrap();
+    let rows = all_rows(&*store, ROOM).await;
+    assert_eq!(Vec::from_iter(rows.iter().filter(|row| row.body.is_none()).map(|row| row.seq)), hidden);
+}
+
+#[tokio::test]
+async fn deleting_an_old_message_does_not_read_the_log_after_it() {
+    let store = Arc::new(MemoryStore::new());
+    let mut room = Room::new(store.clone()).await;
+    room.append(40_000, saying(Kind::Message, None, "sent")).await;
+    room.append(1, reaction("x", false)).await;
+    timeline::versions(&room.readable().await, 1, Seq::MAX).await.unwrap();
+    let deletion = room.append(1, row(Kind::Deletion, Some(1), &json!({}))).await;
+    let before = store.accesses();
+    assert_eq!(run_deleted(&*store, ROOM, deletion, deletion, 0).await, Ok(2));
+    assert!(store.accesses() - before <= 12, "{} requests", store.accesses() - before);
+}
+
+#[tokio::test]
+async fn one_run_follows_any_number_of_deletions() {
+    let store: Arc<dyn Store> = Arc::new(MemoryStore::new());
+    let (mut room, count) = (Room::new(Arc::clone(&store)).await, 2_100);
+    room.append(count, saying(Kind::Message, None, "sent")).await;
+    for target in 1..=count {
+        room.append(1, row(Kind::Deletion, Some(target), &json!({}))).await;
+    }
+    assert_eq!(run_deleted(&*store, ROOM, count + 1, 2 * count, 0).await, Ok(count));
 }
 
 #[tokio::test]

@@ -103,7 +103,7 @@ impl RoomState {
         if let (Kind::Deletion, Some(target)) = (&waiting.entry.kind, waiting.entry.target) {
             if self.durability() == Durability::Durable {
                 self.note_deleted(target, &mut delivery.deletions);
-                self.deleted_content.push(target);
+                self.deleted_content.push(entry.seq);
             }
             self.recent_entries.mask(target);
         }

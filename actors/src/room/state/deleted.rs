@@ -1,54 +1,47 @@
 //! Deleted content leaves the log, too: a run in the background empties the rows that a deletion hides. Until then, readers
 //! withhold them.
 
-use protocol::{Kind, Seq};
+use protocol::Seq;
 use store::traits::log::Row;
 
 use super::io::RoomOutput;
 
-/// Deleted entries that wait for a run. Those beyond it are still hidden, and are emptied if the next owner finds their
-/// deletion among the newest entries.
-const MAX_WAITING: usize = 4_096;
-
-/// Deleted entries whose rows may still have content.
+/// Deletions whose targets may still have content.
 #[derive(Debug, Default)]
 pub(super) struct DeletedContent {
-    waiting: Vec<Seq>,
+    /// The oldest deletion that waits for a run. The run finds the later ones in the log.
+    waiting: Option<Seq>,
     is_running: bool,
 }
 
 impl DeletedContent {
-    /// Those of the newest deletions in the log: the last owner may have ended before it emptied them.
+    /// Those of the newest deletions in the log: the last owner may have ended before it emptied their targets.
     pub(super) fn recovered(rows: &[Row]) -> Self {
-        let has_content = |target: &Seq| {
-            let row = rows.iter().find(|row| row.seq == *target);
+        let has_content = |target: Seq| {
+            let row = rows.iter().find(|row| row.seq == target);
             row.is_none_or(|row| row.body.is_some())
         };
-        let deletions = rows.iter().filter(|row| row.kind == Kind::Deletion);
-        let mut waiting: Vec<Seq> = deletions.filter_map(|row| row.target).filter(has_content).collect();
-        waiting.truncate(MAX_WAITING);
-        Self { waiting, is_running: false }
+        let oldest = rows.iter().filter_map(Row::deletion).find(|deletion| has_content(deletion.target));
+        Self { waiting: oldest.map(|deletion| deletion.by), is_running: false }
     }
 
-    /// A deletion has become durable.
-    pub(super) fn push(&mut self, target: Seq) {
-        if self.waiting.len() < MAX_WAITING {
-            self.waiting.push(target);
-        }
+    /// The deletion with this sequence number has become durable.
+    pub(super) fn push(&mut self, deletion: Seq) {
+        self.waiting.get_or_insert(deletion);
     }
 
     /// Starts the next run if none is under way.
-    pub(super) fn start(&mut self, upto: Seq, out: &mut Vec<RoomOutput>) {
-        if !self.waiting.is_empty() && !self.is_running {
+    pub(super) fn start(&mut self, head: Seq, out: &mut Vec<RoomOutput>) {
+        if let Some(first) = self.waiting.take_if(|_| !self.is_running) {
             self.is_running = true;
-            out.push(RoomOutput::EraseDeleted { targets: std::mem::take(&mut self.waiting), upto });
+            out.push(RoomOutput::EraseDeleted { first, head });
         }
     }
 
-    /// The run has ended, and has to be repeated for the entries in `left`.
-    pub(super) fn run_done(&mut self, left: Vec<Seq>) {
+    /// The run has ended, and may have to be repeated.
+    pub(super) fn run_done(&mut self, repeat_from: Option<Seq>) {
         self.is_running = false;
-        left.into_iter().for_each(|target| self.push(target));
+        self.waiting = repeat_from.or(self.waiting);
     }
 }
 
@@ -57,14 +50,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_that_failed_is_repeated() {
+    fn a_run_begins_with_the_oldest_deletion_that_waits_or_has_failed() {
         let (mut deleted, mut out) = (DeletedContent::default(), Vec::new());
-        deleted.push(4);
-        deleted.start(5, &mut out);
-        deleted.run_done(vec![4]);
-        deleted.start(5, &mut out);
-        deleted.run_done(Vec::new());
-        deleted.start(5, &mut out);
-        assert!(matches!(&out[..], [_, RoomOutput::EraseDeleted { targets, upto: 5 }] if *targets == [4]));
+        for (deletions, repeat_from) in [(4..6, Some(4)), (6..8, None), (8..10_000, None)] {
+            for deletion in deletions {
+                deleted.push(deletion);
+                deleted.start(deletion, &mut out);
+            }
+            deleted.run_done(repeat_from);
+        }
+        for _ in 0..2 {
+            deleted.start(10_000, &mut out);
+            deleted.run_done(None);
+        }
+        let runs = out.iter().map(|output| match output {
+            RoomOutput::EraseDeleted { first, head } => (*first, *head),
+            _ => panic!("it only starts runs"),
+        });
+        assert_eq!(Vec::from_iter(runs), [(4, 4), (4, 6), (7, 8), (9, 10_000)]);
     }
 }

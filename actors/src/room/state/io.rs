@@ -98,8 +98,8 @@ pub(crate) enum RoomInput {
     ErasurePartDone(Result<ErasedPart, EraseError>),
     /// The group is in the log. Up to `marked_upto` the store's marks of writers are complete.
     Appended { marked_upto: Seq },
-    /// A run over deleted content has ended. It has to be repeated for these entries.
-    DeletedErased { left: Vec<Seq> },
+    /// A run over deleted content has ended. If it has failed, it has to be repeated from this deletion on.
+    DeletedErased { repeat_from: Option<Seq> },
     /// The group is not in the log and never will be.
     AppendRefused(StoreError),
 }
@@ -220,9 +220,8 @@ pub(crate) enum RoomOutput {
     AnswerRetention { to: Responder<RetentionOutcome>, result: Result<RetentionOutcome, Refusal> },
     /// Remove what this user has written from these entries; answered by `ErasurePartDone`.
     Erase { user: UserId, after: Seq, upto: Seq },
-    /// Remove the content of these deleted entries from the log, which has their deletions up to `upto`; answered by
-    /// `DeletedErased`.
-    EraseDeleted { targets: Vec<Seq>, upto: Seq },
+    /// Remove from the log what the deletions from `first` to `head` hide; answered by `DeletedErased`.
+    EraseDeleted { first: Seq, head: Seq },
     /// Remove what this user has written from the memory of everybody who receives the room.
     EraseFromMemory { user: UserId },
     /// Answer an erasure request.

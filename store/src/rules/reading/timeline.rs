@@ -22,6 +22,7 @@ use protocol::{
     timeline::{MemberRun, TimelineItem, TimelinePage, TimelineQuery},
 };
 
+pub(crate) use self::lists::amendments;
 pub use self::{
     counts::abridge_reactions,
     indexing::{BucketWatch, FullBucket},

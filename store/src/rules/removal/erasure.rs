@@ -13,15 +13,13 @@
 //! owners read erased rows. Otherwise the run fails. Its repetition, by the next owner, erases the rest and clears that
 //! owner's caches. What was deleted is withheld by every owner, so a run for it needs no such check.
 
-use std::time::Duration;
-
 use protocol::{Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     RoomLog, Store, StoreError,
     backoff::Backoff,
-    rules::reading::deleted,
+    rules::reading::timeline,
     traits::{
         files::FileUse,
         log::{MAX_APPEND_ROWS, Row, bucket_of, newest_bucket},
@@ -30,8 +28,6 @@ use crate::{
 
 /// Rows per query.
 const PAGE: usize = 1000;
-/// The pause between two queries for the edits of an old message, so that its deletion slows nobody down.
-const PAUSE: Duration = Duration::from_millis(10);
 /// How often a group of rows is retried after a conflict or an unknown outcome.
 const TRIES: u32 = 8;
 
@@ -78,7 +74,7 @@ pub async fn run(
         sum.already += empty.len() as u64;
         for bucket in full.chunk_by(|one, next| bucket_of(one.seq) == bucket_of(next.seq)) {
             for group in bucket.chunks(MAX_APPEND_ROWS) {
-                erase(log, room, &|row| row.is_erasable(user), group.to_vec()).await?;
+                erase(log, room, group.to_vec()).await?;
                 sum.erased += group.len() as u64;
             }
         }
@@ -89,61 +85,69 @@ pub async fn run(
     }
 }
 
-/// Erases the content of deleted entries, and of the edits of and reactions to them. The log up to `upto` has the
-/// deletions of `targets`. Returns the number of erased rows. Asks for a check of their files at `now`.
+/// Erases the content that the deletions from `first` to `head` hide: that of their targets, and of the edits of and reactions to
+/// these. Returns the number of erased rows. Asks for a check of their files at `now`.
 ///
-/// Goes from the newest row to the oldest. So a target that has no content any more needs no second run.
+/// Erases a target after all that belongs to it. So a target that has no content any more needs no second run.
 ///
 /// # Errors
 /// When the store fails. What was erased stays erased.
 pub async fn run_deleted(
     store: &dyn Store,
     room: RoomId,
-    targets: &[Seq],
-    upto: Seq,
+    first: Seq,
+    head: Seq,
     now: Millis,
 ) -> Result<u64, StoreError> {
-    let mut oldest: Option<Seq> = None;
-    for target in targets.iter().copied().filter(|target| *target > 0) {
-        let rows = store.rows_after(room, target - 1, target, 1).await?;
-        if rows.iter().any(|row| row.body.is_some() && !row.changes_room()) {
-            oldest = Some(oldest.map_or(target, |oldest| oldest.min(target)));
+    let (mut erased, mut after) = (0, first.saturating_sub(1));
+    while after < head {
+        let page = store.rows_after(room, after, head, PAGE).await?;
+        let Some(last) = page.last() else { break };
+        after = last.seq;
+        let targets = page.iter().filter_map(|row| Some(row.deletion()?.target)).filter(|target| *target > 0);
+        let targets = store.rows_at(room, &targets.collect()).await?;
+        let seqs = Vec::from_iter(targets.iter().filter(|row| has_deletable_content(row)).map(|row| row.seq));
+        let amendments = Vec::from_iter(timeline::amendments(store, room, seqs, head).await?);
+        for seqs in amendments.rchunks(PAGE) {
+            let rows = store.rows_at(room, &seqs.iter().copied().collect()).await?;
+            erased += erase_deleted(store, room, rows, now).await?;
+        }
+        // A target may also be an amendment of another one.
+        let others = targets.into_iter().filter(|row| amendments.binary_search(&row.seq).is_err());
+        erased += erase_deleted(store, room, others.collect(), now).await?;
+    }
+    Ok(erased)
+}
+
+fn has_deletable_content(row: &Row) -> bool {
+    row.body.is_some() && !row.changes_room()
+}
+
+/// Erases deleted rows, which are in order, from the newest to the oldest. Returns how many had content.
+async fn erase_deleted(
+    store: &dyn Store,
+    room: RoomId,
+    mut rows: Vec<Row>,
+    now: Millis,
+) -> Result<u64, StoreError> {
+    rows.retain(has_deletable_content);
+    let files: Vec<u128> = rows.iter().flat_map(FileUse::of).map(|used| used.file.as_u128()).collect();
+    if !files.is_empty() {
+        // First, because an erased row does not name them.
+        store.put_file_checks(&files, now).await?;
+    }
+    for bucket in rows.chunk_by(|one, next| bucket_of(one.seq) == bucket_of(next.seq)).rev() {
+        for group in bucket.rchunks(MAX_APPEND_ROWS) {
+            erase(store, room, group.to_vec()).await?;
         }
     }
-    let Some(oldest) = oldest else { return Ok(0) };
-    let (mut erased, mut before) = (0, upto + 1);
-    loop {
-        let rows = store.rows_before(room, before, PAGE).await?;
-        let Some(first) = rows.first().map(|row| row.seq) else { return Ok(erased) };
-        let deleted = deleted::deleted_entries(store, room, &rows, upto).await?;
-        let is_wanted = |row: &Row| row.seq >= oldest && deleted.contains(&row.seq) && !row.changes_room();
-        let full: Vec<Row> = rows.into_iter().filter(|row| is_wanted(row) && row.body.is_some()).collect();
-        let files: Vec<u128> = full.iter().flat_map(FileUse::of).map(|used| used.file.as_u128()).collect();
-        if !files.is_empty() {
-            // First, because an erased row does not name them.
-            store.put_file_checks(&files, now).await?;
-        }
-        let mut groups: Vec<Vec<Row>> = Vec::new();
-        for bucket in full.chunk_by(|one, next| bucket_of(one.seq) == bucket_of(next.seq)) {
-            groups.extend(bucket.chunks(MAX_APPEND_ROWS).map(<[Row]>::to_vec));
-        }
-        for group in groups.into_iter().rev() {
-            erased += group.len() as u64;
-            erase(store, room, &is_wanted, group).await?;
-        }
-        before = first;
-        if before <= oldest {
-            return Ok(erased);
-        }
-        tokio::time::sleep(PAUSE).await;
-    }
+    Ok(rows.len() as u64)
 }
 
 /// Erases rows of one bucket. An earlier attempt may have erased some of them, and retention may have deleted them.
 pub(crate) async fn erase<L: RoomLog + ?Sized>(
     log: &L,
     room: RoomId,
-    is_wanted: &(dyn Fn(&Row) -> bool + Sync),
     mut rows: Vec<Row>,
 ) -> Result<(), StoreError> {
     let mut backoff = Backoff::new(room.as_u128());
@@ -160,7 +164,7 @@ pub(crate) async fn erase<L: RoomLog + ?Sized>(
             Err(error) => return Err(error),
         }
         backoff.wait().await;
-        rows = log.rows_after(room, first - 1, last, PAGE).await?;
-        rows.retain(|row| is_wanted(row) && row.body.is_some());
+        rows = log.rows_at(room, &rows.iter().map(|row| row.seq).collect()).await?;
+        rows.retain(|row| row.body.is_some());
     }
 }

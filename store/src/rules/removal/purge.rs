@@ -52,10 +52,9 @@ async fn purge_rows(store: &dyn Store, room: RoomId, mut rows: Vec<Row>) -> Resu
             return Err(StoreError::Unavailable(format!("row {} has changed meanwhile", row.seq)));
         }
     }
-    let has_content = |row: &Row| row.body.is_some() && row.is_erasable(row.from);
-    rows.retain(has_content);
+    rows.retain(|row| row.body.is_some() && row.is_erasable(row.from));
     for bucket in rows.chunk_by(|one, next| bucket_of(one.seq) == bucket_of(next.seq)) {
-        erase(store, room, &has_content, bucket.to_vec()).await?;
+        erase(store, room, bucket.to_vec()).await?;
     }
     Ok(())
 }

@@ -28,8 +28,12 @@ pub(super) struct Index<'a> {
 
 impl<'a> Index<'a> {
     pub(super) fn new(log: &Readable<'a>) -> Self {
+        Self::upto(log.store(), log.room(), log.head())
+    }
+
+    pub(super) fn upto(store: &'a dyn Store, room: RoomId, head: Seq) -> Self {
         let (layouts, found) = Default::default();
-        Self { store: log.store(), room: log.room(), head: log.head(), layouts, found }
+        Self { store, room, head, layouts, found }
     }
 
     /// The layout of a bucket, at least up to the head.

@@ -1,6 +1,6 @@
-//! All replies of threads, their participants, and all versions of a message.
+//! All replies of threads, their participants, and all versions of a message and reactions to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::{Entry, RoomId, Seq, UserId};
 
@@ -41,6 +41,23 @@ pub async fn thread_replies(
         }
     }
     Ok(replies)
+}
+
+/// The edits of and reactions to these entries up to `head`, and those of and to them in turn.
+pub(crate) async fn amendments(
+    store: &dyn Store,
+    room: RoomId,
+    mut targets: Vec<Seq>,
+    head: Seq,
+) -> Result<BTreeSet<Seq>, StoreError> {
+    let (mut index, mut found) = (Index::upto(store, room, head), BTreeSet::new());
+    while !targets.is_empty() {
+        let part = targets.split_off(targets.len().saturating_sub(PAGE_ROWS));
+        let changes = index.changes(&part).await?.into_values().flatten();
+        let amending = changes.filter(|(_, change)| *change != Change::Reply).map(|(seq, _)| seq);
+        targets.extend(amending.filter(|seq| found.insert(*seq)));
+    }
+    Ok(found)
 }
 
 /// For each of these readable messages that begins a thread: a few authors of its newest undeleted replies, the newest first.
