@@ -326,8 +326,7 @@ impl World {
 
     /// Waits until the devices that have no room open have to be current, and checks all that they were told.
     async fn check_watchers(&mut self, calm_from: u64) {
-        let (faults, quiet_from) = (vec![(0, calm_from)], self.micros());
-        let times = attention::Times { faults, calm_from, quiet_from, previous_release_until: 0 };
+        let times = attention::Times { faults: vec![(0, calm_from)], calm_from, quiet_from: self.micros() };
         sleep(Duration::from_micros(attention::CURRENT_WITHIN)).await;
         let mut logs = Vec::new();
         for room in self.rooms {

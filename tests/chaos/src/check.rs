@@ -28,10 +28,7 @@ use client::{
 
 use rookery_test_support::attention;
 
-use crate::{
-    faults::Fault,
-    history::{At, ClientEvent, Folder, Operation, Run, StoredEntry, lines},
-};
+use crate::history::{At, ClientEvent, Folder, Operation, Run, StoredEntry, lines};
 
 use self::{
     invariant::Invariant,
@@ -223,25 +220,17 @@ pub fn check(history: History<'_>) -> Result<Outcome> {
 }
 
 fn times(run: &Run, operations: &[At<Operation>]) -> attention::Times {
-    let (mut faults, mut last_downgrade) = (BTreeMap::new(), None);
+    let mut faults = BTreeMap::new();
     for At(at, operation) in operations {
         match operation {
-            Operation::FaultBegan { number, kind, .. } => {
-                faults.insert(*number, (*at, run.calm_from));
-                last_downgrade = (*kind == Fault::Versions.name()).then_some(number).or(last_downgrade);
-            }
+            Operation::FaultBegan { number, .. } => _ = faults.insert(*number, (*at, run.calm_from)),
             Operation::FaultEnded { number, .. } => {
                 _ = faults.entry(*number).and_modify(|(_, ended)| *ended = *at)
             }
             _ => {}
         }
     }
-    let previous_release_until = match run.version.as_str() {
-        "rookery 0.3.0" => run.ended_at,
-        _ => last_downgrade.map_or(0, |number| faults[number].1),
-    };
     attention::Times {
-        previous_release_until,
         faults: faults.into_values().collect(),
         calm_from: run.calm_from,
         quiet_from: run.quiet_from,

@@ -366,21 +366,6 @@ fn a_deleted_message_may_count_for_a_while() {
 }
 
 #[test]
-fn only_the_previous_release_may_count_a_mention_after_its_head() {
-    let with_version = |version: &str| {
-        broken(|sample| {
-            let second = sample.stored.iter_mut().find(|it| (it.room, it.entry.seq) == (1, 2)).unwrap();
-            second.entry.body = Some(Body::text("nobody").unwrap());
-            sample.carols(1, Event::Count { room: 1, head: 2, unread: 1, mentions: 1 });
-            sample.carols(8, Event::Inbox { room: 1, new: Vec::new() });
-            sample.run.version = version.to_owned();
-        })
-    };
-    assert_eq!(with_version("rookery 0.3.0"), BTreeSet::new());
-    assert_eq!(with_version("rookery 0.4.0"), ["unread-counts"].into());
-}
-
-#[test]
 fn a_promise_that_the_run_can_not_check_is_neither_broken_nor_exercised() {
     let mut sample = Sample::sound();
     sample.carols(1, Event::Count { room: 1, head: 2, unread: 0, mentions: 0 });

@@ -109,8 +109,6 @@ pub struct Times {
     pub calm_from: u64,
     /// Nobody wrote or read any more.
     pub quiet_from: u64,
-    /// Before this time, servers of release 0.3.0 may have run. They also count mentions by name after the head that they report.
-    pub previous_release_until: u64,
 }
 
 impl Times {
@@ -245,11 +243,7 @@ impl<'a> Check<'a> {
         let (user, is_calm) = (self.user, self.is_calm(at));
         let allows = |mark: Seq| {
             let [unread, mentions] = log.allowed(user, mark, &(head..=head), is_calm);
-            let with_later = || {
-                let [_, mentions] = log.allowed(user, mark, &(head..=stored.min(log.head())), is_calm);
-                at < self.times.previous_release_until && counts.1 <= counts.0 && mentions.contains(&counts.1)
-            };
-            unread.contains(&counts.0) && (mentions.contains(&counts.1) || with_later())
+            unread.contains(&counts.0) && mentions.contains(&counts.1)
         };
         let marks = Vec::from_iter(self.marks(room, stored).filter(|mark| *mark >= shown.mark));
         let follows = head <= stored.min(log.head()) && marks.iter().rev().copied().any(allows);
