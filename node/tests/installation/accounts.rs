@@ -5,7 +5,7 @@ use protocol::DeviceId;
 use serde_json::{Value, json};
 
 use crate::{
-    installation::{ANONYMOUS, Call, Installation, text},
+    installation::{ANONYMOUS, Installation, text},
     support::{PASSWORD, keys::transport, programs::customer_token},
 };
 
@@ -70,18 +70,18 @@ impl Installation {
     pub(crate) async fn sign_in(&self, name: &str, resume: &[DeviceId]) -> Result<Rest, String> {
         let with_password = |code: Option<&str>| {
             let body = json!({ "name": name, "password": PASSWORD, "code": code, "resume": resume });
-            Call::new(ANONYMOUS, "POST /v1/sessions").with(body)
+            ("/v1/sessions", body)
         };
-        let call = match &self.model.logins[name] {
+        let (path, body) = match &self.model.logins[name] {
             Login::Password => with_password(None),
             Login::SecondFactor { recovery_code } => with_password(Some(recovery_code)),
             // After a restore, the provider has to authenticate the user again.
-            Login::Provider => Call::new(ANONYMOUS, "POST /v1/sessions/sso")
-                .with(self.provider.authorize(name, None, &self.server).await),
-            Login::Backend => Call::new(ANONYMOUS, "POST /v1/sessions/external")
-                .with(json!({ "token": customer_token(&self.api_key, name) })),
+            Login::Provider => ("/v1/sessions/sso", self.provider.authorize(name, None, &self.server).await),
+            Login::Backend => {
+                ("/v1/sessions/external", json!({ "token": customer_token(&self.api_key, name) }))
+            }
         };
-        let answer = self.call(&call).await;
+        let answer = self.post_from_new_network(path, &body).await;
         if answer.status < 300 {
             Ok(self.session_from(answer.body))
         } else {

@@ -1,6 +1,10 @@
 //! The server with everything around it, and requests to it.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    sync::atomic::{AtomicU16, Ordering},
+};
 
 use client::{Rest, rest::Answer};
 use rookery_test_support::Random;
@@ -14,7 +18,7 @@ use crate::{
     parameter,
     receivers::Receivers,
     storage::{Engine, Storage},
-    support::{POLL, Server, free_port, keys::TestDevice, sign_in::TestProvider, within},
+    support::{POLL, Server, free_port, keys::TestDevice, sign_in::TestProvider, uploads, within},
     violations::Violations,
 };
 
@@ -120,6 +124,7 @@ impl Installation {
             ("LISTEN__ADDRESS", address.as_str()),
             ("LISTEN__PUBLIC_URL", &url),
             ("LISTEN__STOP_DELAY_S", "0"),
+            ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
             ("AUTH__ACCESS_TOKEN_MINUTES", "60"),
             ("ROOMS__OFFLINE_AFTER_MS", "100"),
             ("STORE__SYNCHRONOUS", "normal"),
@@ -165,6 +170,19 @@ impl Installation {
 
     pub(crate) async fn call(&self, Call { by, request, body }: &Call) -> Answer {
         call_as(&self.sessions[by], request, body).await
+    }
+
+    /// Sends an anonymous request. The tests try many passwords that are no longer valid, and failed sign-ins and password resets
+    /// are limited for each network. A rate limit or a failure of the server must not pass for a refusal.
+    pub(crate) async fn post_from_new_network(&self, path: &str, body: &Value) -> Answer {
+        static NETWORKS: AtomicU16 = AtomicU16::new(0);
+        let [high, low] = NETWORKS.fetch_add(1, Ordering::Relaxed).to_be_bytes();
+        let (client, body) = (format!("127.{high}.{low}.2"), body.to_string());
+        let headers = [("content-type", "application/json"), ("x-forwarded-for", &client)];
+        let answer =
+            uploads::ask_until_available(&self.server, ("POST", path), &headers, body.as_bytes()).await;
+        assert!(answer.status != 429 && answer.status < 500, "POST {path}: {answer:?}");
+        Answer { status: answer.status, body: serde_json::from_slice(&answer.body).unwrap_or_default() }
     }
 
     /// Sends a request whose failure is a violation.

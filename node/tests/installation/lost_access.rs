@@ -44,7 +44,6 @@ const SETTINGS: &[(&str, &str)] = &[
     ("ADMIN__LISTEN", "127.0.0.1:0"),
     ("AUTH__PROVIDER_CHECK_S", "1"),
     ("AUTH__PROVIDER_GRACE_S", "2"),
-    ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
     ("SSO__STAFF__GROUPS", STAFF),
     ("SSO__STAFF__GROUPS_CLAIM", "teams"),
 ];

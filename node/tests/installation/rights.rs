@@ -133,8 +133,7 @@ fn keyspaces_needed(mut engine: Engine, plan: &[Step]) -> usize {
 
 impl World {
     async fn start(seed: u64, engine: Engine, keyspaces: usize) -> Self {
-        let mut site =
-            Installation::start(seed, engine, keyspaces, &[("LISTEN__TRUSTED_PROXIES", "127.0.0.1")]).await;
+        let mut site = Installation::start(seed, engine, keyspaces, &[]).await;
         site.register(ADMINISTRATOR, json!({})).await;
         // So that the settings can require one.
         add_totp(&site.sessions[ADMINISTRATOR]).await;

@@ -243,14 +243,10 @@ impl Case<'_> {
         let (server, password) = (&self.site.server, format!("a password from {holding:?}"));
         let reset = json!({ "token": token, "new_password": password });
         self.response(&server.rest(), "PUT /v1/password-reset", &reset).await;
-        // Failed sign-ins are limited for each network.
-        let client = format!("10.{}.{}.1", holding as u8, self.loss as u8);
-        let headers = [("content-type", "application/json"), ("x-forwarded-for", &client)];
-        let body = json!({ "name": name, "password": password }).to_string();
-        let answer = uploads::ask(server, ("POST", "/v1/sessions"), &headers, body.as_bytes()).await;
-        assert!(answer.status != 429 && answer.status < 500, "{answer:?}");
+        let body = json!({ "name": name, "password": password });
+        let answer = self.site.post_from_new_network("/v1/sessions", &body).await;
         // A disabled account is refused in another way than a wrong password.
-        answer.json()["code"] != "unauthenticated"
+        answer.body["code"] != "unauthenticated"
     }
 
     /// `None` for a refusal. A rate limit or a failure of the server must not pass for one.

@@ -17,7 +17,7 @@ use super::{
     case::{Case, id, send},
     table::{Email, Holding, Loss, Origin, expected},
 };
-use crate::{installation::Installation, support::uploads};
+use crate::installation::Installation;
 
 const DAY: Millis = 24 * 60 * 60_000;
 
@@ -77,13 +77,9 @@ impl Case<'_> {
     }
 
     pub(super) async fn mailed_reset_link(&self) -> Attempt {
-        // One network can ask for only ten such mails at once.
-        let client = format!("10.0.{}.1", self.loss as u8);
-        let headers = [("content-type", "application/json"), ("x-forwarded-for", &client)];
-        let body = json!({ "name": self.name }).to_string();
         let answer =
-            uploads::ask(&self.site.server, ("POST", "/v1/password-reset"), &headers, body.as_bytes()).await;
-        assert!(answer.status < 300, "{answer:?}");
+            self.site.post_from_new_network("/v1/password-reset", &json!({ "name": self.name })).await;
+        assert!(answer.status < 300, "{}", answer.body);
         let token = self.site.receivers.mailed_token(&address_of(&self.name), "reset-password").await;
         Attempt::password_reset(&json!({ "url": token }), &self.name)
     }

@@ -1,16 +1,13 @@
 //! The users, rooms and credentials that the operations have created. It has no model of their rights: those are observed.
 
-use std::{
-    collections::BTreeMap,
-    sync::atomic::{AtomicU16, Ordering},
-};
+use std::collections::BTreeMap;
 
-use client::{Rest, rest::Answer};
+use client::Rest;
 use serde_json::{Value, json};
 
 use crate::{
     installation::{ANONYMOUS, Installation, call_as, text},
-    support::{Server, programs::customer_token, uploads},
+    support::programs::customer_token,
 };
 
 /// The administrator of the server, whom no operation is about.
@@ -93,13 +90,12 @@ impl World {
             "customer" => ("/v1/sessions/external", json!({ "token": customer_token(&site.api_key, name) })),
             _ => ("/v1/sessions", json!({ "name": name, "password": password })),
         };
-        let mut answer = post_from_new_network(&site.server, path, &body).await;
+        let mut answer = site.post_from_new_network(path, &body).await;
         let needs_code = answer.body["second_factor"].is_object() && recovery_code.is_some();
         if needs_code {
             body["code"] = json!(recovery_code);
-            answer = post_from_new_network(&site.server, path, &body).await;
+            answer = site.post_from_new_network(path, &body).await;
         }
-        assert!(answer.status != 429 && answer.status < 500, "{name} can't try to sign in: {}", answer.body);
         if answer.body["user"]["id"] != **id {
             return None;
         }
@@ -111,17 +107,6 @@ impl World {
         }
         Some((session, needs_code))
     }
-}
-
-/// The test tries many passwords that are no longer valid, and failed sign-ins are limited for each network.
-async fn post_from_new_network(server: &Server, path: &str, body: &Value) -> Answer {
-    static NETWORKS: AtomicU16 = AtomicU16::new(0);
-    let [high, low] = NETWORKS.fetch_add(1, Ordering::Relaxed).to_be_bytes();
-    let client = format!("127.{high}.{low}.2");
-    let headers = [("content-type", "application/json"), ("x-forwarded-for", &client)];
-    let answer =
-        uploads::ask_until_available(server, ("POST", path), &headers, body.to_string().as_bytes()).await;
-    Answer { status: answer.status, body: answer.json() }
 }
 
 /// The body of a successful response. A failure of the server must not pass for a refusal.
