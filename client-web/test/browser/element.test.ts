@@ -346,6 +346,8 @@ test("a narrow inbox marks threads as read, translates an erased user, and shows
   await until(async () => (await unreadThreads()) === 1, "the unread thread");
 
   await page.goto(`${shop.url}/`);
+  // Browsers report a socket that is closed while it connects.
+  await person.ready();
   const inbox = page.locator("rookery-inbox");
   await inbox.evaluate((element) => {
     const narrow = Object.assign(element.cloneNode() as Chat, { room: "narrow" });
