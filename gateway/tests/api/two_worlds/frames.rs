@@ -51,6 +51,7 @@ pub(super) const LIVE: &str = "what a connected client is told";
 pub(super) struct Socket {
     client: SocketClient,
     learned: BTreeMap<String, Value>,
+    has_open_room: bool,
 }
 
 impl Socket {
@@ -59,7 +60,8 @@ impl Socket {
         let stream = TcpStream::connect(address).await.unwrap();
         stream.set_nodelay(true).unwrap();
         let (socket, _) = client_async(format!("ws://{address}/v1/socket"), stream).await.unwrap();
-        let mut socket = Self { client: SocketClient::new(socket, 0), learned: BTreeMap::new() };
+        let mut socket =
+            Self { client: SocketClient::new(socket, 0), learned: BTreeMap::new(), has_open_room: false };
         let token = &world.user(viewer).token;
         let identify = json!({ "type": "identify", "token": token, "changes": true, "resume": resume });
         socket.ask(world, identify, &["welcome"]).await;
@@ -87,7 +89,14 @@ impl Socket {
     }
 
     async fn next(&mut self) -> Value {
-        let frame = self.client.next().await;
+        let mut frame = self.client.next().await;
+        // If a timer ends the room's idle audience while the room is opened, the server subscribes again and repeats `opened`.
+        while frame["type"] == "opened" && self.has_open_room {
+            frame = self.client.next().await;
+        }
+        if frame["type"] == "opened" || frame["type"] == "closed" {
+            self.has_open_room = frame["type"] == "opened";
+        }
         assert!(frame["code"] != "rate_limited" && frame["code"] != "unavailable", "{frame}");
         let items = |name: &str| frame[name].as_array().into_iter().flatten();
         let mut learn = |what: String, value: &Value| self.learned.insert(what, value.clone());
