@@ -128,7 +128,8 @@ export class Person {
     const dialog = this.page.getByRole("dialog", { name: "New message" });
     for (const name of names) {
       await dialog.getByRole("searchbox").fill(name);
-      await dialog.getByRole("button", { name: new RegExp(`^Choose ${name}`) }).click();
+      // Among the results. The list before them has the person, too, but a click may miss when it is replaced.
+      await dialog.locator("ul[aria-live=polite]").getByRole("button", { name: new RegExp(`^Choose ${name}`) }).click();
     }
     await dialog.getByRole("button", { name: "Write a message" }).click();
   }
