@@ -91,7 +91,7 @@ impl Socket {
     async fn next(&mut self) -> Value {
         let mut frame = self.client.next().await;
         // If a timer ends the room's idle audience while the room is opened, the server subscribes again and repeats `opened`.
-        while frame["type"] == "opened" && self.has_open_room {
+        while frame["type"] == "opened" && frame["id"].is_null() && self.has_open_room {
             frame = self.client.next().await;
         }
         if frame["type"] == "opened" || frame["type"] == "closed" {
