@@ -9,6 +9,7 @@ use rookery_test_support::Random;
 use serde_json::json;
 use tokio::{
     sync::watch,
+    task::JoinSet,
     time::{Instant, sleep_until},
 };
 
@@ -35,7 +36,9 @@ pub(super) async fn send(
     let offset = first.recorder.now();
     let mut said: Vec<VecDeque<(usize, usize)>> = participants.iter().map(|_| VecDeque::new()).collect();
     let (mut old, mut due) = (said.clone(), Duration::ZERO);
+    let mut readers = JoinSet::new();
     loop {
+        while readers.try_join_next().is_some() {}
         // Exponential intervals: arrivals do not know of each other.
         due += Duration::from_secs_f64(-(1.0 - random.fraction()).ln() / rate);
         tokio::select! {
@@ -77,8 +80,12 @@ pub(super) async fn send(
             _ => {}
         }
         let body = Body::new(&body).expect("a short object is a valid body");
-        let is_message = kind == Kind::Message;
+        let (is_message, deleted) = (kind == Kind::Message, target.filter(|_| kind == Kind::Deletion));
         let message = participant.send(rooms.id(room), kind, target, body, offset + due.as_micros() as u64);
+        if let Some((deletion, target)) = message.zip(deleted) {
+            let (participants, room) = (Arc::clone(&participants), rooms.id(room));
+            readers.spawn(async move { participants[number].read_deleted(room, deletion, target).await });
+        }
         if let Some(message) = message.filter(|_| is_message) {
             said.push_back((room, message));
             if said.len() > REMEMBERED {

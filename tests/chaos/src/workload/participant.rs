@@ -135,6 +135,16 @@ impl Participant {
         Some(message)
     }
 
+    /// Reads a message as soon as its deletion is acknowledged. The server erases the content a few milliseconds later, so only
+    /// an early page shows whether it is withheld until then.
+    pub(super) async fn read_deleted(&self, room: RoomId, deletion: usize, target: Seq) {
+        let Some(client) = self.client() else { return };
+        if let Ok(Outcome::Acked(_)) = client.wait_answered(deletion).await {
+            let from = Some(HistoryFrom::Before(target + 1));
+            client.request(ClientFrame::History(History { id: OWN_REQUESTS, room, from, limit: Some(1) }));
+        }
+    }
+
     pub(super) fn outcome(&self, message: usize) -> Option<Outcome> {
         Some(self.client()?.outcome(message))
     }
