@@ -248,9 +248,11 @@ test-return: rust web cassandra
 	cargo build --release --locked
 	$(run_ignored_tests)
 
-chaos: rust cassandra faults
+# With optimised servers: others leave the database too little of two cores for the promises that have a deadline.
+chaos: rust web cassandra faults
+	cargo build --release --locked
 	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --released "$$(scripts/released)" --backend $(CHAOS)
+	$(BUILT)/rookery-chaos run --program $(RELEASE) --released "$$(scripts/released)" --backend $(CHAOS)
 	$(if $(CHAOS),,$(MAKE) simulation)
 
 chaos-bugs: rust cassandra faults
