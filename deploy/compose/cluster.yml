@@ -10,7 +10,7 @@
 name: rookery-cluster
 
 x-server: &server
-  image: rookery:0.4.0
+  image: rookery:0.5.0
   # `migrate` builds the image. Compose can fail if several services build the same tag at once.
   pull_policy: never
   depends_on:
@@ -78,7 +78,7 @@ services:
         ipv4_address: 172.30.77.13
 
   migrate:
-    image: rookery:0.4.0
+    image: rookery:0.5.0
     build: ../..
     command: [migrate]
     environment:

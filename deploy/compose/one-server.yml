@@ -6,7 +6,7 @@
 name: rookery
 services:
   rookery:
-    image: rookery:0.4.0
+    image: rookery:0.5.0
     build: ../..
     environment:
       ROOKERY__LISTEN__ADDRESS: 0.0.0.0:8080

@@ -37,7 +37,7 @@ spec:
       containers:
         - name: restore
           # Set this to the new version.
-          image: rookery:0.4.0
+          image: rookery:0.5.0
           args: [admin, restore, /data/newer/$(COPY), --compare-with, /data/newer, --allow-missing]
           env: *copy
           securityContext: *rights

@@ -20,7 +20,7 @@ from .process import PerProcess
 log = logging.getLogger("rookery")
 
 # Web application firewalls refuse requests without one. A test compares the version with that in pyproject.toml.
-USER_AGENT = "rookery-python/0.4.0"
+USER_AGENT = "rookery-python/0.5.0"
 # Seconds. A connection that stays silent for this long is given up, so that the deadline leaves time for another one.
 SILENCE = 10.0
 # Seconds: the longest first wait, in which a server restarts, and the longest of all waits.

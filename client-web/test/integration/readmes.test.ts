@@ -31,7 +31,7 @@ const RUN_ELSEWHERE: Record<string, [file: string, text: string]> = {
   "npm run test:firefox": ["Makefile", "npm run test:firefox"],
   "npm run test:webkit": ["Makefile", "npm run test:webkit"],
   "npm run bench -- test/measure/list.ts": ["scripts/bench", "$web test/measure/list.ts"],
-  "npm install ./rookery-sdk-0.4.0.tgz": ["client-web/test/integration/install.test.ts", "packed@file:"],
+  "npm install ./rookery-sdk-0.5.0.tgz": ["client-web/test/integration/install.test.ts", "packed@file:"],
   "npm install git+https://git.example.org/rookery.git": ["client-web/test/integration/install.test.ts", "cloned@git+file:"],
 };
 
@@ -39,8 +39,8 @@ const RUN_ELSEWHERE: Record<string, [file: string, text: string]> = {
 const SERVING: Record<string, { folder: string; after?: string; ready: RegExp }> = {
   "make run": { folder: ".", ready: /http:\/\/127\.0\.0\.1:\d+/ },
   "ROOKERY__LISTEN__ORIGINS=http://127.0.0.1:8000 make run": { folder: ".", ready: /http:\/\/127\.0\.0\.1:(?!8000\b)\d+/ },
-  "rookery-0.4.0-linux-x86_64/rookery serve": {
-    folder: "target/dist", after: "tar xzf rookery-0.4.0-linux-x86_64.tar.gz", ready: /http:\/\/127\.0\.0\.1:\d+/,
+  "rookery-0.5.0-linux-x86_64/rookery serve": {
+    folder: "target/dist", after: "tar xzf rookery-0.5.0-linux-x86_64.tar.gz", ready: /http:\/\/127\.0\.0\.1:\d+/,
   },
   "npm run dev": { folder: "client-web", ready: /http:\/\/localhost:\d+/ },
   "python3 -m http.server 8000 --bind 127.0.0.1": { folder: ".", ready: /http:\/\/127\.0\.0\.1:\d+/ },

@@ -44,6 +44,6 @@ export async function installSdk(project: string, source: Source, repository: st
 export async function installPython(project: string, source: Source, repository: string): Promise<void> {
   const pip = (command: string, ...args: string[]) => run(project, python(), "-m", "pip", command, ...OFFLINE, ...args);
   if (source === "an archive") await pip("wheel", join(repository, "client-python"));
-  const url = source === "an archive" ? "./rookery_sdk-0.4.0-py3-none-any.whl" : `git+file://${repository}#subdirectory=client-python`;
+  const url = source === "an archive" ? "./rookery_sdk-0.5.0-py3-none-any.whl" : `git+file://${repository}#subdirectory=client-python`;
   await pip("install", "--target", ".", url);
 }

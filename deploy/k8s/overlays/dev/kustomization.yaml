@@ -16,7 +16,7 @@ configMapGenerator:
 images:
   - name: rookery
     newName: rookery
-    newTag: 0.4.0
+    newTag: 0.5.0
 patches:
   # Cassandra's own settings lose the last messages when its machine fails. Here that does not matter.
   - target:

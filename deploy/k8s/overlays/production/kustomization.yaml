@@ -20,4 +20,4 @@ configMapGenerator:
 images:
   - name: rookery
     newName: rookery
-    newTag: 0.4.0
+    newTag: 0.5.0

@@ -17,6 +17,6 @@ configMapGenerator:
 images:
   - name: rookery
     newName: rookery
-    newTag: 0.4.0
+    newTag: 0.5.0
 patches:
   - path: volume.yaml
