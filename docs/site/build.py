@@ -59,11 +59,10 @@ def render(manual: Manual, folder: Path) -> None:
 
 
 def add_redirects(manual: Manual) -> None:
-    """Programs name a page by its path in the repository. That path also works on the site, even if the page has moved."""
-    moved = manual.moved()
+    """Programs name a page by its path in the repository. That path also works on the site."""
     for page in manual.pages():
         place = f"{page}/index.html"
-        url = relative(place, manual.place(moved.get(page, page)).removesuffix(".md") + ".html")
+        url = relative(place, manual.place(page).removesuffix(".md") + ".html")
         script = f"<script>location.replace({json.dumps(url)} + location.hash)</script>"
         write(SITE / place, f'<!doctype html>{POLICY}<title>Rookery</title>{script}<a href="{url}">Open the page</a>\n'.encode())
 

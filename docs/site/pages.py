@@ -11,8 +11,6 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 START = "docs/README.md"
-# The first line of a page that only leads from a former path to the current one.
-MOVED = "This page has moved"
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
 LINK = re.compile(r"\[([^\]]+)\]\(([^)#\s]+)\)")
 # Code is matched only to skip it.
@@ -43,11 +41,6 @@ class Manual:
 
     def pages(self) -> list[str]:
         return sorted(source for source in {*self.sources, *self.generated} if source.startswith("docs/") and source.endswith(".md"))
-
-    def moved(self) -> dict[str, str]:
-        """The current source of each page that has moved."""
-        texts = {page: self.read(page) for page in self.pages()}
-        return {page: resolve(page, LINK.findall(text)[0][1]) for page, text in texts.items() if text.startswith(MOVED)}
 
     def children(self, folder: str) -> list[str]:
         return sorted(source for source in self.sources if source.startswith(f"{folder}/"))
@@ -95,11 +88,11 @@ class Manual:
     def files(self) -> dict[str, bytes]:
         """The generator's input, by place."""
         files: dict[str, bytes] = {}
-        waiting, moved = self.pages(), self.moved()
+        waiting = self.pages()
         while waiting:
             source = waiting.pop()
             place = self.place(source)
-            if place not in files and source not in moved:
+            if place not in files:
                 is_download = self.is_download(source)
                 files[place] = (self.root / source).read_bytes() if is_download else self.with_site_links(source, waiting).encode()
         return files
@@ -114,7 +107,7 @@ class Manual:
         """On the start page, `##` begins a tab and `###` a group. A list item that begins with a link is an entry."""
         tabs: Navigation = [{"Home": self.place(START)}]
         tab = group = tabs
-        listed = {START, *self.moved()}
+        listed = {START}
         for line in self.read(START).splitlines():
             mark, _, text = line.partition(" ")
             if mark == "##":

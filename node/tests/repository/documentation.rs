@@ -10,11 +10,6 @@ use std::{
 const MADE: &[&str] = &["target", "node_modules", "dist", "data"];
 /// Endings of files that speak of pages by their path from the root.
 const SPEAKING: &[&str] = &["rs", "ts", "toml", "yml", "yaml", "sh", "md"];
-/// The pages directly in `docs/` that releases name: in messages, the default configuration, alerts, dashboards, manifests and SDKs.
-const RELEASED_PAGES: &str = "accounts cluster configuration databases files install integrations kubernetes \
-    monitoring protocol running search sign-in streaming updating";
-/// How a page at a former path begins.
-const MOVED: &str = "This page has moved to [";
 
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -149,30 +144,12 @@ fn packages_have_the_files_that_their_pages_link_to_or_tell_operators_to_use() {
     assert_eq!(missing, Vec::<String>::new());
 }
 
-#[test]
-fn paths_that_releases_print_lead_to_their_pages() {
-    let package = packaged_manual();
-    for docs in [root().join("docs"), package.path().join("docs")] {
-        let follow = |name: &str| {
-            let pointer = fs::read_to_string(docs.join(format!("{name}.md"))).expect(name);
-            assert!(pointer.starts_with(MOVED), "{name}");
-            fs::read_to_string(docs.join(pointer.split(['(', ')']).nth(1).expect(name))).expect(name)
-        };
-        for name in RELEASED_PAGES.split(' ') {
-            assert!(follow(name).starts_with("# "), "{name}");
-        }
-        // A warning of the CQL store names this section.
-        assert!(follow("databases").contains("# Several data centres\n"));
-    }
-}
-
-/// The path from `docs/` and the text of each page, without the pointers at former paths.
+/// The path from `docs/` and the text of each page.
 fn manual_pages() -> Vec<(String, String)> {
     let docs = root().join("docs");
     let paths = written(&docs).into_iter().filter(|path| ends_with(path, &["md"]));
     let name = |path: &Path| path.strip_prefix(&docs).unwrap().display().to_string();
-    let pages = paths.map(|path| (name(&path), fs::read_to_string(&path).unwrap()));
-    let pages = Vec::from_iter(pages.filter(|(_, text)| !text.starts_with(MOVED)));
+    let pages = Vec::from_iter(paths.map(|path| (name(&path), fs::read_to_string(&path).unwrap())));
     assert!(pages.len() > 20, "{}", pages.len());
     pages
 }
@@ -194,9 +171,12 @@ fn the_start_page_lists_every_page() {
 #[test]
 fn only_the_page_about_updates_names_earlier_releases() {
     let changelog = fs::read_to_string(root().join("CHANGELOG.md")).unwrap();
-    let headings = changelog.lines().filter_map(|line| line.strip_prefix("## "));
-    let releases = headings.filter_map(|heading| heading.trim_start_matches("Release ").split(' ').next());
-    let earlier = Vec::from_iter(releases.filter(|name| name.contains(char::is_numeric)).skip(1));
+    // Each row of the table of releases begins with the release's name.
+    let rows = changelog.lines().skip_while(|line| !line.starts_with("|---")).skip(1);
+    let names = rows.map_while(|row| {
+        row.strip_prefix("| ")?.trim_start_matches(['[', '`']).split([']', '`', ',']).next()
+    });
+    let earlier = Vec::from_iter(names.skip(1));
     assert!(earlier.len() >= 5, "{earlier:?}");
     let names_a_release = |line: &str| {
         let mut words = line.split(|char: char| !char.is_ascii_alphanumeric() && char != '.');
