@@ -59,7 +59,7 @@ impl ClusterHandler for Inbound {
     }
 
     fn link_up(&self, peer: PeerId) {
-        self.remote().losses.link_up(peer, self.remote().is_previous_release(peer));
+        self.remote().losses.link_up(peer);
         self.remote().send_progress();
         self.renew_subscriptions(|owner| owner == peer);
         // The peer may have subscribed before this end could answer, or may not have noticed the interruption.

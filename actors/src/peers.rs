@@ -63,9 +63,9 @@ pub struct LinkUnavailable;
 /// Stands for the messages between nodes that this program knows, and is announced to the other nodes. Raise it after each release, and
 /// with each group of new messages. Send those only to nodes whose [`Peers::known_messages`] is at least that number, which the
 /// sender names in a constant of its own: a comparison with this constant would stop the messages again during the next update.
-pub const KNOWN_MESSAGES: u32 = 18;
-/// The [`KNOWN_MESSAGES`] of the previous release, 0.3.0. Nodes that announce less don't become members of the cluster.
-pub const MIN_KNOWN_MESSAGES: u32 = 16;
+pub const KNOWN_MESSAGES: u32 = 19;
+/// The [`KNOWN_MESSAGES`] of the previous release. Nodes that announce less don't become members of the cluster.
+pub const MIN_KNOWN_MESSAGES: u32 = 18;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

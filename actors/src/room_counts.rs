@@ -77,8 +77,8 @@ pub(crate) fn unread_for(
 /// A room's new head, and what the entries since the last update mean for single members.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct HeadUpdate {
-    /// The head before it: the update has the mentions and deletions of all later entries. Release 0.3.0 does not say.
-    pub(crate) after: Option<Seq>,
+    /// The head before it: the update has the mentions and deletions of all later entries.
+    pub(crate) after: Seq,
     pub(crate) head: RoomCounts,
     pub(crate) mentioned: Vec<Mention>,
     pub(crate) deletions: Deletions,
@@ -89,12 +89,12 @@ pub(crate) struct HeadUpdate {
 impl HeadUpdate {
     /// An update that names the head, but none of the entries before it.
     pub(crate) fn new(head: RoomCounts) -> Self {
-        Self { after: Some(head.seq), head, ..Self::default() }
+        Self { after: head.seq, head, ..Self::default() }
     }
 
     /// An empty update into which this one merges.
     pub(crate) fn predecessor(&self) -> Self {
-        Self::new(RoomCounts::without_totals(self.after.unwrap_or(0)))
+        Self::new(RoomCounts::without_totals(self.after))
     }
 
     /// Adds a later update. If entries lie between the two, or the mentions are too many, receivers see a gap and look the room up.
@@ -102,8 +102,8 @@ impl HeadUpdate {
         self.mentioned.extend(later.mentioned);
         if self.mentioned.len() > MAX_MENTIONED {
             self.mentioned.truncate(MAX_MENTIONED);
-            self.after = Some(later.head.seq);
-        } else if later.after > Some(self.head.seq) {
+            self.after = later.head.seq;
+        } else if later.after > self.head.seq {
             self.after = later.after;
         }
         self.head = later.head;

@@ -50,12 +50,6 @@ pub(crate) enum Counts {
 pub(crate) const NO_OWNER: Seq = Seq::MAX;
 
 impl Counts {
-    /// From an owner that does not know the newest mentions.
-    pub(crate) fn without_mentions(log: LogCounts) -> Self {
-        let mentions = RecentMentions { after: log.head, all: Vec::new() };
-        Self::Durable(Box::new(log), mentions)
-    }
-
     /// From the store, because no owner has answered.
     pub(crate) fn without_owner(log: LogCounts) -> Self {
         Self::Durable(Box::new(log), RecentMentions { after: NO_OWNER, all: Vec::new() })

@@ -36,8 +36,7 @@ pub enum StreamedRequest {
     Expire(StreamedId),
     /// The message has become this entry, or is discarded.
     Remove(StreamedId, Option<Seq>),
-    /// As `Write`. If the addition ends the message, these fields are added to its body. Servers of 0.3.0 can't decode this, so it waits
-    /// for the finalisation of the update.
+    /// As `Write`. If the addition ends the message, these fields are added to its body.
     End(WriteAccess, Addition, Body),
 }
 

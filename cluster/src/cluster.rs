@@ -198,11 +198,6 @@ impl Cluster {
         *self.counters.presence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins to look for [silent](crate::silence) nodes. Nodes of release 0.3.0 don't know the signals for that.
-    pub fn detect_silence(&self) {
-        self.counters.detects_silence.store(true, Ordering::Relaxed);
-    }
-
     /// How often nodes were found to be silent.
     pub fn silence(&self) -> SilenceStats {
         *self.counters.silence.lock().unwrap_or_else(PoisonError::into_inner)

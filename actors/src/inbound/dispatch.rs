@@ -13,7 +13,6 @@ use crate::{
     peers::PeerId,
     remote::wire::{Announcements, PeerMessage, summaries::WireUpdate},
     room::RoomMessage,
-    room_counts::Deletions,
     session::Refusal,
     users::SignOutScope,
 };
@@ -22,7 +21,6 @@ impl Inbound {
     #[deny(clippy::wildcard_enum_match_arm)]
     pub(super) fn dispatch(&self, peer: PeerId, message: PeerMessage<'_>, trace: TraceContext) {
         let (remote, audiences, users) = (self.remote(), &self.rooms.context.audiences, &self.users);
-        let previous = users.unread.previous_release();
         match message {
             // To the owner of a room.
             PeerMessage::Open(asked) => self.open(peer, asked, trace),
@@ -72,7 +70,6 @@ impl Inbound {
                 answers.for_each(|(to, ack)| audiences.ack(to, ack));
             }
             PeerMessage::Snapshot(snapshot) => self.snapshot_received(peer, snapshot),
-            PeerMessage::Admit(admission) => self.session_admitted(peer, &admission, admission.start + 1),
             PeerMessage::AdmitFrom { admission, first } => self.session_admitted(peer, &admission, first),
             PeerMessage::Group(batch) => self.deliver(peer, batch, trace),
             PeerMessage::Head { room, epoch, head } => match audiences.existing(room.0) {
@@ -134,7 +131,6 @@ impl Inbound {
                 users.registered(user.0, session.0, refusal.map(Refusal::from));
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
-            PeerMessage::Heads { .. } | PeerMessage::Latest { .. } => {}
             PeerMessage::Announcement { number, message } => match PeerMessage::decode(message) {
                 _ if !remote.losses.accept(peer, number) => {}
                 Ok(PeerMessage::Announcement { .. }) | Err(_) => {
@@ -142,6 +138,7 @@ impl Inbound {
                 }
                 Ok(inner) => self.dispatch(peer, inner, trace),
             },
+            PeerMessage::Announcements(Announcements::Incomplete) => remote.losses.assume_any(),
             PeerMessage::Announcements(Announcements::SubstituteFailed) => self.substitute_failed(),
             PeerMessage::Progress(progress) => remote.progress_received(peer, progress),
             PeerMessage::RequestAnnouncements { from } => remote.repeat_announcements(peer, from),
@@ -185,23 +182,6 @@ impl Inbound {
                 let code = CloseCode::from_code(code).unwrap_or(CloseCode::SignedOut);
                 remote.sessions.sign_out(user.0, which, code);
             }
-
-            // From nodes of release 0.3.0.
-            PeerMessage::CountedHeads { heads } => users.unread.heads_received(peer, heads, &[]),
-            PeerMessage::HeadsWithEntries { heads, entries } => {
-                users.unread.heads_received(peer, heads, &entries)
-            }
-            PeerMessage::Deletions { head, messages, is_incomplete } => {
-                let update = head.into_update(Deletions { messages, is_incomplete });
-                users.unread.updates_received(peer, std::iter::once(update), &[]);
-            }
-            PeerMessage::RequestCounts { call, user, marks } => {
-                previous.counts_requested(peer, call, user.0, &marks)
-            }
-            PeerMessage::Counts { call, rooms } => previous.counts_received(peer, call, rooms),
-            PeerMessage::RequestOverviews { call, rooms } => previous.overviews_requested(peer, call, &rooms),
-            PeerMessage::Overviews { call, answer } => previous.overviews_received(peer, call, answer),
-            PeerMessage::Announcements(told) => previous.announcements_received(peer, told),
         }
     }
 }

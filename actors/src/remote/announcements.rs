@@ -19,8 +19,6 @@ use super::{
 };
 use crate::peers::{PeerId, Priority};
 
-/// Nodes with at least these [`crate::peers::KNOWN_MESSAGES`] number their announcements, and exchange summaries of rooms.
-const NUMBERED: u32 = 18;
 /// How long unconfirmed announcements are kept, also for a node that seems to be gone. One that returns later reads the store.
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// The same in bytes, for each node.
@@ -58,11 +56,6 @@ impl Stream {
 }
 
 impl RemoteNodes {
-    /// Whether a member runs release 0.3.0.
-    pub(crate) fn is_previous_release(&self, peer: PeerId) -> bool {
-        self.peers.as_ref().is_some_and(|peers| (1..NUMBERED).contains(&peers.known_messages(peer)))
-    }
-
     /// With a stream for each member. Messages are sent under this lock, so that their numbers are in order.
     fn outgoing(&self) -> MutexGuard<'_, Outgoing> {
         let mut outgoing = self.outgoing.lock().unwrap_or_else(PoisonError::into_inner);
@@ -70,7 +63,6 @@ impl RemoteNodes {
         for peer in self.others().iter() {
             match outgoing.streams.get_mut(peer) {
                 Some(stream) => stream.seen_at = seen_at,
-                None if self.is_previous_release(*peer) => {}
                 None => {
                     _ = outgoing
                         .streams
@@ -81,22 +73,15 @@ impl RemoteNodes {
         outgoing
     }
 
-    /// Announces a message that all supported releases know to all other nodes.
+    /// Announces a message to all other nodes.
     pub(crate) fn announce(&self, message: &PeerMessage<'_>) {
-        if self.peers.is_none() {
-            return;
-        }
-        let bytes = Bytes::from(message.encode());
-        self.announce_numbered(&bytes, |_| None);
-        for peer in self.others().iter().filter(|peer| self.is_previous_release(**peer)) {
-            // It reads the store when a broken link is back.
-            let _ = self.send_bytes(*peer, Priority::Required, bytes.clone(), TraceContext::NONE);
+        if self.peers.is_some() {
+            self.announce_encoded(&message.encode().into(), |_| None);
         }
     }
 
-    /// Announces an encoded message to all nodes that number their announcements. `first_time` may give a node another form of it,
-    /// which is not repeated.
-    pub(crate) fn announce_numbered(&self, message: &Bytes, first_time: impl Fn(PeerId) -> Option<Vec<u8>>) {
+    /// Announces an encoded message to all other nodes. `first_time` may give a node another form of it, which is not repeated.
+    pub(crate) fn announce_encoded(&self, message: &Bytes, first_time: impl Fn(PeerId) -> Option<Vec<u8>>) {
         let outgoing = &mut *self.outgoing();
         outgoing.total += 1;
         for (peer, stream) in &mut outgoing.streams {

@@ -51,8 +51,6 @@ struct Sender {
     expected: u64,
     heard_at: Instant,
     life: Life,
-    /// Release 0.3.0 neither repeats announcements nor reports its progress. Any of them may be lost when it fails.
-    is_previous_release: bool,
     /// The loss that is reported at this time, unless the node is heard again.
     due: Option<(Instant, Loss)>,
 }
@@ -68,26 +66,16 @@ enum Life {
 }
 
 impl Sender {
-    fn loss(&self, peer: PeerId) -> Loss {
-        if self.is_previous_release { Loss::Any } else { Loss::Of(peer, self.heard_at) }
-    }
-
     /// The node has stopped for certain.
     fn fail(&mut self, peer: PeerId, now: Instant) {
-        let loss = if now - self.heard_at < CUT_OFF { self.loss(peer) } else { Loss::Any };
+        let loss = if now - self.heard_at < CUT_OFF { Loss::Of(peer, self.heard_at) } else { Loss::Any };
         (self.life, self.due) = (Life::Failed, Some((now + SETTLED, loss)));
     }
 }
 
 impl State {
     fn sender(&mut self, peer: PeerId) -> &mut Sender {
-        let new = Sender {
-            expected: 0,
-            heard_at: Instant::now(),
-            life: Life::Running,
-            is_previous_release: false,
-            due: None,
-        };
+        let new = Sender { expected: 0, heard_at: Instant::now(), life: Life::Running, due: None };
         self.senders.entry(peer).or_insert(new)
     }
 }
@@ -125,16 +113,13 @@ impl Losses {
     }
 
     /// A new node probably replaces one that has vanished, whose last announcements nobody will repeat then.
-    pub(crate) fn link_up(&self, peer: PeerId, is_previous_release: bool) {
+    pub(crate) fn link_up(&self, peer: PeerId) {
         let (state, now) = (&mut *self.state(), Instant::now());
         if !state.senders.contains_key(&peer) {
             let vanished = state.senders.iter_mut().filter(|(_, sender)| sender.life == Life::Vanished);
             vanished.for_each(|(peer, sender)| sender.fail(*peer, now));
         }
-        let sender = state.sender(peer);
-        if is_previous_release {
-            (sender.life, sender.is_previous_release) = (Life::Running, true);
-        }
+        state.sender(peer);
     }
 
     /// A node's machine refuses connections.
@@ -152,14 +137,9 @@ impl Losses {
         let sender = state.sender(peer);
         if sender.life == Life::Running {
             sender.life = Life::Vanished;
-            sender.due = Some((Instant::now() + SETTLED, sender.loss(peer)));
+            sender.due = Some((Instant::now() + SETTLED, Loss::Of(peer, sender.heard_at)));
         }
         sender.life != Life::Ended
-    }
-
-    /// A node that does not number its announcements has made all of them, and stops.
-    pub(crate) fn ended(&self, peer: PeerId) {
-        self.state().sender(peer).life = Life::Ended;
     }
 
     /// Any announcement may be missing. Events that follow each other closely are reported once.
@@ -176,8 +156,7 @@ impl Losses {
     pub(crate) fn is_partitioned(&self, members: &[PeerId], now: Instant) -> bool {
         let state = self.state();
         let mut senders = members.iter().filter_map(|peer| state.senders.get(peer));
-        senders
-            .any(|it| it.life == Life::Running && !it.is_previous_release && now - it.heard_at >= PARTITION)
+        senders.any(|it| it.life == Life::Running && now - it.heard_at >= PARTITION)
     }
 
     /// The losses that are due. To be called each second.

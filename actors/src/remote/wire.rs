@@ -1,8 +1,8 @@
 //! The messages between nodes about rooms and users, in postcard's format.
 //!
-//! Nodes of two versions run side by side, and postcard reads by position. So variants and fields are never moved,
-//! inserted or removed: new variants go to the end, and are sent only to nodes that know them. Names may change.
-//! `fixtures/` holds the bytes of every message as released nodes write them.
+//! Nodes of two versions run side by side, and postcard reads by position. So variants and fields are never moved or
+//! inserted: new variants go to the end, and are sent only to nodes that know them. Unused ones become [`Retired`]. Names may change.
+//! `fixtures/` holds the bytes of every message as the previous release writes them.
 //!
 //! Bodies and texts are borrowed from the received bytes. Rare requests are JSON inside their message, see
 //! [`super::rpc`].
@@ -62,142 +62,292 @@ pub(crate) enum PeerMessage<'a> {
     #[serde(borrow)]
     Send(WireSend<'a>),
     /// To the owner: a user is typing.
-    Typing { room: Room, user: User },
+    Typing {
+        room: Room,
+        user: User,
+    },
     /// To the owner: a [`super::rpc::RoomRequest`] in JSON, whose caller waits for the answer.
-    Call { call: u64, room: Room, request: &'a [u8] },
+    Call {
+        call: u64,
+        room: Room,
+        request: &'a [u8],
+    },
     /// To the owner: the sending node receives these rooms, up to this entry and with this epoch. Renews the leases.
-    Subscribe { rooms: Vec<(Room, Seq, u64)> },
+    Subscribe {
+        rooms: Vec<(Room, Seq, u64)>,
+    },
     /// To the owner: the sending node does not need the room's stream any more.
-    Unsubscribe { room: Room },
+    Unsubscribe {
+        room: Room,
+    },
     /// From a node that got a request for a room: the room is not here but, as far as this node knows, at `next`.
-    Moved { room: Room, next: Option<PeerId> },
+    Moved {
+        room: Room,
+        next: Option<PeerId>,
+    },
     /// From the owner: the answer to a call, in JSON.
-    Reply { call: u64, answer: &'a [u8] },
+    Reply {
+        call: u64,
+        answer: &'a [u8],
+    },
     /// From the owner: the state of the room's stream, for a node that subscribes.
     Snapshot(WireSnapshot<'a>),
     /// From the owner: the newest entry of the room. Everything up to it was sent, and has arrived or is lost.
-    Head { room: Room, epoch: u64, head: Seq },
-    /// As `AdmitFrom`, without `first`. No supported version sends it. It keeps the later variants in their positions.
-    Admit(WireAdmission),
+    Head {
+        room: Room,
+        epoch: u64,
+        head: Seq,
+    },
+    Admit(Retired),
     /// From the owner: a session may not receive the room.
-    RoomClosed { room: Room, session: Socket, id: Option<u64>, code: ErrorCode },
+    RoomClosed {
+        room: Room,
+        session: Socket,
+        id: Option<u64>,
+        code: ErrorCode,
+    },
     /// From the owner: a committed group of entries, with the answers for sessions of the receiving node.
     Group(WireGroup<'a>),
     /// From the owner: answers for sessions of a node that gets no entries.
-    Acks { room: Room, acks: Vec<WireAck> },
+    Acks {
+        room: Room,
+        acks: Vec<WireAck>,
+    },
     /// From the owner: a send was refused.
     Refused(WireSendRefusal),
     /// From the owner: it does not own the room any more; `next` does, if that is known. Unanswered requests have to
     /// be repeated.
-    OwnerEnded { room: Room, next: Option<PeerId> },
+    OwnerEnded {
+        room: Room,
+        next: Option<PeerId>,
+    },
     /// From the owner: a user is typing.
-    OthersTyping { room: Room, user: User },
+    OthersTyping {
+        room: Room,
+        user: User,
+    },
     /// From the owner: entries below this one are not stored any more.
-    DropBelow { room: Room, below: Seq },
+    DropBelow {
+        room: Room,
+        below: Seq,
+    },
     /// From the owner: what this user has written was erased.
-    EraseUser { room: Room, user: User },
+    EraseUser {
+        room: Room,
+        user: User,
+    },
     /// From the last owner of a room to the next one.
     HandOver(WireHandOver),
     /// To a user's home: a session of theirs is on the sending node.
     Register(WireRegistration),
     /// To a user's home: a session is gone.
-    Unregister { user: User, session: Socket },
+    Unregister {
+        user: User,
+        session: Socket,
+    },
     /// To a user's home: these sessions are still connected. Renews their leases.
-    RenewRegistrations { sockets: Vec<WireRegistration> },
+    RenewRegistrations {
+        sockets: Vec<WireRegistration>,
+    },
     /// To a user's home: the status that the user has chosen on a session.
-    SetStatus { user: User, session: Socket, status: PresenceStatus },
+    SetStatus {
+        user: User,
+        session: Socket,
+        status: PresenceStatus,
+    },
     /// From a user's home to the user's other nodes: the user has read everything up to `seq`.
-    Read { user: User, room: Room, seq: Seq, from_home: bool },
+    Read {
+        user: User,
+        room: Room,
+        seq: Seq,
+        from_home: bool,
+    },
     /// From a user's home: whether a session may stay.
-    Registered { user: User, session: Socket, refusal: Option<WireRefusal> },
+    Registered {
+        user: User,
+        session: Socket,
+        refusal: Option<WireRefusal>,
+    },
     /// From a user's home: how many nodes share the user's rate limit, and the user's own status if it has changed.
-    UserUpdate { user: User, nodes: u16, status: Option<PresenceStatus> },
-    /// No longer sent. It keeps the following variants in their positions.
-    Heads { rooms: Vec<(Room, Seq)> },
+    UserUpdate {
+        user: User,
+        nodes: u16,
+        status: Option<PresenceStatus>,
+    },
+    Heads(Retired),
     /// To all nodes: a user's membership in a room has changed.
-    Member { room: Room, user: User, state: WireMemberState, head: Seq },
+    Member {
+        room: Room,
+        user: User,
+        state: WireMemberState,
+        head: Seq,
+    },
     /// To all nodes: these sessions end.
-    SignOut { user: User, device: Option<RawId<DeviceId>>, all_but: bool, code: u16 },
-    /// To all nodes: the heads of rooms with their totals.
-    CountedHeads { heads: Vec<WireHead> },
+    SignOut {
+        user: User,
+        device: Option<RawId<DeviceId>>,
+        all_but: bool,
+        code: u16,
+    },
+    CountedHeads(Retired),
     /// To the nodes of these users: what is new in a thread.
-    Thread { room: Room, root: Seq, head: Option<Seq>, read: Option<Seq>, users: Vec<User> },
+    Thread {
+        room: Room,
+        root: Seq,
+        head: Option<Seq>,
+        read: Option<Seq>,
+        users: Vec<User>,
+    },
     /// From a room's next owner to the last one: hand the room over now, or answer `Moved` if it is not there.
-    RequestHandOver { room: Room },
+    RequestHandOver {
+        room: Room,
+    },
     /// From the owner, after the group that begins with this entry: answer with `Receipt`.
-    RequestReceipt { room: Room, seq: Seq },
+    RequestReceipt {
+        room: Room,
+        seq: Seq,
+    },
     /// To the owner: this entry has reached the sending node now.
-    Receipt { room: Room, seq: Seq },
-    /// To all nodes: the deleted messages of a room, with its head.
-    Deletions { head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool },
+    Receipt {
+        room: Room,
+        seq: Seq,
+    },
+    Deletions(Retired),
     /// To all nodes: a user's profile has changed.
-    ProfileChanged { user: User },
+    ProfileChanged {
+        user: User,
+    },
     /// To a user's nodes: their preferences have changed.
-    PreferencesChanged { user: User },
+    PreferencesChanged {
+        user: User,
+    },
     /// To any node: answer with `SocketReport`.
-    RequestSocketReport { call: u64, user: User },
+    RequestSocketReport {
+        call: u64,
+        user: User,
+    },
     /// The answer to `RequestSocketReport`, in JSON.
-    SocketReport { call: u64, report: &'a [u8] },
+    SocketReport {
+        call: u64,
+        report: &'a [u8],
+    },
     /// From the owner: a session may receive the room, and read its log from `first` on.
-    AdmitFrom { admission: WireAdmission, first: Seq },
-    /// To the node on which these rooms are placed: count behind these marks of a user.
-    RequestCounts { call: u64, user: User, marks: Vec<(Room, Seq)> },
-    /// The answer to `RequestCounts`, in its order.
-    Counts { call: u64, rooms: Vec<WireCounts> },
-    /// Whether the receiver has all that the sender had to tell it once.
+    AdmitFrom {
+        admission: WireAdmission,
+        first: Seq,
+    },
+    RequestCounts(Retired),
+    Counts(Retired),
+    /// Some changes of rooms were never announced.
     Announcements(Announcements),
-    /// To the node on which these rooms are placed: answer with `Overviews`.
-    RequestOverviews { call: u64, rooms: Vec<Room> },
-    /// The answer to `RequestOverviews`, in JSON.
-    Overviews { call: u64, answer: &'a [u8] },
+    RequestOverviews(Retired),
+    Overviews(Retired),
     /// To the owner: a [`crate::messages::LatestRequest`].
-    RequestLatest { call: u64, room: Room, after: Seq, upto: Seq, users: Vec<User> },
-    /// No longer sent. It keeps the following variants in their positions.
-    Latest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>> },
+    RequestLatest {
+        call: u64,
+        room: Room,
+        after: Seq,
+        upto: Seq,
+        users: Vec<User>,
+    },
+    Latest(Retired),
 
     /// To all nodes: the settings of the server, or its administrators, have changed.
     SettingsChanged,
     /// To any node: answer with `ServerReport`.
-    RequestServerReport { call: u64 },
+    RequestServerReport {
+        call: u64,
+    },
     /// The answer to `RequestServerReport`, in JSON.
-    ServerReport { call: u64, report: &'a [u8] },
+    ServerReport {
+        call: u64,
+        report: &'a [u8],
+    },
     /// The feed of this backend has grown, or its webhook has changed.
-    FeedChanged { backend: u16 },
+    FeedChanged {
+        backend: u16,
+    },
     /// To all nodes: a key of this backend is revoked.
-    KeyRevoked { backend: u16 },
+    KeyRevoked {
+        backend: u16,
+    },
     /// From the owner: the [`crate::messages::LatestEntries`]. Empty if the room has no actor.
-    FullLatest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>>, has_previews: bool },
-    /// As `CountedHeads`, with the new entries of the rooms that the receiver follows.
-    HeadsWithEntries { heads: Vec<WireHead>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
+    FullLatest {
+        call: u64,
+        entries: Vec<WireEntry<'a>>,
+        firsts: Vec<Option<Seq>>,
+        has_previews: bool,
+    },
+    HeadsWithEntries(Retired),
     /// To a user's home: handle this encoded message, and pass it on to the user's other nodes.
-    ForUser { user: User, message: &'a [u8] },
+    ForUser {
+        user: User,
+        message: &'a [u8],
+    },
     /// To the home of these users: as a `Read` for each.
-    Reads { marks: Vec<(User, Room, Seq)> },
+    Reads {
+        marks: Vec<(User, Room, Seq)>,
+    },
     /// To the node that writes the journal of this room's backend: the room has changed.
-    FeedRoomChanged { room: Room },
+    FeedRoomChanged {
+        room: Room,
+    },
     /// To that node: send `FeedChanged` for each page of the next minute.
-    WatchFeed { backend: u16 },
+    WatchFeed {
+        backend: u16,
+    },
     /// From the owner: a [`crate::streamed::StreamedUpdate`] in JSON, which follows the entry `head`.
-    Streamed { room: Room, epoch: u64, head: Seq, update: &'a [u8] },
+    Streamed {
+        room: Room,
+        epoch: u64,
+        head: Seq,
+        update: &'a [u8],
+    },
     /// To all nodes: this user has switched read receipts on.
-    ReceiptConsent { user: User },
+    ReceiptConsent {
+        user: User,
+    },
     /// To the nodes of the user `to`: `user` has read everything up to `seq`.
-    ReadReceipt { to: User, room: Room, user: User, seq: Seq },
+    ReadReceipt {
+        to: User,
+        room: Room,
+        user: User,
+        seq: Seq,
+    },
 
     /// An encoded message that is repeated on request: see [`super::announcements`].
-    Announcement { number: u64, message: &'a [u8] },
+    Announcement {
+        number: u64,
+        message: &'a [u8],
+    },
     /// How far the announcements between the two nodes are.
     Progress(WireProgress),
     /// Repeat the announcements from this number on.
-    RequestAnnouncements { from: u64 },
+    RequestAnnouncements {
+        from: u64,
+    },
     /// To all nodes: the updates of rooms, with the new entries of those that the receiver follows.
-    Updates { updates: Vec<WireUpdate>, entries: Vec<(Room, Vec<WireEntry<'a>>)> },
+    Updates {
+        updates: Vec<WireUpdate>,
+        entries: Vec<(Room, Vec<WireEntry<'a>>)>,
+    },
     /// To the node on which these rooms are placed: answer with `Summaries`.
-    RequestSummaries { call: u64, rooms: Vec<WireRequest> },
+    RequestSummaries {
+        call: u64,
+        rooms: Vec<WireRequest>,
+    },
     /// The answer to `RequestSummaries`, in its order.
-    Summaries { call: u64, rooms: Vec<WireReply> },
-    /// To a user's nodes: a draft has this version, or is deleted. Only sent after finalisation.
-    DraftChanged { user: User, room: Room, thread: Option<Seq>, version: Option<&'a str> },
+    Summaries {
+        call: u64,
+        rooms: Vec<WireReply>,
+    },
+    /// To a user's nodes: a draft has this version, or is deleted.
+    DraftChanged {
+        user: User,
+        room: Room,
+        thread: Option<Seq>,
+        version: Option<&'a str>,
+    },
 }
 
 /// How far the announcements between two nodes are, by their numbers.
@@ -213,46 +363,19 @@ pub(crate) struct WireProgress {
     pub(crate) has_ended: bool,
 }
 
-/// What a node of release 0.3.0 says of a room that is placed on it. `users/unread/previous_release.rs` converts it.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum WireCounts {
-    /// Read the store.
-    Unknown,
-    /// Ask again.
-    Pending,
-    Deleted,
-    Ephemeral,
-    /// A [`store::traits::log::LogCounts`]. Totals are the messages, and those of them that mention everybody.
-    Durable {
-        head: Seq,
-        total: (u64, u64),
-        read: (u64, u64),
-        removed_upto: Seq,
-        deleted: Vec<(Seq, bool)>,
-    },
-}
+/// The content of a variant that no supported release sends. It has no values: the variant only keeps the later ones in their positions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Retired {}
 
-/// What a node says of the heads, memberships, read marks and sign-outs that it has sent.
+/// Why the receiver may lack announcements that nobody can repeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Announcements {
-    /// There were none since it started.
-    NoneYet,
-    /// The receiver may lack some.
+    NoneYet(Retired),
+    /// Rooms of the sender have ended without the outcome of their appends.
     Incomplete,
-    /// It stops, and has sent all.
-    Ended,
-    /// A third node has failed, which may have served the receiver's rooms while that was silent. Only sent after finalisation.
+    Ended(Retired),
+    /// A third node has failed, which may have served the receiver's rooms while that was silent.
     SubstituteFailed,
-}
-
-/// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/previous_release.rs` converts it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct WireHead {
-    pub(crate) room: Room,
-    pub(crate) seq: Seq,
-    pub(crate) messages: u64,
-    pub(crate) room_mentions: u64,
-    pub(crate) mentioned: Vec<(User, Seq)>,
 }
 
 /// A request to receive a room.

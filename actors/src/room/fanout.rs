@@ -230,7 +230,7 @@ impl RoomActor {
             self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
             self.note_change();
         }
-        let after = Some(head.seq.saturating_sub(delivery.entries.len() as Seq));
+        let after = head.seq.saturating_sub(delivery.entries.len() as Seq);
         let update = HeadUpdate { after, head, mentioned, deletions, entries: Vec::new() };
         self.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
         self.update_overview(state, ownership.as_deref());

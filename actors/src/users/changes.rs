@@ -24,7 +24,7 @@ impl Users {
         self.send_to_nodes_of(user, &PeerMessage::PreferencesChanged { user: RawId(user) });
     }
 
-    /// Tells the user's own sessions. Drafts are stored only after finalisation, so all nodes know this message.
+    /// Tells the user's own sessions.
     pub fn draft_changed(&self, user: UserId, draft: &DraftChanged) {
         self.show_changed_draft(user, draft);
         let (room, thread, version) = (RawId(draft.room), draft.thread, draft.version.as_deref());

@@ -8,7 +8,7 @@
 //! * [`owners`]: the request for [summaries](crate::room_summary) to the nodes on which rooms are placed;
 //! * [`summaries`] and their [`cache`]: what these nodes answer from;
 //! * [`exchange`]: updates and summaries on their way between nodes, with entries for their [`followers`];
-//! * [`cluster`]: events of the cluster; [`previous_release`]: its nodes of release 0.3.0;
+//! * [`cluster`]: events of the cluster;
 //! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`] and [`preview`].
 
 mod cache;
@@ -20,7 +20,6 @@ mod lists;
 mod owners;
 mod passes;
 mod preview;
-mod previous_release;
 mod query;
 mod state;
 mod summaries;
@@ -298,7 +297,6 @@ impl UnreadActor {
     fn announce(&self, unannounced: &mut Unannounced) {
         let updates = Vec::from_iter(unannounced.drain());
         exchange::announce_updates(&self.remote, &self.followers, &updates);
-        self.sources.owners.previous_release.announce_updates(&updates);
         self.remote.send_progress();
     }
 

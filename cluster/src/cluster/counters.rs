@@ -19,8 +19,6 @@ pub struct PresenceStats {
 pub(super) struct NodeCounters {
     pub(super) presence: Mutex<PresenceStats>,
     pub(super) silence: Mutex<SilenceStats>,
-    /// Whether this node looks for silent nodes.
-    pub(super) detects_silence: AtomicBool,
     /// Whether this node has announced itself as ready.
     pub(super) is_ready: AtomicBool,
     /// Whether this node is not ready because it was cut off from the database.

@@ -212,7 +212,7 @@ fn log(change: &MembershipChange) {
         MembershipChange::Lost(node) => tracing::warn!(%node, "a node sends no more heartbeats"),
         MembershipChange::Superseded { old, new } => tracing::warn!(%old, %new, "a node was restarted"),
         MembershipChange::Outdated(node) => {
-            tracing::error!(%node, "a node is older than version 0.3.0 and can't join: stop it, or some rooms may be unavailable")
+            tracing::error!(%node, "a node is older than the previous release and can't join: stop it, or some rooms may be unavailable")
         }
         MembershipChange::Isolated(reason) => tracing::warn!(?reason, "this node is isolated"),
         MembershipChange::Rejoined => tracing::info!("this node is no longer isolated"),

@@ -35,6 +35,7 @@ type WireMention = (RawId<UserId>, Seq, Option<bool>);
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct WireUpdate {
     pub(crate) room: RawId<RoomId>,
+    /// Always present.
     after: Option<Seq>,
     head: Seq,
     totals: Option<Totals>,
@@ -90,11 +91,11 @@ pub(crate) struct WireOverview {
     people: Vec<UserId>,
 }
 
-pub(crate) fn totals_to_wire(counts: MessageCounts) -> Totals {
+fn totals_to_wire(counts: MessageCounts) -> Totals {
     (counts.messages, counts.room_mentions)
 }
 
-pub(crate) fn totals_from_wire((messages, room_mentions): Totals) -> MessageCounts {
+fn totals_from_wire((messages, room_mentions): Totals) -> MessageCounts {
     MessageCounts { messages, room_mentions }
 }
 
@@ -111,7 +112,7 @@ impl WireUpdate {
     pub(crate) fn new(room: RoomId, update: &HeadUpdate) -> Self {
         Self {
             room: RawId(room),
-            after: update.after,
+            after: Some(update.after),
             head: update.head.seq,
             totals: update.head.totals.map(totals_to_wire),
             mentions: mentions_to_wire(&update.mentioned),
@@ -124,7 +125,10 @@ impl WireUpdate {
         let head = RoomCounts { seq: self.head, totals: self.totals.map(totals_from_wire) };
         let deletions = Deletions { messages: self.deleted, is_incomplete: self.lacks_deletions };
         let mentioned = mentions_from_wire(self.mentions);
-        (self.room.0, HeadUpdate { after: self.after, head, mentioned, deletions, entries: Vec::new() })
+        (
+            self.room.0,
+            HeadUpdate { after: self.after.unwrap_or(0), head, mentioned, deletions, entries: Vec::new() },
+        )
     }
 
     /// About its encoded size.

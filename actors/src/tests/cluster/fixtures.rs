@@ -1,7 +1,7 @@
 //! The messages between nodes, byte for byte: nodes of two versions run side by side.
 //!
-//! `fixtures/` holds every message as released nodes write it. Names in the code may change, these bytes may not:
-//! lines are added there and never changed. The values are listed here by field. So fields of the same type that
+//! `fixtures/` holds every message as the previous release writes it. Names in the code may change, these bytes may not:
+//! a line is never changed, and goes only when no supported release sends it. The values are listed here by field. So fields of the same type that
 //! trade places are found, too.
 
 mod summaries;
@@ -21,10 +21,7 @@ use protocol::{
 use serde::{Serialize, de::DeserializeOwned};
 use store::{
     rules::removal::erasure::Erased,
-    traits::{
-        log::MessageCounts,
-        members::{InviteRecord, MemberState, Mention, RoomRecord},
-    },
+    traits::members::{InviteRecord, MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
 
@@ -35,11 +32,10 @@ use crate::{
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
         wire::{
-            Announcements, PeerMessage, RawId, WireAck, WireAdmission, WireCounts, WireEntry, WireGroup,
-            WireHandOver, WireHead, WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
+            Announcements, PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireHandOver,
+            WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
         },
     },
-    room_counts::{HeadUpdate, RoomCounts},
     session::Refusal,
     streamed::{StreamedReply, StreamedRequest},
 };
@@ -115,8 +111,6 @@ fn listener(number: u64) -> PeerId {
 fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     let (room, user, device) = (RawId(ROOM), RawId(ANN), RawId(DEVICE));
     let (session, writer) = (RawId(SESSION), RawId(WRITER));
-    let head = RoomCounts::new(803, MessageCounts { messages: 804, room_mentions: 805 });
-    let update = HeadUpdate { mentioned: vec![Mention::by_name(ANN, 806)], ..HeadUpdate::new(head) };
     let acks = || {
         let ack = Ack { room: ROOM, writer: WRITER, n: 401, seq: 402, at: 403 };
         vec![WireAck::new(SESSION, 2, &ack), WireAck::new(SESSION, 3, &Ack { n: 404, ..ack })]
@@ -135,7 +129,10 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         gap: is_full.then_some((507, 508)),
         start: 509,
     };
-    let admitted = |durability, role, is_full| PeerMessage::Admit(admission(durability, role, is_full));
+    let admitted = |durability, role, is_full| PeerMessage::AdmitFrom {
+        admission: admission(durability, role, is_full),
+        first: 510,
+    };
     let refused = |refusal: Refusal| WireSendRefusal {
         room,
         session,
@@ -225,7 +222,6 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ),
         ("heard", PeerMessage::Head { room, epoch: 308, head: 309 }),
         ("admit", admitted(Durability::Durable, Role::Member, true)),
-        ("admit, bare", admitted(Durability::Ephemeral, Role::Admin, false)),
         ("admit an owner", admitted(Durability::Durable, Role::Owner, false)),
         ("shut, bare", PeerMessage::RoomClosed { room, session, id: None, code: ErrorCode::Banned }),
         (
@@ -293,7 +289,6 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("registered, bare", PeerMessage::Registered { user, session, refusal: None }),
         ("home", PeerMessage::UserUpdate { user, nodes: 802, status: Some(PresenceStatus::Away) }),
         ("home, bare", PeerMessage::UserUpdate { user, nodes: 1, status: None }),
-        ("heads", PeerMessage::Heads { rooms: vec![(room, 803), (RawId(RoomId::from_u128(1)), 1)] }),
         ("member joined", member(MemberState::Joined)),
         ("member invited", member(MemberState::Invited)),
         ("member left", member(MemberState::Left)),
@@ -306,41 +301,19 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
             "thread, read",
             PeerMessage::Thread { room, root: 1, head: None, read: Some(807), users: vec![user] },
         ),
-        ("counted heads", PeerMessage::CountedHeads { heads: vec![WireHead::new(ROOM, &update)] }),
         ("request hand over", PeerMessage::RequestHandOver { room }),
         ("request receipt", PeerMessage::RequestReceipt { room, seq: 1_101 }),
         ("receipt", PeerMessage::Receipt { room, seq: 1_102 }),
-        (
-            "deletions",
-            PeerMessage::Deletions {
-                head: WireHead::new(ROOM, &update),
-                messages: vec![(1_103, true)],
-                is_incomplete: false,
-            },
-        ),
         ("profile changed", PeerMessage::ProfileChanged { user }),
         ("preferences changed", PeerMessage::PreferencesChanged { user }),
         ("request socket report", PeerMessage::RequestSocketReport { call: 1_201, user }),
         ("socket report", PeerMessage::SocketReport { call: 1_201, report: b"{}" }),
-        (
-            "admit from",
-            PeerMessage::AdmitFrom {
-                admission: admission(Durability::Ephemeral, Role::Admin, false),
-                first: 510,
-            },
-        ),
-        ("request counts", PeerMessage::RequestCounts { call: 1_301, user, marks: vec![(room, 1_302)] }),
-        ("counts", PeerMessage::Counts { call: 1_301, rooms: counts() }),
-        ("announcements, none yet", PeerMessage::Announcements(Announcements::NoneYet)),
+        ("admit from", admitted(Durability::Ephemeral, Role::Admin, false)),
         ("announcements, incomplete", PeerMessage::Announcements(Announcements::Incomplete)),
-        ("announcements, ended", PeerMessage::Announcements(Announcements::Ended)),
-        ("request overviews", PeerMessage::RequestOverviews { call: 1_401, rooms: vec![room] }),
-        ("overviews", PeerMessage::Overviews { call: 1_401, answer: b"[null]" }),
         (
             "request latest",
             PeerMessage::RequestLatest { call: 1_501, room, after: 1_502, upto: 1_503, users: vec![user] },
         ),
-        ("latest", PeerMessage::Latest { call: 1_501, entries: Vec::new(), firsts: vec![Some(1_504), None] }),
         ("settings changed", PeerMessage::SettingsChanged),
         ("request server report", PeerMessage::RequestServerReport { call: 1_601 }),
         ("server report", PeerMessage::ServerReport { call: 1_601, report: b"{}" }),
@@ -349,10 +322,6 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         (
             "full latest",
             PeerMessage::FullLatest { call: 7, entries: vec![], firsts: vec![Some(8)], has_previews: true },
-        ),
-        (
-            "heads with entries",
-            PeerMessage::HeadsWithEntries { heads: vec![], entries: vec![(room, vec![])] },
         ),
         ("for user", PeerMessage::ForUser { user: RawId(ANN), message: &[7] }),
         ("reads", PeerMessage::Reads { marks: vec![(RawId(ANN), room, 7)] }),
@@ -378,12 +347,6 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     all
 }
 
-fn counts() -> Vec<WireCounts> {
-    let (total, read, deleted) = ((1_304, 1_305), (1_306, 1_307), vec![(1_309, true)]);
-    let durable = WireCounts::Durable { head: 1_303, total, read, removed_upto: 1_308, deleted };
-    vec![WireCounts::Unknown, WireCounts::Pending, WireCounts::Deleted, WireCounts::Ephemeral, durable]
-}
-
 #[test]
 fn messages_between_nodes_have_the_bytes_of_the_release() {
     let (mut released, mut differing) = (messages(), Vec::new());
@@ -398,13 +361,18 @@ fn messages_between_nodes_have_the_bytes_of_the_release() {
     assert!(released.is_empty(), "nothing stands for these any more: {:?}", released.keys());
 }
 
+/// The positions of the variants that no supported release sends.
+const RETIRED: [u8; 10] = [10, 27, 30, 35, 41, 42, 44, 45, 47, 54];
+
 #[test]
 fn every_message_between_nodes_has_a_fixture() {
     // The first byte selects the variant. A known one is complete or lacks the rest; an unknown one is another error.
-    let is_known = |which: &u8| {
-        matches!(PeerMessage::decode(&[*which]), Ok(_) | Err(DeserializerError::Decode(DecodeError::Pop(_))))
+    let is_known = |which: &u8| match PeerMessage::decode(&[*which]) {
+        Ok(_) => true,
+        Err(DeserializerError::Decode(DecodeError::Pop(_))) => !RETIRED.contains(which),
+        Err(_) => false,
     };
-    let known: Vec<u8> = (0..=u8::MAX).take_while(is_known).collect();
+    let known: Vec<u8> = (0..128).filter(is_known).collect();
     let mut shown: Vec<u8> = messages().values().map(|bytes| unhex(bytes)[0]).collect();
     shown.sort_unstable();
     shown.dedup();

@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 use crate::{
     environment::{ActorSettings, Environment},
     inbound::Inbound,
-    peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, MIN_KNOWN_MESSAGES, PeerId, Peers, Priority},
+    peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
     remote::wire::PeerMessage,
     start::Actors,
     test_support::{PlainFrames, TestClock},
@@ -67,8 +67,6 @@ pub(super) struct Net {
     latency: Mutex<(Random, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
-    /// What each node announces of the messages that it knows.
-    known_messages: u32,
 }
 
 /// The cluster as one node sees it.
@@ -79,16 +77,7 @@ struct NodeView {
 
 impl Net {
     pub(super) fn new() -> Arc<Self> {
-        Self::with(KNOWN_MESSAGES)
-    }
-
-    pub(super) fn of_previous_release() -> Arc<Self> {
-        Self::with(MIN_KNOWN_MESSAGES)
-    }
-
-    fn with(known_messages: u32) -> Arc<Self> {
         Arc::new(Self {
-            known_messages,
             store: Arc::new(MemoryStore::new()),
             clock: TestClock::new(),
             inbounds: RwLock::default(),
@@ -341,7 +330,7 @@ impl Peers for NodeView {
     }
 
     fn known_messages(&self, _: PeerId) -> u32 {
-        self.net.known_messages
+        KNOWN_MESSAGES
     }
 
     fn send(

@@ -161,7 +161,7 @@ async fn a_late_answer_to_an_earlier_request_does_not_open_the_room_again() {
     let (session, bob) = session(BOB, 2);
     cluster.at(2).users.connect(session.clone()).await.unwrap();
     cluster.at(2).rooms.open(open(&session, Some(3))).unwrap();
-    let late = PeerMessage::Admit(WireAdmission {
+    let admission = WireAdmission {
         room: RawId(ROOM),
         epoch: cluster.net.epoch(ROOM).await,
         session: RawId(session.id),
@@ -174,7 +174,8 @@ async fn a_late_answer_to_an_earlier_request_does_not_open_the_room_again() {
         reset: None,
         gap: None,
         start: 1,
-    });
+    };
+    let late = PeerMessage::AdmitFrom { admission, first: 2 };
     cluster.at(2).inbound.received(peer(1), &late.encode(), TraceContext::NONE);
     until(|| bob.opened().is_some()).await;
     assert!(bob.has(|frame| matches!(frame, ServerFrame::Opened(Opened { after: 3, .. }))));

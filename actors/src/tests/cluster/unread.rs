@@ -5,7 +5,6 @@ mod latest;
 mod lists;
 mod many_rooms;
 mod marks;
-mod previous_release;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 use store::traits::paging::joined_rooms;
 use tokio::time::sleep;
 
-use super::{Cluster, net::Net, peer};
+use super::{Cluster, peer};
 use crate::{
     environment::ActorSettings,
     messages::{NewEntry, NewRoom, RoomCommand},

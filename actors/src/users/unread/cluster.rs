@@ -16,7 +16,6 @@ use crate::{
 impl UnreadHandle {
     pub(crate) fn link_lost(&self, peer: PeerId) {
         self.sources.owners.calls.link_lost(peer);
-        self.previous_release().link_lost(peer);
     }
 
     pub(crate) fn placement_changed(&self) {
@@ -46,6 +45,5 @@ impl UnreadHandle {
     /// This node stops, and has announced everything.
     pub(crate) fn announce_end(&self) {
         self.sources.owners.remote.end_announcements();
-        self.previous_release().announce_end();
     }
 }

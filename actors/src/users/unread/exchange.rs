@@ -63,7 +63,7 @@ fn announce_part(remote: &RemoteNodes, followers: &Followers, updates: Vec<WireU
     };
     // A repeat has no entries, because they may have been deleted meanwhile.
     let plain = PeerMessage::Updates { updates: updates.clone(), entries: Vec::new() };
-    remote.announce_numbered(&Bytes::from(plain.encode()), with_entries);
+    remote.announce_encoded(&Bytes::from(plain.encode()), with_entries);
 }
 
 impl UnreadHandle {

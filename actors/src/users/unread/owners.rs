@@ -15,10 +15,7 @@ use protocol::entry::Durability;
 use store::{Store, StoreError};
 use tokio::time::{Instant, timeout};
 
-use super::{
-    previous_release::PreviousRelease,
-    summaries::{MAX_ROOMS, Summaries, patience},
-};
+use super::summaries::{MAX_ROOMS, Summaries, patience};
 use crate::{
     peers::PeerId,
     remote::{RemoteNodes, rpc::PendingCalls, wire::PeerMessage},
@@ -48,14 +45,12 @@ pub(super) struct Owners {
     pub(super) remote: Arc<RemoteNodes>,
     pub(super) summaries: Arc<Summaries>,
     pub(super) calls: PendingCalls<Vec<Reply>>,
-    pub(super) previous_release: PreviousRelease,
 }
 
 impl Owners {
     pub(super) fn new(store: Arc<dyn Store>, remote: Arc<RemoteNodes>) -> Self {
         let summaries = Arc::new(Summaries::new(Arc::clone(&store), Arc::clone(&remote)));
-        let previous_release = PreviousRelease::new(Arc::clone(&remote), Arc::clone(&summaries));
-        Self { store, remote, summaries, calls: PendingCalls::default(), previous_release }
+        Self { store, remote, summaries, calls: PendingCalls::default() }
     }
 
     /// One result for each request, in any order.
@@ -142,9 +137,6 @@ impl Owners {
 
     /// `None` if the node does not answer.
     async fn call(&self, peer: PeerId, requests: &[Request]) -> Option<Vec<Reply>> {
-        if self.remote.is_previous_release(peer) {
-            return self.previous_release.ask(peer, requests).await;
-        }
         let mut call = self.calls.begin(peer);
         let rooms = requests.iter().copied().map(Into::into).collect();
         self.remote.send(peer, &PeerMessage::RequestSummaries { call: call.id, rooms }).ok()?;

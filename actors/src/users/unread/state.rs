@@ -220,7 +220,7 @@ impl UnreadState {
         }
         let Some(watched) = self.rooms.get_mut(&room) else { return };
         watched.add_owner(owner);
-        watched.receive(update.after.unwrap_or(0), update.head.seq);
+        watched.receive(update.after, update.head.seq);
         if watched.is_ephemeral() && update.head.seq < watched.head.seq {
             self.restart(room);
         }

@@ -1,6 +1,6 @@
 //! Runs the two detectors that are faster than gossip: of [ended processes](crate::suspects) and of [silent machines](crate::silence).
 
-use std::sync::{Arc, PoisonError, atomic::Ordering};
+use std::sync::{Arc, PoisonError};
 
 use actors::{PeerId, Peers};
 
@@ -21,9 +21,6 @@ impl EventLoop {
     }
 
     pub(super) fn check_silence(&mut self) {
-        if !self.counters.detects_silence.load(Ordering::Relaxed) {
-            return;
-        }
         let owners = self.peers.other_owners().into_iter();
         let heartbeats = owners.map(|peer| (peer, self.gossip.heartbeat(peer))).collect();
         for (peer, signal) in self.silence.tick(self.started_at.elapsed(), &heartbeats, &self.peers.others())

@@ -119,7 +119,7 @@ impl UnreadState {
                 ));
             })
         });
-        // Clients of release `d61934f` expect a room with its count in each frame.
+        // News of a thread comes with the counts of its room.
         owed.threads.retain(|thread| {
             self.has_to_wait(user, thread.room, |head, _| {
                 frames.push((

@@ -123,9 +123,7 @@ impl UnreadState {
                 self.repairs.add_room(*room, Some(now));
             }
         }
-        // Release 0.3.0 does not name the predecessors of its updates, so a lost mention leaves no gap.
-        let scope = if loss == Loss::Any { Scope::Mentions } else { Scope::Memberships };
-        self.users.keys().for_each(|user| self.repairs.add_user(*user, scope, false));
+        self.users.keys().for_each(|user| self.repairs.add_user(*user, Scope::Memberships, false));
     }
 
     /// A user's home did not know of this node, and so has passed no read marks on to it.

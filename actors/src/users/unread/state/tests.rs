@@ -79,7 +79,7 @@ fn log(mark: Seq, head: Seq) -> LogCounts {
 
 /// Messages after `after`, up to `head`.
 fn update(after: Seq, head: Seq) -> HeadUpdate {
-    HeadUpdate { after: Some(after), ..HeadUpdate::new(RoomCounts::new(head, totals(head - 1))) }
+    HeadUpdate { after, ..HeadUpdate::new(RoomCounts::new(head, totals(head - 1))) }
 }
 
 /// A user who has read the room up to this entry.
