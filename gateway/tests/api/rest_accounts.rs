@@ -259,7 +259,7 @@ async fn a_web_sign_in_keeps_its_refresh_token_in_a_cookie() {
     for part in ["HttpOnly", "SameSite=Strict", "Path=/v1/sessions", "Secure", "Max-Age=2592000"] {
         assert!(line.contains(part), "{line}");
     }
-    let cookie = format!("rookery_refresh={}", reply.cookie().unwrap());
+    let cookie = format!("__Host-rookery_refresh={}", reply.cookie().unwrap());
     let refresh = || server.post("/v1/sessions/refresh").header("cookie", &cookie);
     refresh().header("content-type", "application/json").send().await.expect(403).refused("forbidden");
     refresh().header("origin", "null").json(json!({})).send().await.expect(403);
@@ -271,7 +271,7 @@ async fn a_web_sign_in_keeps_its_refresh_token_in_a_cookie() {
     let next = reply.cookie().unwrap();
     let out = server
         .delete("/v1/sessions/current")
-        .header("cookie", &format!("rookery_refresh={next}"))
+        .header("cookie", &format!("__Host-rookery_refresh={next}"))
         .header("origin", ORIGIN)
         .json(json!({}))
         .send()

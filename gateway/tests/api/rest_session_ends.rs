@@ -68,7 +68,7 @@ async fn a_page_that_gets_the_same_token_from_its_backend_at_each_load_stays_sig
     let (ann, mut cookie) = (server.sign_up("ann").await, server.sign_up("bob").await.refresh);
     for _ in 0..3 {
         let request = server.post("/v1/sessions/refresh").header("origin", ORIGIN);
-        let request = request.header("cookie", &format!("rookery_refresh={cookie}"));
+        let request = request.header("cookie", &format!("__Host-rookery_refresh={cookie}"));
         let reply =
             request.json(json!({ "client": "web", "refresh_token": ann.refresh })).send().await.expect(200);
         assert_eq!(reply.json()["user"]["name"], "ann");

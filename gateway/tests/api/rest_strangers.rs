@@ -133,7 +133,7 @@ async fn made_up_tokens_are_limited_and_issued_ones_are_not() {
 }
 
 #[tokio::test]
-async fn the_cookie_of_either_name_continues_the_session() {
+async fn over_https_only_the_cookie_of_this_host_continues_the_session() {
     let server = server().await;
     let ann = sign_up(&server, json!({ "client": "web" })).await;
     let value = |reply: &TestResponse, name: &str| {
@@ -147,13 +147,11 @@ async fn the_cookie_of_either_name_continues_the_session() {
         request.header("cookie", &cookie).send().await
     };
     let first = value(&ann, "__Host-rookery_refresh");
-    assert_eq!(value(&ann, "rookery_refresh"), first);
-    // A client may keep only the cookie that release `d61934f` has set.
-    let second = value(&refresh(format!("rookery_refresh={first}")).await.expect(200), "rookery_refresh");
-    let third = value(&refresh(format!("rookery_refresh={second}")).await.expect(200), "rookery_refresh");
-    let both = refresh(format!("__Host-rookery_refresh={first}; rookery_refresh={third}")).await.expect(200);
-    let fourth = value(&both, "__Host-rookery_refresh");
-    refresh(format!("__Host-rookery_refresh={fourth}")).await.expect(200);
+    assert!(cookies(&ann).iter().all(|line| line.starts_with("__Host-")));
+    // Another host of the domain can set this name.
+    refresh(format!("rookery_refresh={first}")).await.refused("unauthenticated");
+    let next = refresh(format!("__Host-rookery_refresh={first}")).await.expect(200);
+    refresh(format!("__Host-rookery_refresh={}", value(&next, "__Host-rookery_refresh"))).await.expect(200);
 }
 
 #[tokio::test]

@@ -63,7 +63,7 @@ impl TestResponse {
     /// The refresh token of the cookie that is set.
     pub fn cookie(&self) -> Option<String> {
         let line = self.headers.get(header::SET_COOKIE)?.to_str().unwrap();
-        Some(line.strip_prefix("rookery_refresh=")?.split(';').next()?.to_owned())
+        Some(line.strip_prefix("__Host-rookery_refresh=")?.split(';').next()?.to_owned())
     }
 }
 

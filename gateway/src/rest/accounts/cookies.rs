@@ -2,8 +2,7 @@
 //! read them.
 //!
 //! Over HTTPS a name begins with `__Host-`: then browsers accept the cookie only from this very host, and neither other
-//! hosts of the domain nor unencrypted pages can replace it. The name without this prefix is public since release
-//! `d61934f`, so the refresh token is in a cookie of either name.
+//! hosts of the domain nor unencrypted pages can replace it.
 //!
 //! Browsers send cookies with this prefix to all paths of the host. A server under a path shares the host with others, and uses
 //! only the names without it: its cookies are sent to its own path, and it ignores those of a server at the root.
@@ -19,45 +18,39 @@ use crate::rest::settings::RestSettings;
 
 /// The name of the cookie with the refresh token.
 pub(crate) const REFRESH: &str = "rookery_refresh";
-/// The same over HTTPS.
-const REFRESH_OF_HOST: &str = "__Host-rookery_refresh";
-/// The names of the cookie with the proof.
+/// The name of the cookie with the proof.
 const DEVICE: &str = "rookery_device";
-const DEVICE_OF_HOST: &str = "__Host-rookery_device";
+/// The prefix of both names over HTTPS.
+const HOST_ONLY: &str = "__Host-";
 /// The browser sends cookies without the prefix only to this path of the server. Those with it need the path `/`.
 const PATH: &str = "/v1/sessions";
 
 /// The refresh tokens in the cookies, the one to prefer first. There are two different ones if only one cookie was
 /// replaced.
 pub(crate) fn refresh_tokens<'a>(headers: &'a HeaderMap, settings: &RestSettings) -> Vec<&'a str> {
-    let names = if owns_host(settings) { &[REFRESH_OF_HOST, REFRESH][..] } else { &[REFRESH] };
-    let of_port = name_with_port(headers, settings).and_then(|name| value(headers, &name));
     let mut tokens: Vec<_> =
-        of_port.into_iter().chain(names.iter().filter_map(|name| value(headers, name))).collect();
+        refresh_names(headers, settings).filter_map(|name| value(headers, &name)).collect();
     tokens.dedup();
     tokens
 }
 
-/// The name of the refresh token's cookie for the port in a request's `Host` header, if that has one.
-fn name_with_port(request: &HeaderMap, settings: &RestSettings) -> Option<String> {
-    let port: u16 = request.get(header::HOST)?.to_str().ok()?.rsplit_once(':')?.1.parse().ok()?;
-    Some(format!("{}_{port}", if uses_prefix(settings) { REFRESH_OF_HOST } else { REFRESH }))
+/// The names of the refresh token's cookies. The first has the port in the request's `Host` header, if there is one.
+fn refresh_names(request: &HeaderMap, settings: &RestSettings) -> impl Iterator<Item = String> + use<> {
+    let name = full_name(REFRESH, settings);
+    let host = request.get(header::HOST).and_then(|host| host.to_str().ok());
+    let port = host.and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
+    port.map(|port| format!("{name}_{port}")).into_iter().chain([name])
 }
 
 /// The proof that this browser was signed in before, if it has one.
 pub(crate) fn device_proof<'a>(headers: &'a HeaderMap, settings: &RestSettings) -> Option<&'a str> {
-    let of_host = if owns_host(settings) { value(headers, DEVICE_OF_HOST) } else { None };
-    of_host.or_else(|| value(headers, DEVICE))
+    value(headers, &full_name(DEVICE, settings))
 }
 
-/// Whether this server has the host for itself, because its public URL has no path.
-fn owns_host(settings: &RestSettings) -> bool {
-    settings.path_prefix().is_empty()
-}
-
-/// Whether cookies are set under the names with the prefix.
-fn uses_prefix(settings: &RestSettings) -> bool {
-    settings.secure_cookies && owns_host(settings)
+/// The name with the prefix, if this server uses HTTPS and has the host for itself.
+fn full_name(name: &str, settings: &RestSettings) -> String {
+    let is_host_only = settings.secure_cookies && settings.path_prefix().is_empty();
+    format!("{}{name}", if is_host_only { HOST_ONLY } else { "" })
 }
 
 fn value<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
@@ -79,8 +72,8 @@ pub(crate) fn set(
 ) {
     let seconds = lifetime_ms / 1000;
     set_refresh(headers, request, settings, &tokens.refresh_token, seconds);
-    let name = if uses_prefix(settings) { DEVICE_OF_HOST } else { DEVICE };
-    headers.append(header::SET_COOKIE, cookie(settings, name, &tokens.device_proof, seconds));
+    let name = full_name(DEVICE, settings);
+    headers.append(header::SET_COOKIE, cookie(settings, &name, &tokens.device_proof, seconds));
 }
 
 /// Adds the headers that delete the refresh token. The proof stays, for the next sign-in.
@@ -95,18 +88,14 @@ fn set_refresh(
     token: &str,
     seconds: u64,
 ) {
-    headers.append(header::SET_COOKIE, cookie(settings, REFRESH, token, seconds));
-    if uses_prefix(settings) {
-        headers.append(header::SET_COOKIE, cookie(settings, REFRESH_OF_HOST, token, seconds));
-    }
-    if let Some(name) = name_with_port(request, settings) {
+    for name in refresh_names(request, settings) {
         headers.append(header::SET_COOKIE, cookie(settings, &name, token, seconds));
     }
 }
 
 fn cookie(settings: &RestSettings, name: &str, value: &str, seconds: u64) -> HeaderValue {
     let path =
-        if name.starts_with("__Host-") { "/".to_owned() } else { settings.path_prefix().to_owned() + PATH };
+        if name.starts_with(HOST_ONLY) { "/".to_owned() } else { settings.path_prefix().to_owned() + PATH };
     let secure = if settings.secure_cookies { "; Secure" } else { "" };
     let text = format!("{name}={value}; Path={path}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}");
     HeaderValue::try_from(text).expect("tokens are base64url, hexadecimal and a dot")
@@ -127,15 +116,15 @@ mod tests {
     }
 
     #[test]
-    fn the_refresh_token_is_found_under_either_name() {
+    fn the_refresh_token_is_only_taken_from_the_protected_cookie_over_https() {
         let tokens = |line| {
             let headers = headers(line);
             refresh_tokens(&headers, &at("https://chat.example")).join(" ")
         };
         assert_eq!(tokens(""), "");
-        assert_eq!(tokens("a=b; rookery_refresh=x.y; c=d"), "x.y");
-        assert_eq!(tokens("rookery_refresh=x; __Host-rookery_refresh=x"), "x");
-        assert_eq!(tokens("rookery_refresh=x; __Host-rookery_refresh=y"), "y x");
+        assert_eq!(tokens("a=b; __Host-rookery_refresh=x.y; c=d"), "x.y");
+        assert_eq!(tokens("rookery_refresh=x"), "");
+        assert_eq!(tokens("rookery_refresh=x; __Host-rookery_refresh=y"), "y");
     }
 
     #[test]
@@ -177,10 +166,7 @@ mod tests {
         );
         assert_eq!(
             lines("https://chat.example"),
-            [
-                "rookery_refresh=; Path=/v1/sessions; Max-Age=0; HttpOnly; SameSite=Strict; Secure",
-                "__Host-rookery_refresh=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict; Secure",
-            ]
+            ["__Host-rookery_refresh=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict; Secure",]
         );
         assert_eq!(
             lines("https://example.com/chat"),
