@@ -317,11 +317,10 @@ image-test: rust web
 	cargo build --release --locked
 	$(AS_ROOT) unshare --net --mount --pid --fork --kill-child --mount-proc scripts/image-test $(RELEASE)
 
-# From a release with other tables, so that the rollback needs the copy of the database.
 package-test: dist
 	@scripts/need mmdebstrap mmdebstrap
 	@scripts/need systemd-nspawn systemd-container
-	released=$$(scripts/released a36f68c) && $(AS_ROOT) scripts/package-test target/dist "$$released"
+	released=$$(scripts/released) && $(AS_ROOT) scripts/package-test target/dist "$$released"
 
 # Options of `cargo install`, such as INSTALL=--debug.
 INSTALL ?=

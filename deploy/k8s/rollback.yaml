@@ -25,7 +25,7 @@ spec:
           env: &copy
             # Set this to the copy that the update has made.
             - name: COPY
-              value: rookery.schema-9.db
+              value: rookery.schema-10.db
           securityContext: &rights
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

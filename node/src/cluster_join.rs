@@ -13,6 +13,7 @@ use credentials::SharedSecret;
 use store::{
     StoreError,
     drivers::scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},
+    traits::updates::Release,
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -197,8 +198,9 @@ pub(crate) async fn refusal(cluster: Option<&Cluster>) -> anyhow::Error {
     let Some(cluster) = cluster else { return std::future::pending().await };
     let outdated = cluster.outdated_node().await;
     anyhow!(
-        "the server {} of this cluster is older than 0.3.0, and version {} can't run beside it. Stop that server",
+        "the server {} of this cluster is older than {}, and version {} can't run beside it. Stop that server",
         outdated.id(),
+        Release::PREVIOUS,
         env!("CARGO_PKG_VERSION")
     )
 }

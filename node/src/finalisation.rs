@@ -19,10 +19,7 @@ use operations::{
     audit::Action,
     server::health::{UpdateState, UpdateStatus},
 };
-use store::{
-    drivers::scylla::{LEASE_DURATION, PendingUpdate, UpdateDecision, UpdateOutcome},
-    traits::updates::{Release, Updates},
-};
+use store::drivers::scylla::{LEASE_DURATION, PendingUpdate, UpdateDecision, UpdateOutcome};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{context::NodeContext, stores::OpenStore};
@@ -84,8 +81,7 @@ impl Finalisation {
             let announced = self.operations.rooms.servers().settings_version();
             let situation = Some((self.known_nodes(), self.sees_cluster(), announced, is_due()));
             if situation != handled || handled_at.elapsed() >= LEASE_DURATION {
-                let pending = self.finalise_if(|update| is_due() && !update.is_held, "automatically").await;
-                match self.enable_cluster_features().await.and(pending) {
+                match self.finalise_if(|update| is_due() && !update.is_held, "automatically").await {
                     Ok(None) => return,
                     Ok(Some(_)) => (handled, handled_at) = (situation, Instant::now()),
                     Err(error) => {
@@ -96,16 +92,6 @@ impl Finalisation {
             }
             sleep(TICK).await;
         }
-    }
-
-    /// The cluster can't ask the store whether its features still have to wait.
-    async fn enable_cluster_features(&self) -> Result<()> {
-        if let (Some(cluster), OpenStore::Scylla(store)) = (&self.cluster, &self.store)
-            && store.is_finalised(Release::V0_4).await?
-        {
-            cluster.detect_silence();
-        }
-        Ok(())
     }
 
     /// The state for operators, also while the database does not respond.

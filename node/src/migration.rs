@@ -13,6 +13,7 @@ use store::{
         scylla::{self, MigrationOptions, MigrationReport, ScyllaOptions, ScyllaStore},
     },
     rules::recovery::restores,
+    traits::updates::Release,
 };
 
 use crate::{
@@ -85,9 +86,10 @@ async fn migrate_keyspace(config: &Config, choices: MigrationChoices) -> Result<
         return Err(ServerKeyError::Sealed((*name).to_owned()).into());
     }
     if done.to < scylla::SCHEMA_VERSION {
-        return say(
-            "the tables are ready for this version, and 0.3.0 can use them until the update is finalised",
-        );
+        return say(&format!(
+            "the tables are ready for this version, and {} can use them until the update is finalised",
+            Release::PREVIOUS
+        ));
     }
     if done.from == done.to {
         return say(&format!("the tables already have version {}", done.to));

@@ -320,8 +320,7 @@ async fn scylla_statements_all_pass_the_rules_of_scylladb() {
     lease::a_lease_is_kept_from_other_clusters().await;
     updates::old_releases_are_locked_out_only_while_no_server_runs().await;
     updates::only_finalisation_raises_the_schema_version().await;
-    updates::marks_of_requests_get_a_time_to_live_after_finalisation().await;
-    updates::a_listing_of_accounts_continues_across_finalisation().await;
+    updates::marks_of_requests_get_a_time_to_live().await;
     let database = rookery_test_cassandra::Scylla::shared();
     assert_eq!(database.refusals(), [""; 0]);
     if let Some(mut statements) = database.prepared_statements() {

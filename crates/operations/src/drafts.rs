@@ -11,11 +11,7 @@ use protocol::{Body, ErrorCode, Millis, RoomId, Seq, UserId, limits::MAX_COUNTER
 use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::integrations::RecordId,
-    traits::{
-        documents::Record,
-        kinds::Kind,
-        updates::{Release, require_finalised},
-    },
+    traits::{documents::Record, kinds::Kind},
 };
 
 use crate::{Error, Operations, access::require_joined};
@@ -107,7 +103,7 @@ impl Operations {
     /// Stores a draft in place of the version `base`; `None`: if there is no draft.
     ///
     /// # Errors
-    /// `conflict` for another version, and until the update is finalised; `encrypted`; `too_many`; the refusals of a non-member.
+    /// `conflict` for another version; `encrypted`; `too_many`; the refusals of a non-member.
     pub async fn save_draft(
         &self,
         user: UserId,
@@ -119,7 +115,6 @@ impl Operations {
             return Err(Error::field("thread", "must be the sequence number of a message"));
         }
         self.require_drafts_allowed(user, room).await?;
-        require_finalised(&*self.store, Release::V0_4, "storing a draft").await?;
         let version = RecordId::from_u128(self.random.bits());
         let new = Draft { thread, body, version, updated_at: self.clock.now() };
         let (mut outcome, mut is_first) = (Ok(new.clone()), false);

@@ -57,7 +57,7 @@ pub struct SecondFactorNeeded {
 }
 
 impl SecondFactorNeeded {
-    /// For people. Clients of older releases show nothing else.
+    /// For people.
     pub const fn message(&self) -> &'static str {
         match self.setup_token {
             Some(_) => "this server requires a second factor: set one up in a browser",
@@ -89,7 +89,7 @@ pub enum NextStep {
 }
 
 impl NextStep {
-    /// For people. Clients of older releases show nothing else.
+    /// For people.
     pub const fn message(&self) -> &'static str {
         match self {
             Self::Reauthenticate => "the provider has to authenticate you again: please sign in once more",

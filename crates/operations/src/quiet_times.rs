@@ -8,10 +8,7 @@ use store::{
         calendar::Weekday,
         notifications::quiet_times::{QuietDays, QuietTimes},
     },
-    traits::{
-        documents::Record,
-        updates::{Release, require_finalised},
-    },
+    traits::documents::Record,
 };
 
 use crate::{Error, Operations, validate::Validator};
@@ -31,7 +28,7 @@ impl Operations {
     /// Changes a user's quiet times, and tells their devices.
     ///
     /// # Errors
-    /// `invalid`; `conflict` until the update is finalised.
+    /// `invalid`.
     pub async fn change_quiet_times(&self, user: UserId, change: QuietTimesChange) -> Result<(), Error> {
         if change.paused_until > Some(self.clock.now() + MAX_PAUSE) {
             return Err(Error::field("paused_until", "must be within 366 days"));
@@ -41,8 +38,6 @@ impl Operations {
             Some((days, _)) if days.is_empty() => Some(None),
             Some((days, zone)) => Some(Some(QuietDays { days, zone: Validator::time_zone(&zone)? })),
         };
-        require_finalised(&*self.store, Release::V0_4, "pausing notifications or choosing quiet days")
-            .await?;
         let apply = |stored: Option<QuietTimes>| {
             let mut times = stored.unwrap_or(QuietTimes::none(user));
             times.paused_until = change.paused_until.unwrap_or(times.paused_until);

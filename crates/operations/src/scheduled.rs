@@ -20,17 +20,12 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    StoreError,
     rules::{
         calendar::{Every, Series, Zone},
         notifications::inbox::states::{self, Change},
         programs::integrations::RecordId,
     },
-    traits::{
-        documents::Record,
-        kinds::Kind,
-        updates::{Release, require_finalised},
-    },
+    traits::{documents::Record, kinds::Kind},
 };
 
 use crate::{
@@ -248,10 +243,8 @@ impl Operations {
     async fn finish_notice(&self, item: &Scheduled) -> Result<(), Error> {
         let Some((room, seq)) = item.notice else { return Ok(()) };
         let done = Change { done: vec![seq], ..Change::default() };
-        match states::change(&*self.store, item.user, room, &done, self.clock.now()).await {
-            Ok(_) | Err(StoreError::NotFinalised(_)) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
+        states::change(&*self.store, item.user, room, &done, self.clock.now()).await?;
+        Ok(())
     }
 
     /// After a restore, an item may have a newer time than its job.
@@ -375,11 +368,8 @@ impl Operations {
         if plan.at > self.clock.now() + MAX_AHEAD {
             return Err(Error::field("at", "must be within 366 days"));
         }
-        if plan.series.is_some() {
-            if matches!(plan.content, Content::Message(_)) {
-                return Err(Error::field("repeat", "is only for reminders"));
-            }
-            require_finalised(&*self.store, Release::V0_4, "a reminder that repeats").await?;
+        if plan.series.is_some() && matches!(plan.content, Content::Message(_)) {
+            return Err(Error::field("repeat", "is only for reminders"));
         }
         let access = self.access(plan.room, user).await?.may_read()?;
         match &plan.content {

@@ -22,10 +22,7 @@ use store::{
         },
         reading::readable::Readable,
     },
-    traits::{
-        documents::Record,
-        updates::{Release, require_finalised},
-    },
+    traits::documents::Record,
 };
 use telemetry::TraceContext;
 
@@ -97,10 +94,7 @@ impl Operations {
         last_fields: Option<Body>,
     ) -> Result<StreamState, Error> {
         let request = match last_fields {
-            Some(fields) => {
-                require_finalised(&*self.store, Release::V0_4, "ending a streamed message with data").await?;
-                StreamedRequest::End(access, addition, fields)
-            }
+            Some(fields) => StreamedRequest::End(access, addition, fields),
             None => StreamedRequest::Write(access, Some(addition)),
         };
         let reply = self.write(room, access, request).await?;

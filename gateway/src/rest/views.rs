@@ -268,8 +268,7 @@ pub(crate) struct OwnProfile {
     email: Option<String>,
     /// When the account was created, in milliseconds since 1970.
     created_at: Millis,
-    /// What you may do on this server. Absent on servers of earlier releases.
-    #[schema(required = false)]
+    /// What you may do on this server.
     permissions: PermissionsView,
 }
 

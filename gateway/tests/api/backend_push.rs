@@ -154,17 +154,12 @@ async fn devices_outlast_the_rotation_of_a_key_but_not_its_revocation() {
 }
 
 #[tokio::test]
-async fn nothing_is_stored_during_an_update_or_on_a_server_without_fcm() {
-    let (store, (auth, rest)) = (Arc::new(MemoryStore::default()), lenient());
-    let updating = server_on(store.clone(), lenient().0, lenient().1).await;
-    let without = server_with(auth, RestSettings { has_fcm: false, ..rest }).await;
-    for (server, code) in [(&updating, "conflict"), (&without, "unsupported")] {
-        let shop = server.backend("shop").await;
-        let ada = shop.sign_in("ada").await;
-        store.set_pending_update(Some(Release::V0_4));
-        assert_eq!(register(server, &ada, "phone").await.code(), code);
-        assert_eq!(shop.ask("PUT fcm", json!({ "service_account": fcm::key_file() })).await.code(), code);
-    }
+async fn nothing_is_stored_on_a_server_without_fcm() {
+    let (auth, rest) = lenient();
+    let server = server_with(auth, RestSettings { has_fcm: false, ..rest }).await;
+    let shop = server.backend("shop").await;
+    register(&server, &shop.sign_in("ada").await, "phone").await.refused("unsupported");
+    shop.ask("PUT fcm", json!({ "service_account": fcm::key_file() })).await.refused("unsupported");
 }
 
 #[tokio::test]

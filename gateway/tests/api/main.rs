@@ -27,7 +27,6 @@ mod backend_keys;
 mod backend_messages;
 mod backend_push;
 mod backend_staff;
-mod finalisation;
 mod guests;
 mod histories;
 mod read_receipts;

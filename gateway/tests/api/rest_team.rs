@@ -155,14 +155,3 @@ async fn large_pictures_are_reduced_and_animations_are_kept_within_limits() {
     assert_eq!(add_emoji(&server, &boss, "a:b", PICTURE).await.fields(), ["name"]);
     assert_eq!(column(&get(&server, &boss, "/v1/emoji").await["items"], "/name"), ["moving", "still"]);
 }
-
-#[tokio::test]
-async fn nothing_is_stored_until_the_update_is_finalised() {
-    let store = Arc::new(MemoryStore::default());
-    let server = server_on(store.clone(), lenient().0, lenient().1).await;
-    let boss = server.administrator("boss").await;
-    store.set_pending_update(Some(Release::V0_4));
-    server.administer(&boss, "PATCH settings", json!({ "call_url": MEET })).await.refused("conflict");
-    set_group(&server, &boss, "design", &[]).await.refused("conflict");
-    add_emoji(&server, &boss, "rook", PICTURE).await.refused("conflict");
-}

@@ -24,7 +24,7 @@ use super::{
     offline::{self, Access},
     request::{AdminRequest, Drawing, ImportArguments, NewPassword, OutputLine},
     restore, restoring,
-    server::{ARGUMENTS_HEADER, PLANNED_IMPORT_PATH},
+    server::ARGUMENTS_HEADER,
     service::{AdminService, OUTPUT_QUEUE},
     spool,
 };
@@ -193,9 +193,9 @@ fn http_request(
 ) -> Result<HttpRequest<UnsyncBoxBody<Bytes, std::io::Error>>> {
     let post = |path| HttpRequest::post(path).header("host", "rookery");
     Ok(match request {
-        AdminRequest::Import(arguments) if is_pipe(&arguments.path) || arguments.is_planned() => {
+        AdminRequest::Import(arguments) if is_pipe(&arguments.path) || arguments.plan.is_some() => {
             let body = stream::iter([Ok(arguments.plan_content.clone())]).chain(input);
-            post(if arguments.is_planned() { PLANNED_IMPORT_PATH } else { "/admin/import" })
+            post("/admin/import")
                 .header(ARGUMENTS_HEADER, BASE64.encode(&serde_json::to_vec(arguments)?))
                 .body(StreamBody::new(body.map_ok(Frame::data)).boxed_unsync())?
         }

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::{
     request::Drawing,
-    samples::{Call, FLAME_GRAPH, SAMPLES, Samples, Stack, build_id},
+    samples::{Call, SAMPLES, Samples, Stack, build_id},
 };
 use crate::console::{is_pipe, write_bytes};
 
@@ -28,12 +28,12 @@ pub(super) fn save(item: &mut Value, drawing: &Drawing) -> Result<()> {
     } else {
         std::fs::write(file, picture).with_context(|| format!("can't write {}", file.display()))?;
     }
-    fields.insert(FLAME_GRAPH.to_owned(), file.display().to_string().into());
+    fields.insert("flame_graph".to_owned(), file.display().to_string().into());
     Ok(())
 }
 
 /// An SVG image. The symbols are in this file, or else in the program or beside it.
-pub(super) fn draw(samples: &Samples, symbols: Option<&Path>) -> Result<String> {
+fn draw(samples: &Samples, symbols: Option<&Path>) -> Result<String> {
     let file = find_symbols(samples, symbols)?;
     let bytes = std::fs::read(&file)?;
     let mut names = Names::read(&bytes).with_context(|| format!("can't read {}", file.display()))?;

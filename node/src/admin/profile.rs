@@ -15,8 +15,7 @@ use profiler::{Profile, Profiler};
 use serde_json::{Value, json};
 
 use super::{
-    flame_graph,
-    samples::{Call, FLAME_GRAPH, SAMPLES, Samples, Stack, build_id},
+    samples::{Call, SAMPLES, Samples, Stack, build_id},
     service::{AdminService, OutputSender, send_item},
 };
 
@@ -26,15 +25,14 @@ const FREQUENCY: u32 = 99;
 const UNWINDER: [&str; 2] = ["libgcc", "ld-linux"];
 
 impl AdminService {
-    /// Samples for so many seconds, and sends the samples and the memory use. Commands of release `d61934f` expect a flame graph
-    /// instead.
-    pub(super) async fn profile(&self, seconds: u64, draws: bool, output: &OutputSender) -> Result<()> {
+    /// Samples for so many seconds, and sends the samples and the memory use.
+    pub(super) async fn profile(&self, seconds: u64, output: &OutputSender) -> Result<()> {
         self.cluster()?;
         let profiler = Profiler::start(Duration::from_secs(1) / FREQUENCY, excluded_code()?);
         let profiler = profiler.context("can't start profiling")?;
         tokio::time::sleep(Duration::from_secs(seconds)).await;
         let told = tokio::task::spawn_blocking(move || {
-            let told = describe(&profiler.finish(), seconds, draws);
+            let told = describe(&profiler.finish(), seconds);
             backtrace::clear_symbol_cache();
             profiler::release_free_memory();
             told
@@ -56,7 +54,7 @@ fn excluded_code() -> Result<Vec<Range<usize>>> {
     Ok(excluded.map(|map| map.address.0 as usize..map.address.1 as usize).collect())
 }
 
-fn describe(profile: &Profile, seconds: u64, draws: bool) -> Result<Value> {
+fn describe(profile: &Profile, seconds: u64) -> Result<Value> {
     if profile.stacks.is_empty() {
         bail!("the server used almost no CPU time: try more --seconds");
     }
@@ -69,15 +67,10 @@ fn describe(profile: &Profile, seconds: u64, draws: bool) -> Result<Value> {
     let stacks = stacks.collect();
     let samples = Samples { program: program.file, build_id: program.build_id, stacks };
     let count: usize = profile.stacks.iter().map(|stack| stack.count).sum();
-    let mut told = json!({
+    Ok(json!({
         "seconds": seconds, "samples": count, "dropped_samples": profile.dropped, "samples_a_processor_second": FREQUENCY,
-    });
-    if draws {
-        told[FLAME_GRAPH] = Value::String(flame_graph::draw(&samples, None)?);
-    } else {
-        told[SAMPLES] = serde_json::to_value(samples)?;
-    }
-    Ok(told)
+        SAMPLES: samples,
+    }))
 }
 
 /// The file of this process, and where it is in memory.

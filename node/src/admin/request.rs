@@ -378,10 +378,6 @@ pub(crate) enum AdminRequest {
         /// Duration in seconds, 1 to 60.
         #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=60))]
         seconds: u64,
-        /// Absent in requests of release `d61934f`, which expect a flame graph and not samples.
-        #[arg(skip = false)]
-        #[serde(default = "yes")]
-        draws: bool,
         #[command(flatten)]
         #[serde(skip)]
         drawing: Drawing,
@@ -554,13 +550,6 @@ pub(crate) struct ImportArguments {
     pub(crate) yes: bool,
 }
 
-impl ImportArguments {
-    /// Whether it has options that a server of version 0.3.0 would ignore.
-    pub(crate) fn is_planned(&self) -> bool {
-        self.undo || self.plan.is_some() || self.write_plan.is_some() || !self.open.is_empty()
-    }
-}
-
 fn pair(text: &str) -> Result<(String, String), &'static str> {
     let (theirs, ours) = text.rsplit_once('=').ok_or("expected THEIRS=OURS")?;
     Ok((theirs.trim().to_owned(), ours.trim().to_owned()))
@@ -679,10 +668,6 @@ pub(crate) struct Drawing {
     /// Draw the samples in this file, printed with --raw, and ask no server. `-`: standard input.
     #[arg(long, value_name = "FILE")]
     pub(crate) from: Option<PathBuf>,
-}
-
-fn yes() -> bool {
-    true
 }
 
 /// A password that debug output hides.

@@ -20,9 +20,6 @@ const HEADER_BYTES: u64 = 64 * 1024;
 /// Key of the samples in the output.
 pub(super) const SAMPLES: &str = "stacks";
 
-/// Key of the flame graph in the output. The client writes it to a file.
-pub(super) const FLAME_GRAPH: &str = "flame_graph";
-
 /// Where a program was when it was sampled.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Samples {

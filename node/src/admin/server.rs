@@ -57,8 +57,6 @@ const REQUEST: Duration = Duration::from_secs(5);
 /// Time that a response may still take when the server stops.
 const LAST: Duration = Duration::from_secs(1);
 
-/// Takes the imports that an older server must refuse, because it would ignore their options.
-pub(super) const PLANNED_IMPORT_PATH: &str = "/admin/planned-import";
 /// The header with the arguments of an import, as JSON in base64, if the body is its plan and its archive.
 pub(super) const ARGUMENTS_HEADER: &str = "rookery-arguments";
 
@@ -212,7 +210,7 @@ impl AdminServer {
             (&Method::GET, "/" | "/cluster") => page_response(self.service.random.bits()),
             (&Method::GET, "/cluster.json") => self.cluster(),
             (&Method::POST, "/admin") => self.carry_out(request, access, activity).await,
-            (&Method::POST, "/admin/import" | PLANNED_IMPORT_PATH) if matches!(access, Access::Full) => {
+            (&Method::POST, "/admin/import") if matches!(access, Access::Full) => {
                 match self.read_import(request, activity).await {
                     Ok(request) => self.respond(request, activity),
                     Err(error) => text_response(StatusCode::BAD_REQUEST, format!("{error:#}\n")),
@@ -263,8 +261,7 @@ impl AdminServer {
         let (plan_content, bytes) =
             spool::split(bytes, move |start| (start.len() >= length).then_some(length)).await?;
         let folder = spool::scratch_folder(&self.service.node.config);
-        let has_archive = is_pipe(&arguments.path) || !arguments.is_planned();
-        let input = if has_archive { Some(spool::keep(&folder, bytes).await?) } else { None };
+        let input = if is_pipe(&arguments.path) { Some(spool::keep(&folder, bytes).await?) } else { None };
         Ok(AdminRequest::Import(ImportArguments { input, plan_content, ..arguments }))
     }
 

@@ -212,7 +212,7 @@ impl AdminService {
             AdminRequest::Where { room } => self.place(room, output).await,
             AdminRequest::Rooms => self.active_rooms(output).await,
             AdminRequest::Users { user } => self.users(user.as_deref(), output).await,
-            AdminRequest::Profile { seconds, draws, .. } => self.profile(seconds, draws, output).await,
+            AdminRequest::Profile { seconds, .. } => self.profile(seconds, output).await,
             AdminRequest::SupportBundle => self.support_bundle(output).await,
             AdminRequest::Drain { node } => self.drain(node.as_deref(), output).await,
         }

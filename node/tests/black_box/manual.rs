@@ -25,7 +25,7 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
         panic!("expected one block")
     };
     // Readers use the name of their release's copy, too.
-    let rollback = rollback.replace("schema-9", "schema-4");
+    let rollback = rollback.replace("schema-10", "schema-4");
     let report = paste(&server.data(), &rollback);
     let mut lines: Vec<Value> = report.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let restored = lines.pop().unwrap();

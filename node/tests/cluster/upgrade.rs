@@ -1,4 +1,4 @@
-//! Operators update servers from a release to this build and back, and clients notice nothing.
+//! Operators update servers from the previous release to this build and back, and clients notice nothing.
 
 mod administration;
 mod encrypted;
@@ -18,7 +18,7 @@ use crate::{
     nodes::{Nodes, name},
     restarts::MAX_ACK_TIME,
     support::{
-        CANARY, PASSWORD, Release, Server, check, connect,
+        CANARY, PASSWORD, Server, check, connect, previous_release,
         programs::{create_bot, create_hook},
         windows_text, within,
     },
@@ -31,6 +31,8 @@ const OFFLINE_AFTER: (&str, &str) = ("ROOMS__OFFLINE_AFTER_MS", "1000");
 const NO_STOP_DELAY: (&str, &str) = ("LISTEN__STOP_DELAY_S", "0");
 /// Messages to a server alone while it is updated.
 const MESSAGES: u64 = 300;
+/// The copy that it makes of the previous release's database.
+const COPY_BEFORE_UPDATE: &str = "rookery.schema-10.db";
 
 /// The program of this build.
 fn present() -> &'static Path {
@@ -83,7 +85,7 @@ async fn assert_bots_work_on_both(here: &Server, there: &Server, number: u32) {
 
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]
 async fn update_a_cluster_and_go_back() {
-    let released = Release::PREVIOUS.program();
+    let released = previous_release();
     let mut variables = with_bucket(&[OFFLINE_AFTER, NO_STOP_DELAY]);
     // Such a secret has two forms, and both versions have to agree on one.
     let folder = tempfile::tempdir().unwrap();
@@ -124,8 +126,8 @@ async fn update_a_cluster_and_go_back() {
     nodes.assert_quiet(&workload);
 }
 
-async fn update_a_single_server_and_go_back(release: Release) {
-    let released = release.program();
+async fn update_a_single_server_and_go_back() {
+    let released = previous_release();
     let mut server =
         Server::prepare(&[("LIMITS__USER_SENDS_BURST", "10000"), ("LIMITS__FRAMES_BURST", "10000")]);
     server.set_program(&released);
@@ -160,7 +162,7 @@ async fn update_a_single_server_and_go_back(release: Release) {
     server.set_program(&released);
     let refusal = server.error(&["serve"], "");
     assert!(refusal.contains("use a newer program"), "{refusal}");
-    fs::rename(server.data().join(release.copy_before_update), server.data().join("rookery.db")).unwrap();
+    fs::rename(server.data().join(COPY_BEFORE_UPDATE), server.data().join("rookery.db")).unwrap();
     start(&mut server, &released);
     let back = alice.log(room).await.unwrap();
     assert!(back.len() >= written.len() && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
@@ -180,7 +182,7 @@ mod from_the_previous_release {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
     async fn a_single_server_is_updated_and_goes_back() {
-        update_a_single_server_and_go_back(Release::PREVIOUS).await;
+        update_a_single_server_and_go_back().await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -193,25 +195,5 @@ mod from_the_previous_release {
     #[ignore = "builds the release: make test-update"]
     async fn restrictions_hold_on_both_versions() {
         administration::restrict_during_the_update_and_go_back().await;
-    }
-}
-
-mod from_older_releases {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-clusters"]
-    async fn a_cluster_is_updated_only_after_all_its_servers_have_stopped() {
-        for release in Release::OLDER {
-            outdated::update_after_a_full_stop(release).await;
-        }
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-clusters"]
-    async fn a_single_server_is_updated_and_goes_back() {
-        for release in Release::OLDER {
-            update_a_single_server_and_go_back(release).await;
-        }
     }
 }

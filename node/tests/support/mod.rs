@@ -31,7 +31,7 @@ use std::{
 };
 
 pub(crate) use clients::{check, connect, end, frame, frame_that, on, socket};
-pub(crate) use release::Release;
+pub(crate) use release::previous_release;
 pub(crate) use server::Server;
 
 /// Longest wait for anything: only a failure takes this long.

@@ -9,6 +9,8 @@
 //!   migrate ──▶ both releases run ──finalise──▶ only this release starts ──▶ conversions
 //! ```
 
+use std::fmt;
+
 use async_trait::async_trait;
 
 use crate::{Store, StoreError};
@@ -20,13 +22,25 @@ pub enum Release {
     V0_3,
     /// Version 0.4.0.
     V0_4,
+    /// Version 0.5.0.
+    V0_5,
 }
 
 impl Release {
     /// The release that this program runs beside. A store opens only if the update to that release is finalised.
-    pub const PREVIOUS: Self = Self::V0_3;
+    pub const PREVIOUS: Self = Self::V0_4;
     /// The release of this program. A feature never names it, because its meaning changes with each release.
-    pub(crate) const CURRENT: Self = Self::V0_4;
+    pub(crate) const CURRENT: Self = Self::V0_5;
+}
+
+impl fmt::Display for Release {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::V0_3 => "0.3.0",
+            Self::V0_4 => "0.4.0",
+            Self::V0_5 => "0.5.0",
+        })
+    }
 }
 
 /// A change to the data of earlier releases. It is idempotent.
@@ -144,7 +158,7 @@ mod tests {
     #[test]
     fn the_current_release_is_the_version_of_this_program() {
         let (major, minor) = (env!("CARGO_PKG_VERSION_MAJOR"), env!("CARGO_PKG_VERSION_MINOR"));
-        assert_eq!(format!("{:?}", Release::CURRENT), format!("V{major}_{minor}"));
+        assert_eq!(Release::CURRENT.to_string(), format!("{major}.{minor}.0"));
         assert_eq!(Release::PREVIOUS as u8 + 1, Release::CURRENT as u8);
     }
 

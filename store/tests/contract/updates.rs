@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use protocol::{RoomId, UserId};
+use protocol::RoomId;
 use rookery_store::{
-    Accounts, RoomLog, Store, StoreError, Updates,
+    RoomLog, Store, StoreError, Updates,
     drivers::{
         memory::MemoryStore,
         scylla::{
-            MigrationOptions, MigrationReport, PendingUpdate, ScyllaOptions, ScyllaStore, UpdateDecision,
-            UpdateOutcome, migrate,
+            MigrationOptions, MigrationReport, PendingUpdate, SCHEMA_VERSION, ScyllaOptions, ScyllaStore,
+            UpdateDecision, UpdateOutcome, migrate,
         },
     },
     records::request_writers::request_writer,
@@ -23,15 +23,17 @@ use rookery_store::{
         members::DerivedUpdates,
         updates::{
             Conversion::{BotList, ErasedNames},
-            Release::{V0_3, V0_4},
+            Release::{V0_4, V0_5},
         },
     },
 };
 
 use crate::support::{
-    ALICE, BOB, ROOM, TAB, account,
+    ROOM, TAB,
     keyspaces::{Keyspace, session},
 };
+
+const PREVIOUS_VERSION: u32 = SCHEMA_VERSION - 1;
 
 pub(super) struct Silent;
 
@@ -86,7 +88,10 @@ pub(super) async fn old_releases_are_locked_out_only_while_no_server_runs() {
     assert_eq!(ScyllaStore::open(options).await.err(), Some(StoreError::OutdatedKeyspace));
 
     run("DELETE FROM {}.schema_lock WHERE slot = 1 IF EXISTS").await;
-    assert_eq!(migrate(&locking, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 2 }));
+    assert_eq!(
+        migrate(&locking, 1, &mut |_| {}).await,
+        Ok(MigrationReport { from: 1, to: PREVIOUS_VERSION })
+    );
     let store = ScyllaStore::open(options).await.unwrap();
     let next_update = store.change_update(|_| UpdateDecision::Wait).await;
     assert_eq!(next_update, Ok(UpdateOutcome::Pending(PendingUpdate::default())));
@@ -96,23 +101,26 @@ pub(super) async fn old_releases_are_locked_out_only_while_no_server_runs() {
 pub(super) async fn only_finalisation_raises_the_schema_version() {
     let keyspace = Keyspace::take().await;
     let (options, open) = (keyspace.options(), async || ScyllaStore::open(keyspace.options()).await.unwrap());
-    assert_eq!(open().await.is_finalised(V0_4).await, Ok(true), "a new keyspace");
-    set_version(options, 2).await;
-    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 2, to: 2 }));
+    assert_eq!(open().await.is_finalised(V0_5).await, Ok(true), "a new keyspace");
+    set_version(options, PREVIOUS_VERSION).await;
+    assert_eq!(
+        migrate(options, 1, &mut |_| {}).await,
+        Ok(MigrationReport { from: PREVIOUS_VERSION, to: PREVIOUS_VERSION })
+    );
 
     let (one, other) = (open().await, open().await);
     let reads = one.stats().reads;
-    assert_eq!((one.is_finalised(V0_3).await, one.stats().reads), (Ok(true), reads));
-    assert_eq!(one.is_finalised(V0_4).await, Ok(false));
+    assert_eq!((one.is_finalised(V0_4).await, one.stats().reads), (Ok(true), reads));
+    assert_eq!(one.is_finalised(V0_5).await, Ok(false));
     let held = PendingUpdate { is_held: true, old_renewals: 1, ..PendingUpdate::default() };
     let hold = |update: &mut PendingUpdate| {
         update.is_held = true;
         UpdateDecision::Wait
     };
     one.change_update(hold).await.unwrap();
-    // Only the renewal in the manner of 0.3.0 counts.
+    // Only the renewal of the previous release counts.
     let renew = format!(
-        "UPDATE {}.schema_lock USING TTL 60 SET holder = 0x{:032x}, version = 2 WHERE slot = 1 IF EXISTS",
+        "UPDATE {}.schema_lock USING TTL 60 SET holder = 0x{:032x}, version = {PREVIOUS_VERSION} WHERE slot = 1 IF EXISTS",
         options.keyspace, 1
     );
     assert_eq!(one.acquire_lease(1, None).await, Ok(true));
@@ -129,39 +137,24 @@ pub(super) async fn only_finalisation_raises_the_schema_version() {
     assert_eq!(one.change_update(|_| UpdateDecision::Finalise).await, Ok(UpdateOutcome::FinalisedNow));
     assert_eq!(other.change_update(hold).await, Ok(UpdateOutcome::FinalisedBefore), "it is too late to hold");
     let reads = other.stats().reads;
-    assert_eq!((other.is_finalised(V0_4).await, other.stats().reads), (Ok(true), reads));
-    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 3, to: 3 }));
+    assert_eq!((other.is_finalised(V0_5).await, other.stats().reads), (Ok(true), reads));
+    assert_eq!(
+        migrate(options, 1, &mut |_| {}).await,
+        Ok(MigrationReport { from: SCHEMA_VERSION, to: SCHEMA_VERSION })
+    );
 }
 
-pub(super) async fn a_listing_of_accounts_continues_across_finalisation() {
-    let keyspace = Keyspace::take().await;
-    set_version(keyspace.options(), 2).await;
-    let store = ScyllaStore::open(keyspace.options()).await.unwrap();
-    for (user, name) in [(ALICE, "alice"), (BOB, "bob")] {
-        store.create_user(&account(user, name)).await.unwrap();
-    }
-    let first = store.all_users(None, 1).await.unwrap();
-    let cursor = first.next.unwrap();
-    assert!(cursor.parse::<UserId>().is_err(), "0.3.0 would take an id for a paging state");
-    store.change_update(|_| UpdateDecision::Finalise).await.unwrap();
-    let rest = store.all_users(Some(&cursor), 9).await.unwrap().items;
-    assert_eq!([first.items, rest].concat(), store.all_users(None, 9).await.unwrap().items);
-}
-
-pub(super) async fn marks_of_requests_get_a_time_to_live_after_finalisation() {
+pub(super) async fn marks_of_requests_get_a_time_to_live() {
     let keyspace = Keyspace::take().await;
     let (options, writers) = (keyspace.options(), [TAB, request_writer(1)]);
+    let marks = writers.map(|writer| WriterMark { writer, n: 1, seq: 1 }).into();
+    let store = ScyllaStore::open(options).await.unwrap();
+    store.put_derived(ROOM, &DerivedUpdates { marks, ..DerivedUpdates::default() }).await.unwrap();
     let session = session(options).await;
     let query = format!("SELECT TTL(n) FROM {}.writer_mark WHERE room = ? AND writer = ?", options.keyspace);
-    for (version, hours) in [(2, [None, None]), (3, [None, Some(24)])] {
-        set_version(options, version).await;
-        let marks = writers.map(|writer| WriterMark { writer, n: 1, seq: version.into() }).into();
-        let store = ScyllaStore::open(options).await.unwrap();
-        store.put_derived(ROOM, &DerivedUpdates { marks, ..DerivedUpdates::default() }).await.unwrap();
-        for (writer, hours) in writers.into_iter().zip(hours) {
-            let found = session.query_unpaged(&*query, (ROOM.to_bytes(), writer.to_bytes())).await.unwrap();
-            let (seconds,): (Option<i32>,) = found.into_rows_result().unwrap().single_row().unwrap();
-            assert_eq!(seconds.map(|seconds| seconds.unsigned_abs().div_ceil(3_600)), hours);
-        }
+    for (writer, hours) in writers.into_iter().zip([None, Some(24)]) {
+        let found = session.query_unpaged(&*query, (ROOM.to_bytes(), writer.to_bytes())).await.unwrap();
+        let (seconds,): (Option<i32>,) = found.into_rows_result().unwrap().single_row().unwrap();
+        assert_eq!(seconds.map(|seconds| seconds.unsigned_abs().div_ceil(3_600)), hours);
     }
 }

@@ -212,7 +212,7 @@ async fn assert_written_alike(release: Release, session: &Session, released: &Sc
 async fn migrated(options: &ScyllaOptions) -> ScyllaStore {
     let migration = MigrationOptions { lock_out_old_releases: true, ..MigrationOptions::default() };
     let done = migrate(&ScyllaOptions { migration, ..options.clone() }, 1, &mut |_| {}).await;
-    assert_eq!(done.map(|report| report.to), Ok(2), "the version of a finalised 0.3.0");
+    assert_eq!(done.map(|report| report.to), Ok(3), "the version of a finalised 0.4.0");
     ScyllaStore::open(options).await.unwrap()
 }
 

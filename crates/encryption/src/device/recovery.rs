@@ -10,7 +10,6 @@ impl<H: Host> Device<H> {
     /// Stores the keys of all rooms of the user that this device lacks.
     pub(super) async fn recover_rooms(&self, code: &Secret) -> Result<(), Error> {
         for listed in self.encrypted_rooms().await? {
-            // Servers of release `8844b0a6` lack the route.
             unless_broken(self.recover_room(listed.room, code).await)?;
         }
         Ok(())

@@ -10,7 +10,6 @@ use store::{
         documents::Record,
         emails::email_key,
         kinds::{Kind, SLOTS},
-        updates::Release,
     },
 };
 
@@ -88,7 +87,6 @@ impl Operations {
         Err(Error::field("email", reason))
     }
 
-    /// Until the update is finalised, that is left to [`Self::list_imported_addresses`].
     pub(crate) async fn list_imported_address(&self, user: UserId, email: &str) -> Result<(), Error> {
         let key = key_of(email);
         let add = |stored: Option<ImportedAddress>| {
@@ -98,9 +96,7 @@ impl Operations {
                 ImportedAddress { hash: RecordId::from_u128(key.1), users }
             })
         };
-        if self.store.is_finalised(Release::V0_4).await? {
-            self.records().change(key, add).await?;
-        }
+        self.records().change(key, add).await?;
         Ok(())
     }
 

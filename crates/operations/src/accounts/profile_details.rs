@@ -4,11 +4,7 @@ use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use store::{
     rules::calendar::Zone,
-    traits::{
-        documents::Record,
-        kinds::Kind,
-        updates::{Release, require_finalised},
-    },
+    traits::{documents::Record, kinds::Kind},
 };
 
 use crate::{context::Operations, error::Error, validate::Validator};
@@ -70,10 +66,6 @@ impl Operations {
             let zone = zone.clone().unwrap_or(old.zone);
             (is_stored || title.is_some() || zone.is_some()).then_some(ProfileDetails { user, title, zone })
         };
-        // A form that sends its empty fields can still change the rest of a profile during an update.
-        if apply(None).is_some() {
-            require_finalised(&*self.store, Release::V0_4, "a job title or a time zone").await?;
-        }
         if title.is_some() || zone.is_some() {
             self.records().change(ProfileDetails::none(user).key(), apply).await?;
         }

@@ -1,7 +1,6 @@
 //! Changes the settings of the server.
 
 use protocol::{ErrorCode, FileId, Millis, RoomId, limits};
-use store::traits::updates::{Release, require_finalised};
 
 use crate::{
     audit::Action,
@@ -68,9 +67,6 @@ impl Operations {
     pub async fn change_settings(&self, by: Principal, change: SettingsChange) -> Result<Settings, Error> {
         self.require_administrator(by).await?;
         let mut change = self.checked_change(change)?;
-        if change.call_url.as_ref().is_some_and(|template| !template.is_empty()) {
-            require_finalised(&*self.store, Release::V0_4, "setting a meeting service").await?;
-        }
         if let Some(rooms) = change.default_rooms.take() {
             change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
         }

@@ -45,10 +45,7 @@ use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::UserId;
 use serde::Serialize;
-use store::{
-    rules::programs::backends::Backend,
-    traits::updates::{Release, require_finalised},
-};
+use store::rules::programs::backends::Backend;
 use tokio::sync::{Semaphore, watch};
 
 pub use self::undo::UndoTotals;
@@ -189,8 +186,6 @@ struct Import<'a> {
     public_in_source: HashSet<Id>,
     /// The new names of renamed users of Mattermost, with their accounts.
     renamed: Vec<(Id, UserId)>,
-    /// Whether new kinds of documents may be stored.
-    is_finalised: bool,
 }
 
 impl Operations {
@@ -204,9 +199,6 @@ impl Operations {
         files: &FileAccess,
         progress: watch::Sender<ImportProgress>,
     ) -> Result<ImportReport, Error> {
-        if options.plan.is_some() || !options.opened.is_empty() {
-            require_finalised(&*self.store, Release::V0_4, "an import with a plan or with --open").await?;
-        }
         self.with_archive(options, reachable(files)?, progress, async |import| import.run().await).await
     }
 
@@ -216,7 +208,6 @@ impl Operations {
         options: ImportOptions,
         progress: watch::Sender<ImportProgress>,
     ) -> Result<(Vec<Note>, UndoTotals), Error> {
-        require_finalised(&*self.store, Release::V0_4, "undoing an import").await?;
         self.with_archive(options, None, progress, async |import| {
             // What the import would leave out is of no interest here.
             import.archive.notes.take();
@@ -235,7 +226,6 @@ impl Operations {
         progress: watch::Sender<ImportProgress>,
         work: impl AsyncFnOnce(Import<'_>) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
-        let is_finalised = self.store.is_finalised(Release::V0_4).await?;
         self.on_own_thread(async move |operations, stop| {
             let counter = progress.clone();
             let goes_on = || {
@@ -258,7 +248,6 @@ impl Operations {
                 choices,
                 public_in_source,
                 renamed,
-                is_finalised,
             };
             import.add_planned_mapping();
             if import.archive.format == Format::Mattermost {

@@ -12,7 +12,6 @@ use store::{
         members::{RoomRecord, UserRoom},
         paging::joined_rooms,
         people::Report,
-        updates::Release,
     },
 };
 
@@ -91,10 +90,6 @@ impl Operations {
         let Some(backend) = BackendId::of_room(room).filter(|_| !record.archived && !record.deleted) else {
             return Ok(());
         };
-        // Servers of 0.3.0 could not read the journal's page.
-        if !self.store.is_finalised(Release::V0_4).await? {
-            return Ok(());
-        }
         let Some(last) = self.last_absent_agent(backend, room).await? else { return Ok(()) };
         let Some(backend) = self.auth.backend(backend).await? else { return Ok(()) };
         let user = agent.unwrap_or(last);

@@ -4,18 +4,15 @@ use protocol::{ErrorCode, UserId};
 use ring::signature::RsaKeyPair;
 use rustls::pki_types::{PrivatePkcs8KeyDer, pem::PemObject};
 use serde_json::Value;
-use store::{
-    rules::{
-        notifications::{
-            devices::{Devices, PushAddress, PushDevice},
-            fcm::FcmCredentials,
-        },
-        programs::{
-            backends::{Backend, BackendId},
-            integrations::RecordId,
-        },
+use store::rules::{
+    notifications::{
+        devices::{Devices, PushAddress, PushDevice},
+        fcm::FcmCredentials,
     },
-    traits::updates::{Release, require_finalised},
+    programs::{
+        backends::{Backend, BackendId},
+        integrations::RecordId,
+    },
 };
 
 use super::BackendCaller;
@@ -28,13 +25,11 @@ impl Operations {
     /// Registers a device of a backend's user. Any other user who had it gets no more notifications there.
     ///
     /// # Errors
-    /// `forbidden` for other users; `conflict` until the update is finalised.
+    /// `forbidden` for other users.
     pub async fn register_device(&self, caller: Identity, address: PushAddress) -> Result<PushDevice, Error> {
         let (user, refusal) =
             (caller.user, || Error::new(ErrorCode::Forbidden, "only the users of a backend can do this"));
         let (backend, key) = BackendId::of_user(user).zip(caller.api_key).ok_or_else(refusal)?;
-        require_finalised(&*self.store, Release::V0_4, "push notifications for the users of backends")
-            .await?;
         if self.auth.backend(backend).await?.is_some_and(|backend| !backend.push.is_used) {
             let set = |backend: &mut Backend| {
                 backend.push.is_used = true;
@@ -66,14 +61,13 @@ impl Operations {
     /// Replaces the backend's credentials with those in the key file of a service account. The file's URLs are ignored.
     ///
     /// # Errors
-    /// `invalid`; `conflict` until the update is finalised.
+    /// `invalid`.
     pub async fn set_fcm_credentials(
         &self,
         caller: &BackendCaller,
         key_file: &Value,
     ) -> Result<FcmCredentials, Error> {
         let account = Validator::check(|rules| ServiceAccount::read(key_file, rules))?;
-        require_finalised(&*self.store, Release::V0_4, "setting credentials for FCM").await?;
         let new = FcmCredentials {
             backend: caller.id,
             version: RecordId::from_u128(self.random.bits()),

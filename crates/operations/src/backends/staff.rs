@@ -14,7 +14,6 @@ use store::{
         documents::Record,
         members::revoke_invites_of,
         paging::{Pager, joined_rooms},
-        updates::{Release, require_finalised},
     },
 };
 
@@ -234,7 +233,6 @@ impl Operations {
         }
         // The restriction is stored before the role and removed after it, so a crash leaves no unrestricted administrator.
         if role == Some(Role::Admin) {
-            require_finalised(&*self.store, Release::V0_4, "giving staff the role admin").await?;
             self.set_moderator(room, user, true).await?;
         }
         self.add_to_backend_room(room, by, user, unread).await?;

@@ -11,7 +11,6 @@ use store::{
     traits::{
         accounts::{AccountKind, ProfileChange, UserRecord},
         documents::Record,
-        updates::{Release, require_finalised},
     },
 };
 
@@ -51,7 +50,7 @@ impl Operations {
     /// Creates or changes a user.
     ///
     /// # Errors
-    /// `invalid`; `conflict` if the user is erased, and for a bot until the update is finalised.
+    /// `invalid`; `conflict` if the user is erased.
     pub async fn put_user(
         &self,
         caller: &BackendCaller,
@@ -67,9 +66,6 @@ impl Operations {
                 .as_deref()
                 .map(|name| rules.display_name(&Validator::label(Some(name), Some(UNNAMED))))
         })?;
-        if change.is_bot == Some(true) {
-            require_finalised(&*self.store, Release::V0_4, "labelling a user as a bot").await?;
-        }
         let before = self.create_user(caller, id, display_name.as_deref()).await?.ok_or_else(erased)?;
         let user = before.user;
         let update = |old: UserDetails| UserDetails {

@@ -51,8 +51,8 @@ pub struct Target {
     pub user: u32,
     /// When the address ends.
     pub expires_at: Millis,
-    /// `None` in an address of version 0.2.0 or earlier.
-    pub grant: Option<Grant>,
+    /// Who may load it, and why.
+    pub grant: Grant,
 }
 
 /// Signs addresses, and checks them.
@@ -96,7 +96,7 @@ impl Addresses {
         let (user, rest) = rest.split_first_chunk::<4>()?;
         let (end, rest) = rest.split_first_chunk::<4>()?;
         let expires_at = Millis::from(u32::from_be_bytes(*end)) * PERIOD;
-        let grant = if rest.is_empty() { None } else { Some(decode_grant(rest)?) };
+        let grant = decode_grant(rest)?;
         let size = *Size::ALL.get(usize::from(*size))?;
         let target = Target {
             file: FileId::from_bytes(*file),
@@ -144,7 +144,7 @@ mod tests {
         let (path, expires_at) = addresses.path(FILE, Size::Preview, "plän 1/2.pdf", ADA, NOW);
         assert!(path.ends_with("/pl%C3%A4n%201%2F2.pdf"), "{path}");
         assert!((NOW + PERIOD..=NOW + 2 * PERIOD).contains(&expires_at));
-        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at, grant: Some(ADA) };
+        let target = Target { file: FILE, size: Size::Preview, user: 9, expires_at, grant: ADA };
         assert_eq!(addresses.target(token(&path), expires_at - 1), Some(target));
         assert_eq!(addresses.target(token(&path), expires_at), None);
     }
@@ -166,20 +166,12 @@ mod tests {
         }
     }
 
-    #[test]
-    fn an_address_of_release_a36f68c_leads_to_its_file() {
-        let addresses = Addresses::new([1; 32]);
-        let paths = include_str!("../../fixtures/file-addresses.txt").lines();
-        let targets = paths.map(|path| addresses.target(token(path), NOW).unwrap());
-        assert!(targets.map(|target| (target.file, target.size)).eq(Size::ALL.map(|size| (FILE, size))));
-    }
-
     /// During an update, one server makes an address and a server of another version gets the request.
     #[test]
-    fn an_address_is_the_same_as_in_0_3_0() {
+    fn an_address_is_the_same_as_in_the_previous_release() {
         let addresses = Addresses::new([1; 32]);
         let paths = Size::ALL.map(|size| addresses.path(FILE, size, "a", ADA, NOW).0);
-        assert!(include_str!("../../fixtures/file-addresses-with-grant.txt").lines().eq(&paths), "{paths:?}");
+        assert!(include_str!("../../fixtures/file-addresses.txt").lines().eq(&paths), "{paths:?}");
     }
 
     #[test]

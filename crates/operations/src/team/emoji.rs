@@ -12,7 +12,6 @@ use store::{
     traits::{
         documents::Record,
         kinds::{Kind, SLOTS},
-        updates::{Release, require_finalised},
     },
 };
 
@@ -109,7 +108,7 @@ impl Operations {
     /// Adds an emoji.
     ///
     /// # Errors
-    /// `invalid`, `taken`, `too_large`, `too_many`; `conflict` until the update is finalised.
+    /// `invalid`, `taken`, `too_large`, `too_many`.
     pub async fn add_emoji(
         &self,
         by: Principal,
@@ -128,7 +127,6 @@ impl Operations {
         name: String,
         picture: SmallPicture,
     ) -> Result<CustomEmoji, Error> {
-        require_finalised(&*self.store, Release::V0_4, "adding a custom emoji").await?;
         if picture.bytes.len() > PICTURE_BYTES {
             let rule = format!("an animated emoji may have {} KiB at most", PICTURE_BYTES / 1024);
             return Err(Error::new(ErrorCode::TooLarge, rule));

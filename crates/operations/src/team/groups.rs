@@ -10,7 +10,6 @@ use store::{
         accounts::{AccountKind, UserRecord},
         documents::Record,
         kinds::Kind,
-        updates::{Release, require_finalised},
     },
 };
 
@@ -83,7 +82,7 @@ impl Operations {
     /// Creates a group, or replaces the one with its name.
     ///
     /// # Errors
-    /// `invalid`; `taken` if a new group has the name of a user; `too_many`; `conflict` until the update is finalised.
+    /// `invalid`; `taken` if a new group has the name of a user; `too_many`.
     pub async fn set_user_group(&self, by: Principal, group: UserGroup) -> Result<UserGroup, Error> {
         self.require_administrator(by).await?;
         let group = group.checked()?;
@@ -103,7 +102,6 @@ impl Operations {
 
     /// Stores a checked group; `false` if its name has one.
     pub(crate) async fn create_user_group(&self, group: &UserGroup) -> Result<bool, Error> {
-        require_finalised(&*self.store, Release::V0_4, "creating a user group").await?;
         if self.store.user_by_name(&group.name).await?.is_some() {
             return Err(Error::new(ErrorCode::Taken, "a user has this name"));
         }

@@ -13,7 +13,6 @@ use store::{
     traits::{
         documents::{Lifetime, Record, Records},
         kinds::Kind,
-        updates::{Release, require_finalised},
     },
 };
 use tokio::time::{Instant, sleep};
@@ -77,7 +76,6 @@ impl Notifier {
     }
 
     async fn store_document(&self, work: &[Work]) -> Result<(), StoreError> {
-        require_finalised(&*self.store, Release::V0_4, "keeping notifications across a restart").await?;
         let stored_at = self.clock.now();
         // Each piece of work is in one document of one server.
         let hash = blake3::hash(&serde_json::to_vec(&(stored_at, work)).expect("it has string keys"));

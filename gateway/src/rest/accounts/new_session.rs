@@ -33,8 +33,7 @@ const WEB: &str = "web";
 pub(crate) struct SignInResponse {
     /// The user who signed in.
     pub(super) user: OwnProfile,
-    /// The name, logo and colour of the server. Absent on servers of earlier releases.
-    #[schema(required = false)]
+    /// The name, logo and colour of the server.
     pub(super) server: ServerInfo,
     /// The id of this sign-in. Each sign-in is a device of its own, unless it resumes an earlier one.
     #[schema(value_type = String)]

@@ -25,11 +25,9 @@ struct RegistrationInfo {
     registration: Registration,
     /// Whether this server sends mail, so that people can reset a forgotten password.
     mail: bool,
-    /// The name, logo and colour of the server. Absent on servers of earlier releases.
-    #[schema(required = false)]
+    /// The name, logo and colour of the server.
     server: ServerInfo,
-    /// The ways to sign in. Absent on servers of earlier releases.
-    #[schema(required = false)]
+    /// The ways to sign in.
     sign_in: SignInOptions,
 }
 

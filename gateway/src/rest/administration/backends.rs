@@ -46,8 +46,7 @@ struct BackendView {
     created_at: Millis,
     /// Its valid keys, oldest first.
     keys: Vec<KeyView>,
-    /// The accounts that it may add to its rooms. Absent on servers of earlier releases.
-    #[schema(required = false)]
+    /// The accounts that it may add to its rooms.
     staff: Vec<Profile>,
     /// Its webhook, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]

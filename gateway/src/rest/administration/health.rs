@@ -39,14 +39,11 @@ struct ClusterHealth {
     job_backlog: u64,
     /// The outgoing webhooks whose last attempt has failed.
     failing_webhooks: Vec<IntegrationView>,
-    /// The labels of the identity providers that are down. Older servers leave it out.
-    #[schema(required = false)]
+    /// The labels of the identity providers that are down.
     providers_down: Vec<String>,
-    /// The first 100 enabled accounts whose identity providers are no longer configured. Older servers leave it out.
-    #[schema(required = false)]
+    /// The first 100 enabled accounts whose identity providers are no longer configured.
     accounts_without_provider: Vec<Profile>,
-    /// The secrets that still work of users who are disabled, erased, or removed from their room. Older servers leave it out.
-    #[schema(required = false)]
+    /// The secrets that still work of users who are disabled, erased, or removed from their room.
     working_secrets: Vec<WorkingSecretView>,
     /// Whether a mail server is configured.
     mail: bool,
@@ -54,8 +51,7 @@ struct ClusterHealth {
     servers: Vec<ServerState>,
     /// What needs attention.
     problems: Vec<HealthProblem>,
-    /// The update from the previous release. Older servers leave it out.
-    #[schema(required = false)]
+    /// The update from the previous release.
     update: ClusterUpdate,
 }
 

@@ -49,8 +49,7 @@ struct ServerSettings {
     /// Who needs a second factor besides their password.
     #[schema(value_type = schema::SecondFactorRule)]
     second_factor: SecondFactorRule,
-    /// Whether everybody but guests has to sign in through an identity provider. Older servers leave it out.
-    #[schema(required = false)]
+    /// Whether everybody but guests has to sign in through an identity provider.
     require_sso: bool,
     /// The URL of a call at the meeting service, with `{room}` in place of its name.
     #[serde(skip_serializing_if = "Option::is_none")]

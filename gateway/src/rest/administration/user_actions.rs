@@ -64,8 +64,7 @@ struct HandedOver {
     webhooks: u64,
     /// Rooms that the recipient can't be added to, because they are encrypted or have banned them.
     skipped: Vec<RoomName>,
-    /// What the previous owner can still read or write with. Older servers leave it out.
-    #[schema(required = false)]
+    /// What the previous owner can still read or write with.
     working_secrets: Vec<WorkingSecretView>,
 }
 

@@ -52,11 +52,11 @@ struct AdminAccount {
     online: bool,
     /// Whether the account is erased.
     erased: bool,
-    /// Its kind. Older servers leave it out.
-    #[schema(value_type = schema::AccountKind, required = false)]
+    /// Its kind.
+    #[schema(value_type = schema::AccountKind)]
     kind: AccountKind,
-    /// Its state. Older servers leave it out.
-    #[schema(value_type = schema::AccountState, required = false)]
+    /// Its state.
+    #[schema(value_type = schema::AccountState)]
     state: AccountState,
     /// The user's role on the server, if they have one.
     #[serde(skip_serializing_if = "Option::is_none")]

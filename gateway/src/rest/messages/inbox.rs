@@ -57,8 +57,7 @@ struct InboxItemView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::Entry>, nullable = false)]
     target: Option<CurrentMessage>,
-    /// Whether the item is new. Without a state of its own, it is new if it is after your read mark in its room or thread. Older servers leave it out.
-    #[schema(required = false)]
+    /// Whether the item is new. Without a state of its own, it is new if it is after your read mark in its room or thread.
     unread: bool,
 }
 

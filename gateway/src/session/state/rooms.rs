@@ -21,7 +21,7 @@ use crate::session::messages::{Now, SessionAction};
 /// When to retry a room that is overloaded, or a page that can't be read, if the refusal does not say.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// No room has this incarnation. So its owner, also one of 0.3.0, answers a position in it with `reset`.
+/// No room has this incarnation. So its owner answers a position in it with `reset`.
 const LOST_INCARNATION: Incarnation = Incarnation(0);
 
 impl SessionState {

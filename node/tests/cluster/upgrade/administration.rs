@@ -10,9 +10,10 @@ use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     nodes::Nodes,
     support::{
-        Release, Server,
+        Server,
         administrators::{ask, done},
         browser::get,
+        previous_release,
         programs::{ask_until_done, ask_with, create_key, sign_in_customer},
         sign_in::{TestProvider, add_totp},
         until,
@@ -20,7 +21,7 @@ use crate::{
 };
 
 pub(super) async fn restrict_during_the_update_and_go_back() {
-    let released = Release::PREVIOUS.program();
+    let released = previous_release();
     let provider = TestProvider::start();
     let mut nodes = Nodes::three_of(&released, &[&[NO_STOP_DELAY][..], &provider.variables()].concat()).await;
     let server = &mut nodes.servers[0];

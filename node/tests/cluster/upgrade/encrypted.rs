@@ -8,13 +8,13 @@ use crate::{
     files::with_bucket,
     nodes::Nodes,
     support::{
-        Release,
         keys::{TestDevice, device},
+        previous_release,
     },
 };
 
 pub(super) async fn update_and_go_back() {
-    let released = Release::PREVIOUS.program();
+    let released = previous_release();
     let mut nodes = Nodes::three_of(&released, &with_bucket(&[NO_STOP_DELAY])).await;
     let person =
         async |place: usize, name| device(&nodes.servers[place].user(name).await).with_new_keys().await;

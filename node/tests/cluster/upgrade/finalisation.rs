@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     nodes::Nodes,
-    support::{Release, Server, browser::get, programs::say, until},
+    support::{Server, browser::get, previous_release, programs::say, until},
 };
 
 const DELAY: &str = "ROOKERY__CLUSTER__FINALISE_AFTER_S";
@@ -27,7 +27,7 @@ async fn update(server: &mut Server) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "builds the release: make test-update"]
 async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() {
-    let mut nodes = Nodes::three_of(&Release::PREVIOUS.program(), &[NO_STOP_DELAY]).await;
+    let mut nodes = Nodes::three_of(&previous_release(), &[NO_STOP_DELAY]).await;
     let [first, second, third] = &mut nodes.servers[..] else { unreachable!() };
     let boss = first.administrator("boss").await;
     let room = boss.create_room("kept").await.unwrap();
@@ -61,7 +61,7 @@ async fn a_vanished_server_blocks_across_restarts_until_the_operator_confirms() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "builds the release: make test-update"]
 async fn a_cluster_finalises_by_itself_unless_the_update_is_held() {
-    let released = Release::PREVIOUS.program();
+    let released = previous_release();
     let mut nodes = Nodes::three_of(&released, &[NO_STOP_DELAY]).await;
     let [first, second, third] = &mut nodes.servers[..] else { unreachable!() };
     first.set_variable(DELAY, "1");

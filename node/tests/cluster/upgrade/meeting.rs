@@ -200,7 +200,7 @@ pub(super) async fn meet(here: &Server, there: &Server, meeting: u32) {
     alice.see(bobs, PresenceStatus::Offline).await;
 }
 
-/// Carol on one server and dave on another use what came with release `a36f68c`: mentions, threads and files.
+/// Carol on one server and dave on another use mentions, threads and files.
 pub(super) async fn meet_with_mentions_threads_and_files(here: &Server, there: &Server, meeting: u32) {
     let carol = here.user(&format!("carol-{meeting}")).await;
     let dave = there.user(&format!("dave-{meeting}")).await;

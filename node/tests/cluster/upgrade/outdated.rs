@@ -16,13 +16,12 @@ use cluster::{
 };
 use protocol::Millis;
 use rookery_test_cassandra::shared;
-use rookery_test_support::Random;
 use scylla::client::session_builder::SessionBuilder;
 
 use super::{NO_STOP_DELAY, present, start, stop};
 use crate::{
     nodes::{Nodes, secret},
-    support::{Release, Server, free_port, on, programs::say, within},
+    support::{Server, free_port, within},
 };
 
 async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
@@ -31,39 +30,11 @@ async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
     let log = server.log();
     assert_eq!(status.code(), Some(1), "{log}");
     assert!(log.contains(&format!("the server {beside}")), "{log}");
-    assert!(log.contains("is older than 0.3.0"), "{log}");
+    assert!(log.contains("is older than 0.4.0"), "{log}");
     assert_eq!(printed.iter().next(), None, "it was never ready");
 }
 
-pub(super) async fn update_after_a_full_stop(release: Release) {
-    let released = release.program();
-    // Without `NO_STOP_DELAY`, whose key the first release does not know.
-    let mut nodes = Nodes::three_of(&released, &[]).await;
-    let alice = nodes.servers[0].user("alice").await;
-    let (room, mut random) = (alice.create_room("kept").await.unwrap(), Random(1));
-    let last = &mut nodes.servers[2];
-    stop(last).await;
-    last.set_program(present());
-    for (command, reason) in [("serve", "run `rookery migrate`"), ("migrate", "servers use the keyspace")] {
-        let refusal = tokio::task::block_in_place(|| last.error(&[command], ""));
-        assert!(refusal.contains(reason), "{refusal}");
-    }
-    // The refusals have locked nobody out.
-    start(last, &released);
-    say(&alice, room, &mut random).await;
-    let written = alice.log(room).await.unwrap();
-
-    for server in &mut nodes.servers {
-        stop(server).await;
-    }
-    nodes.servers[..2].iter_mut().for_each(|server| start(server, present()));
-    assert_eq!(on(&nodes.servers[1], &alice).log(room).await.unwrap(), written);
-    assert_eq!(say(&alice, room, &mut random).await, written.last().unwrap().seq + 1);
-    let refusal = nodes.servers[2].error(&["serve"], "");
-    assert!(refusal.contains("use a newer program"), "{refusal}");
-}
-
-/// The clock and the random numbers of [`gossip_like_0_2_0`].
+/// The clock and the random numbers of [`gossip_like_0_3_0`].
 struct System;
 
 impl Clock for System {
@@ -83,17 +54,17 @@ impl SecureRandom for System {
 }
 
 /// Announces what a server of that release announces, without the minutes that it takes to build one.
-fn gossip_like_0_2_0(secret: &[u8]) -> Gossip {
+fn gossip_like_0_3_0(secret: &[u8]) -> Gossip {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let meta = NodeMetadata {
         protocol: PROTOCOL,
-        build: "0.2.0".to_owned(),
+        build: "0.3.0".to_owned(),
         roles: vec![NodeRole::Rooms],
         link: (Ipv4Addr::LOCALHOST, free_port()).into(),
         public: None,
         socket: None,
         zone: None,
-        messages: 13,
+        messages: 16,
     };
     let settings = GossipSettings {
         name: NodeName::new("old", 1).unwrap(),
@@ -117,7 +88,7 @@ fn gossip_like_0_2_0(secret: &[u8]) -> Gossip {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_refuses_to_start_until_an_outdated_one_has_stopped() {
     let nodes = Nodes::none().await;
-    let old = gossip_like_0_2_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let old = gossip_like_0_3_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
     let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
     assert_refuses_to_start(&mut server, "old").await;
     within("the end of its gossip", old.stop()).await;
@@ -128,7 +99,7 @@ async fn a_server_refuses_to_start_until_an_outdated_one_has_stopped() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn old_releases_are_locked_out_only_when_none_of_their_servers_gossips() {
     let nodes = Nodes::none().await;
-    let old = gossip_like_0_2_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let old = gossip_like_0_3_0(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
     let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
     let session =
         SessionBuilder::new().known_node_addr(shared().unwrap().contact_points()[0]).build().await.unwrap();

@@ -30,7 +30,6 @@ use crate::{
         listing,
         log::{Append, MAX_MARK_LAG, WriterMark, bucket_of},
         members::{DeletionRecord, DerivedUpdates, MemberRecord, Mention, RoomRecord},
-        updates::Release,
     },
 };
 
@@ -316,8 +315,6 @@ impl Core {
             let (user, room, seq) = (user.to_bytes(), room.to_bytes(), int(seq));
             match concern.column() {
                 None => self.upsert(&self.statements.put_mention, (user, room, seq, seq)).await,
-                // Release 0.3.0 would count the row as a mention.
-                Some(_) if !self.is_known_finalised(Release::V0_4) => Ok(()),
                 Some(own) => self.upsert(&self.statements.put_own_message, (user, room, seq, own, seq)).await,
             }
         };
@@ -333,10 +330,8 @@ impl Core {
     }
 
     async fn put_marks(&self, room: RoomId, marks: &[WriterMark]) -> Result<(), StoreError> {
-        // Release 0.3.0 would read through the tombstones when it copies the store.
-        let may_expire = self.is_known_finalised(Release::V0_4);
         let values = marks.iter().map(|mark| {
-            let ttl = if may_expire && mark.expires() { (REQUEST_MARK_MS / 1_000) as i32 } else { 0 };
+            let ttl = if mark.expires() { (REQUEST_MARK_MS / 1_000) as i32 } else { 0 };
             (room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq), ttl, int(mark.seq))
         });
         self.upsert_partition(&self.statements.put_mark, &values.collect::<Vec<_>>()).await

@@ -15,12 +15,11 @@ use scylla::{
 
 use super::{Core, ScyllaStore, accounts::Account, codec::limit, decode::Decode};
 use crate::{
-    Inventory, Listing, StoreError, Updates,
+    Inventory, Listing, StoreError,
     traits::{
         inventory::{PAGE, RowCounts, StoredDocument, document_key},
         listing,
         paging::Pager,
-        updates::Release,
     },
 };
 
@@ -78,20 +77,15 @@ impl Core {
 }
 
 impl ScyllaStore {
-    /// A page of the table of accounts. Clients get its cursor, so that is the last user id. Servers of 0.3.0 understand only the
-    /// database's paging state, which is the cursor until the update is finalised.
+    /// A page of the table of accounts. Clients get its cursor, so that is the last user id.
     pub(super) async fn account_page(
         &self,
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<Account>, StoreError> {
         let core = &self.core;
-        let after = cursor.and_then(|text| text.parse::<UserId>().ok());
-        let mut state = cursor.filter(|_| after.is_none()).map(str::to_owned);
-        // A paging state contains a user id. The database may misread a shorter text instead of refusing it.
-        if state.as_ref().is_some_and(|text| text.len() <= size_of::<UserId>()) {
-            return Err(listing::invalid_cursor());
-        }
+        let after = cursor.map(str::parse::<UserId>).transpose().map_err(|_| listing::invalid_cursor())?;
+        let mut state = None;
         // ScyllaDB returns empty pages while it skips tombstones.
         loop {
             let mut page: Listing<Account> = match after {
@@ -101,7 +95,7 @@ impl ScyllaStore {
                 }
                 None => core.scan(&core.statements.all_accounts, (), state.as_deref(), limit).await?,
             };
-            if page.next.is_none() || (after.is_none() && !self.is_finalised(Release::V0_4).await?) {
+            if page.next.is_none() {
                 return Ok(page);
             }
             if let Some(last) = page.items.last() {

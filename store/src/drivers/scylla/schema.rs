@@ -41,6 +41,7 @@ const fn version_of(release: Release) -> u32 {
     match release {
         Release::V0_3 => 2,
         Release::V0_4 => 3,
+        Release::V0_5 => 4,
     }
 }
 
@@ -209,7 +210,7 @@ impl Schema<'_> {
              WHERE slot = {VERSION_SLOT} IF version = {from}"
         ))
         .await?;
-        progress("releases before 0.3.0 can no longer start with this keyspace");
+        progress(&format!("releases before {} can no longer start with this keyspace", Release::PREVIOUS));
         Ok(())
     }
 

@@ -104,13 +104,6 @@ impl ScyllaStore {
     }
 }
 
-impl super::Core {
-    /// As [`Updates::is_finalised`], without a read. A server learns of a finalisation within seconds.
-    pub(super) fn is_known_finalised(&self, release: Release) -> bool {
-        release < Release::CURRENT || self.is_finalised.load(Relaxed)
-    }
-}
-
 #[async_trait]
 impl Updates for ScyllaStore {
     async fn is_finalised(&self, release: Release) -> Result<bool, StoreError> {

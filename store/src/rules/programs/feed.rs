@@ -24,7 +24,6 @@ use crate::{
     traits::{
         documents::{Lifetime, Record, Records},
         kinds::{Kind, SLOTS},
-        updates::Release,
     },
 };
 
@@ -314,13 +313,12 @@ impl<'a> Journal<'a> {
         Ok(JournalPart { from, has_gap: has_gap(from), pages })
     }
 
-    /// A place within `part`, or at its end, with its check value. It gets none while servers of 0.3.0 may run, which would refuse it.
+    /// A place within `part`, or at its end, with its check value.
     pub async fn checked(&self, cursor: FeedCursor, part: &JournalPart) -> Result<FeedCursor, StoreError> {
         let Some(last) = cursor.last_page() else { return Ok(cursor.place()) };
         let verified = part.from.check.filter(|_| part.from.last_page() == Some(last));
         let known = verified.or(part.pages.iter().find(|page| page.number == last).map(|page| page.at));
         let check = match known {
-            _ if !self.store.is_finalised(Release::V0_4).await? => None,
             Some(at) => Some(at),
             None => self.time_of(last).await?,
         };
@@ -536,15 +534,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cursor_has_no_check_value_during_an_update_or_after_its_page_has_expired() {
+    async fn a_cursor_has_no_check_value_after_its_page_has_expired() {
         let store = MemoryStore::new();
         let journal = Journal::of(&store, SHOP);
         append(journal, 0, 5).await.unwrap();
         let cursor = checked_end(journal).await;
-        store.set_pending_update(Some(Release::V0_4));
-        assert_eq!(checked_end(journal).await.to_string(), "0-1-0-0");
-        store.set_pending_update(None);
-
         while store.delete_expired(KEPT_FOR + 6).await.unwrap() {}
         let part = journal.read(Some(cursor)).await.unwrap();
         assert_eq!((journal.checked(part.from, &part).await.unwrap(), part.has_gap), (cursor.place(), false));

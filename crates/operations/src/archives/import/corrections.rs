@@ -65,7 +65,7 @@ impl Import<'_> {
 
     /// Notes the record for the next import.
     pub(super) async fn remember(&self, user: &User, account: UserId) -> Result<(), Error> {
-        if self.is_finalised && !self.options.is_dry_run && user.kind != UserKind::Placeholder {
+        if !self.options.is_dry_run && user.kind != UserKind::Placeholder {
             let new = self.imported_user(user, account);
             let replace = |stored: Option<ImportedUser>| (stored.as_ref() != Some(&new)).then(|| new.clone());
             self.operations.records().change(new.key(), replace).await?;

@@ -90,7 +90,7 @@ impl Record for ImportExclusion {
 }
 
 impl Operations {
-    /// Lists the addresses of the accounts that were imported before the update was finalised.
+    /// Lists the addresses of the accounts that 0.3.0 has imported.
     pub(crate) async fn list_imported_addresses(&self) -> Result<(), Error> {
         for slot in 0..SLOTS {
             for ids in self.records::<ImportedId>().list_all(slot).await?.chunks(PAGE) {

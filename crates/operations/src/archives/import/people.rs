@@ -12,7 +12,7 @@ use protocol::{
     limits::{DISPLAY_NAME_CHARS, USER_NAME_CHARS},
 };
 use store::{
-    StoreError, fold,
+    fold,
     rules::programs::{
         backends::{Backend, ExternalId, OwnData, UserDetails},
         bots::bot_id,
@@ -244,7 +244,7 @@ impl Import<'_> {
         let change =
             DetailsChange { title: Some(user.title.clone()), time_zone: Some(user.time_zone.clone()) };
         match self.operations.change_profile_details(account, change).await {
-            Err(error @ (Error::Fields { .. } | Error::Store(StoreError::NotFinalised(_)))) => {
+            Err(error @ Error::Fields { .. }) => {
                 self.archive
                     .notes
                     .left_out(&format!("the job title and time zone of a user: {error}"), &user.name);

@@ -14,8 +14,6 @@ use crate::{
     team::{CustomEmoji, EmojiPicture, UserGroup},
 };
 
-const NOT_FINALISED: &str = "the update of this server is not finalised";
-
 /// Why a record is left out.
 type Outcome = Result<(), String>;
 
@@ -59,9 +57,6 @@ impl Import<'_> {
             group.members.iter().filter_map(|id| self.people.get(id)).map(|person| person.user).collect();
         let (name, description) = (group.name.clone(), group.description.clone());
         let mut new = UserGroup { name, description, members }.checked()?;
-        if !self.is_finalised {
-            return Ok(Err(NOT_FINALISED.to_owned()));
-        }
         if !self.options.is_dry_run {
             let accounts = self.operations.store.users(&Vec::from_iter(new.members)).await?;
             new.members = accounts.iter().filter(|one| UserGroup::accepts(one)).map(|one| one.user).collect();
@@ -90,7 +85,6 @@ impl Import<'_> {
         Ok(match (self.copy(&emoji.picture, PICTURE_BYTES, &mut bytes), &self.files) {
             (Err(error), _) => Err(error.to_string()),
             (Ok(()), None) => Err(FILES_ARE_OFF.to_owned()),
-            (Ok(()), Some(_)) if !self.is_finalised => Err(NOT_FINALISED.to_owned()),
             (Ok(()), Some(_)) if self.options.is_dry_run => Ok(()),
             (Ok(()), Some(files)) => {
                 match files.storage.small_picture(bytes.into(), EmojiPicture::SIDE).await {

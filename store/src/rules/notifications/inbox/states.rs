@@ -14,10 +14,7 @@ use crate::{
         read_marks::item_states::{ItemStates, MAX_STATES},
         reading::{readable::Readable, reader::ReadAs},
     },
-    traits::{
-        documents::{Record, Records},
-        updates::{Release, require_finalised},
-    },
+    traits::documents::{Record, Records},
 };
 
 /// Rooms in one page.
@@ -87,7 +84,7 @@ pub struct StatesPage {
 /// Applies a change. Returns the room's items that have a state, and whether any state has changed.
 ///
 /// # Errors
-/// When the store fails, or the update to 0.4.0 is not finalised.
+/// When the store fails.
 pub async fn change(
     store: &dyn Store,
     user: UserId,
@@ -95,7 +92,6 @@ pub async fn change(
     change: &Change,
     now: Millis,
 ) -> Result<(Vec<InboxItem>, bool), StoreError> {
-    require_finalised(store, Release::V0_4, "setting the state of an inbox item").await?;
     // Before the log's head is read: the item of a state beyond that head would seem to be gone.
     let mut states = ItemStates::load(store, user, room, now).await?;
     let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else {

@@ -1,0 +1,1 @@
+-- No table changes. The new version keeps earlier releases from documents that they would misread.
