@@ -94,8 +94,8 @@ bench-peers: rust
 
 # Built with the features of the whole workspace, like `make test`.
 surface: rust web
-	ROOKERY_SURFACE=add cargo test --workspace --locked --quiet --bin rookery --test api --test public_surface public_surface
-	cd client-web && ROOKERY_SURFACE=add npx vitest run sdk/test/surface.test.ts
+	ROOKERY_SURFACE=write cargo test --workspace --locked --quiet --bin rookery --bin rookery-load --test api --test public_surface public_surface
+	cd client-web && ROOKERY_SURFACE=write npx vitest run surface
 
 clean:
 	cargo clean

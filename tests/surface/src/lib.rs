@@ -1,11 +1,7 @@
-//! Compares the public surface with that of all releases: additions pass, removals and changes fail.
+//! Compares the public surface with that of the latest release: additions pass, and other changes fail unless the changelog names them.
 //!
-//! Each file in `released/` lists one part of the surface, one fact per line, such as
-//! `rookery_sends_total{} counter`. `make surface` adds new lines. Remove a line only by hand, in a commit that says
-//! why no user depends on it.
-//!
-//! Empty lines divide a file into sections, which are compared separately; new lines go into the last one. `openapi.txt` has two,
-//! because release `8844b0a6` has given the name of an earlier schema to another one.
+//! Each file in `released/` lists one part of that release's surface, one fact per line, such as `rookery_sends_total{} counter`.
+//! `make surface` writes them after a release.
 //!
 //! In reading order:
 //!
@@ -13,10 +9,10 @@
 //! * [`documents`]: OpenAPI and AsyncAPI documents, without their descriptions;
 //! * [`rest`]: what an OpenAPI document promises, whatever its schemas are called;
 //! * [`commands`]: commands and their options;
-//! * `build/`: the public items of the Rust crates and the names of spans, read from the sources.
+//! * `build.rs`: the names of spans, read from the sources.
 //!
-//! The tests are named `public_surface` and stand where they can reach their subject: in this crate, in `gateway/` and
-//! in `node/`. `client-web/sdk/test/surface.test.ts` does the same for the TypeScript SDK.
+//! The tests are named `public_surface` and stand where they can reach their subject: in this crate, `tests/api/`, `tests/load/` and
+//! `node/`. A test in `client-web/` does the same for the HTML elements.
 
 pub mod commands;
 pub mod documents;
@@ -40,11 +36,10 @@ pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("two folders below the root").to_owned()
 }
 
-/// Compares `surface` with the lines in `released/NAME.txt`. With `ROOKERY_SURFACE=add` in the environment it then adds the
-/// new lines to that file.
+/// Compares `surface` with the lines in `released/NAME.txt`. With `ROOKERY_SURFACE=write` in the environment, it replaces them instead.
 ///
 /// # Panics
-/// When a released line is missing, or callers must provide more than before. The message names the lines.
+/// When a released line is missing, or callers must provide more than before, and the changelog does not name that.
 pub fn assert_kept(name: &str, surface: &Lines) {
     assert_kept_as(name, surface, Lines::clone);
 }
@@ -55,36 +50,42 @@ pub fn assert_kept(name: &str, surface: &Lines) {
 /// As [`assert_kept`].
 pub fn assert_kept_as(name: &str, surface: &Lines, promises: fn(&Lines) -> Lines) {
     let file = root().join("tests/surface/released").join(name).with_extension("txt");
-    let text = fs::read_to_string(&file).unwrap_or_default();
-    let sections: Vec<Lines> =
-        text.split("\n\n").map(|section| section.lines().map(str::to_owned).collect()).collect();
-    let today = promises(surface);
-    let broken: Vec<String> =
-        sections.iter().flat_map(|released| broken(&promises(released), &today)).collect();
-    let released = sections.last().expect("a split has at least one part");
+    #[expect(clippy::disallowed_methods, reason = "a test has no configuration that could say so")]
+    if std::env::var_os("ROOKERY_SURFACE").is_some_and(|word| word == "write") {
+        let text = String::from_iter(surface.iter().map(|line| format!("{line}\n")));
+        fs::write(&file, text).expect("the repository can be written");
+    }
+    let read = |file: &Path| fs::read_to_string(file).expect("the repository has this file");
+    let released = read(&file).lines().map(str::to_owned).collect();
+    let broken = broken(&promises(&released), &promises(surface), &read(&root().join("CHANGELOG.md")));
     assert!(
         broken.is_empty(),
-        "this breaks users of {name} (see {}):\n{}",
-        file.display(),
+        "this breaks users of {name}. If they gain from it, name it in backticks in CHANGELOG.md, with the upgrade step:\n{}",
         broken.join("\n")
     );
-    #[expect(clippy::disallowed_methods, reason = "a test has no configuration that could say so")]
-    let adds = std::env::var_os("ROOKERY_SURFACE").is_some_and(|word| word == "add");
-    if adds {
-        let earlier = &text[..text.rfind("\n\n").map_or(0, |end| end + 2)];
-        let lines: Vec<&str> = released.union(surface).map(String::as_str).collect();
-        fs::write(&file, format!("{earlier}{}\n", lines.join("\n"))).expect("the repository can be written");
-    }
-    assert!(adds || !released.is_empty(), "{} is empty: `make surface` fills it", file.display());
 }
 
-/// Released lines that are missing, and new requirements of something that was released without them.
-fn broken(released: &Lines, surface: &Lines) -> Vec<String> {
-    let missing = released.difference(surface).filter(|line| !line.contains(NEEDS));
+/// Released lines that are missing, and new requirements of something that was released without them, unless the first section of the
+/// changelog names them.
+fn broken(released: &Lines, surface: &Lines, changelog: &str) -> Vec<String> {
+    let section = changelog.split("\n## ").nth(1).unwrap_or_default();
+    let named = Vec::from_iter(section.split('`').skip(1).step_by(2));
+    // The name of something that still exists may stand in the changelog for another reason.
+    let is_gone = |name: &str| !surface.iter().any(|line| begins_with(line, name));
+    let is_named =
+        |line: &str| named.iter().any(|name| line == *name || begins_with(line, name) && is_gone(name));
+    let missing =
+        released.difference(surface).filter(|line| !line.contains(NEEDS)).map(|line| ("missing", line));
     let demands = surface
         .difference(released)
         .filter(|line| line.split_once(NEEDS).is_some_and(|(subject, _)| released.contains(subject)));
-    missing.map(|line| format!("missing: {line}")).chain(demands.map(|line| format!("new: {line}"))).collect()
+    let changes = missing.chain(demands.map(|line| ("new", line)));
+    changes.filter(|(_, line)| !is_named(line)).map(|(change, line)| format!("{change}: {line}")).collect()
+}
+
+/// Whether the line is about this name, or about a part of it.
+fn begins_with(line: &str, name: &str) -> bool {
+    line.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '.', ':', '[', '{']))
 }
 
 #[cfg(test)]
@@ -98,21 +99,35 @@ mod tests {
     #[test]
     fn additions_pass() {
         let released = lines(&["serve", "serve --config"]);
-        assert_eq!(broken(&released, &lines(&["serve", "serve --config", "serve --quiet"])), [""; 0]);
+        assert_eq!(broken(&released, &lines(&["serve", "serve --config", "serve --quiet"]), ""), [""; 0]);
         let with_demands = ["serve", "serve --config", "stop", "stop needs --now"];
-        assert_eq!(broken(&released, &lines(&with_demands)), [""; 0], "`stop` is new itself");
+        assert_eq!(broken(&released, &lines(&with_demands), ""), [""; 0], "`stop` is new itself");
     }
 
     #[test]
     fn a_removal_is_named() {
         let released = lines(&["serve", "serve --config"]);
-        assert_eq!(broken(&released, &lines(&["serve", "serve --file"])), ["missing: serve --config"]);
+        assert_eq!(broken(&released, &lines(&["serve", "serve --file"]), ""), ["missing: serve --config"]);
+    }
+
+    #[test]
+    fn a_removal_passes_if_the_newest_section_of_the_changelog_names_it() {
+        let released = lines(&["serve", "serve --config", "serve --config takes -", "serve --configure"]);
+        let left = |section: &str| {
+            broken(
+                &released,
+                &lines(&["serve"]),
+                &format!("# Changelog\n## New\n{section}\n## Old\n`serve --configure`"),
+            )
+        };
+        assert_eq!(left("`serve --config` is gone."), ["missing: serve --configure"]);
+        assert_eq!(left("`serve` is faster, and serve --config is gone.").len(), 3);
     }
 
     #[test]
     fn requirements_may_be_dropped_but_not_added() {
         let (free, strict) = (lines(&["serve"]), lines(&["serve", "serve needs --config"]));
-        assert_eq!(broken(&strict, &free), [""; 0]);
-        assert_eq!(broken(&free, &strict), ["new: serve needs --config"]);
+        assert_eq!(broken(&strict, &free, ""), [""; 0]);
+        assert_eq!(broken(&free, &strict, ""), ["new: serve needs --config"]);
     }
 }

@@ -4,23 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::{Lines, NEEDS};
 
-/// What released documents say and their servers never did, as parts of lines.
-const MISTAKES: [&str; 10] = [
-    // The fields of a new room.
-    "POST /v1/rooms/{room}/invites takes application/json.name",
-    "POST /v1/rooms/{room}/invites takes application/json.topic",
-    "POST /v1/rooms/{room}/invites takes application/json.visibility",
-    "POST /v1/rooms/{room}/invites takes application/json.durability",
-    "POST /v1/rooms/{room}/invites takes application/json.history",
-    // Bytes as a list of numbers.
-    "octet-stream: array",
-    "octet-stream[]",
-    // Health checks take no token.
-    "GET /healthz/live is open with access_token",
-    "GET /healthz/ready is open with access_token",
-    "GET /healthz/started is open with access_token",
-];
-
 /// The lines of [`crate::documents::openapi`], with the lines of each schema in every place that refers to it.
 pub fn promises(lines: &Lines) -> Lines {
     let mut schemas: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -49,15 +32,9 @@ pub fn promises(lines: &Lines) -> Lines {
             }
         }
     }
-    // `null` stood for a body that may be left out, which `needs a body` covers.
-    promises.retain(|line| !is_mistake(line) && !line.ends_with("takes application/json: null"));
     // A schema that both sides send has lines for both directions.
     promises.retain(|line| !(line.contains(" answers ") && line.contains(NEEDS)));
     promises
-}
-
-fn is_mistake(line: &str) -> bool {
-    MISTAKES.iter().any(|mistake| line.contains(mistake))
 }
 
 #[cfg(test)]

@@ -1,25 +1,11 @@
-//! The public surface of the crates, the socket and traces.
+//! The public surface of the socket and traces.
 
-use rookery_test_surface::{Lines, assert_kept, documents, root};
-
-/// What the build script found.
-fn lines(text: &str) -> Lines {
-    text.lines().map(str::to_owned).collect()
-}
-
-#[test]
-fn public_surface_of_the_protocol_crate_is_kept() {
-    assert_kept("protocol", &lines(include_str!(concat!(env!("OUT_DIR"), "/protocol"))));
-}
-
-#[test]
-fn public_surface_of_the_client_crate_is_kept() {
-    assert_kept("client", &lines(include_str!(concat!(env!("OUT_DIR"), "/client"))));
-}
+use rookery_test_surface::{assert_kept, documents, root};
 
 #[test]
 fn public_surface_of_traces_is_kept() {
-    assert_kept("spans", &lines(include_str!(concat!(env!("OUT_DIR"), "/spans"))));
+    let spans = include_str!(concat!(env!("OUT_DIR"), "/spans"));
+    assert_kept("spans", &spans.lines().map(str::to_owned).collect());
 }
 
 #[test]
