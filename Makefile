@@ -107,8 +107,8 @@ clean:
 ONLY ?=
 # A part of the names of Rust tests, and of the files of TypeScript tests.
 NAME ?=
-# The TypeScript tests start the server. Rust's tests build it if they need it.
-BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,$(ONLY)),,--bin rookery)
+# The tests of the web client and the load generator start the server. The server's own tests build it if they need it.
+BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web% tests/load%,$(ONLY)),,--bin rookery)
 RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
 
 test: PART := quick

@@ -1,4 +1,4 @@
-//! Commands, options and configuration keys must stay: scripts and configuration files use them.
+//! Commands, options and configuration keys of the latest release: scripts and configuration files use them.
 
 use clap::CommandFactory;
 use rookery_test_surface::{assert_kept, commands};
@@ -8,11 +8,6 @@ use crate::{cli::Cli, config::tests::default_keys};
 #[test]
 fn commands_and_their_options_are_kept() {
     assert_kept("commands", &commands::lines(&Cli::command()));
-}
-
-#[test]
-fn commands_of_the_load_generator_are_kept() {
-    assert_kept("load-commands", &commands::lines(&load::command()));
 }
 
 #[test]

@@ -2,7 +2,6 @@
 //!
 //! * [`crowd`]: many users, the commands to them, and the measurement of an interval;
 //! * [`virtual_user`]: one of them, who acts on a [`schedule`]; [`accounts`]: their REST requests;
-//! * [`web_page`]: the REST requests of a user who behaves like the web client;
 //! * [`session`]: the state of their client; [`dialect`]: its frames for servers other than Rookery;
 //! * [`connection`]: its [`frame_socket`], or a [`matrix_client`];
 //! * [`scan`]: finds entries in frames; [`stream`]: checks one room on one connection; [`order_checker`]: compares all of them;
@@ -30,4 +29,3 @@ pub(crate) mod schedule;
 pub(crate) mod session;
 mod stream;
 pub(crate) mod virtual_user;
-pub(crate) mod web_page;

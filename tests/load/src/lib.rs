@@ -1,167 +1,182 @@
-//! The program `rookery-load`: load tests for operators, and benchmarks for developers of the server.
+//! The REST requests that the web client makes when it connects and when it reconnects.
 //!
-//! Both run on one engine, which simulates users, checks everything that they receive, and measures. In reading order:
-//!
-//! * [`engine`]: the simulated users, their socket, the checks, latencies, CPU time and memory;
-//! * [`scenario`]: the commands `run` and `compare`: scenarios on any server, with a report;
-//! * [`server`]: starts a server on a free port, with high limits and a folder of its own;
-//! * [`target`]: such a server with users and rooms; [`copied_accounts`]: creates its users quickly;
-//! * [`mod@bench`]: all other commands. Each plans the clients of its targets, and prints a table;
-//! * [`peers`]: the servers that Rookery is compared with: the baseline, which does nothing but fan-out, and other chat servers.
-//!
-//! ```text
-//!   scenario ──plan──┐                       ┌──▶ any Rookery server, by URL
-//!                    ├──▶ engine ──frames────┤
-//!   bench ───clients─┘       │               └──▶ a started server: Rookery or one of the peers
-//!                            └──▶ counts, latencies, CPU and memory (/proc) ──▶ report or table
-//! ```
+//! `tests/load/web-client.json` lists them, together with the frames of each step of a short script. A browser test compares that file with the
+//! real web client.
 
-mod bench;
-mod copied_accounts;
-mod engine;
-mod peers;
-mod scenario;
-mod server;
-mod target;
-
-use std::{ffi::OsString, path::PathBuf};
+use std::{
+    collections::{BTreeSet, HashMap},
+    io::read_to_string,
+    sync::LazyLock,
+    time::Duration,
+};
 
 use anyhow::{Context, Result};
-use clap::{CommandFactory, Parser, Subcommand};
-use tokio::{runtime::Builder, task::LocalSet};
+use client::{Rest, rest::Answer};
+use flate2::read::GzDecoder;
+use http_body_util::BodyExt;
+use hyper::{Request, Uri, client::conn::http1, header};
+use hyper_util::rt::TokioIo;
+use protocol::{RoomId, Seq, UserId};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::{task::JoinSet, time::sleep};
 
-use bench::{
-    connections, deliveries, growth, interference, paired, peer_comparison, reads, rivals, scale, sends,
-    stopped_reader, streamed, tail, web_chat,
-};
-pub use engine::web_page::{ListedRoom, WebPage};
+/// Most users that a page watches, and whose profiles it requests.
+const MOST_USERS: usize = 100;
+/// Wait after a refusal that names none.
+const RETRY_MS: u64 = 500;
 
-/// Load tests and benchmarks for Rookery.
-#[derive(Debug, Parser)]
-#[command(name = "rookery-load", version)]
-struct Cli {
-    /// The server's binary. Default: builds target/release/rookery. Given twice, `reconnect`, `fanout`, `saturate`, `tail` and `web-chat`
-    /// compare both builds.
-    #[arg(long, global = true)]
-    rookery: Vec<PathBuf>,
-    /// A setting of the server, such as store.synchronous=normal.
-    #[arg(long = "set", global = true, value_name = "KEY=VALUE")]
-    settings: Vec<String>,
-    #[command(subcommand)]
-    command: LoadCommand,
+/// What each step sends: requests as `METHOD PATH`, and frames as their type, followed by their fields that are `true`.
+pub static PROFILE: LazyLock<HashMap<&str, Vec<&str>>> =
+    LazyLock::new(|| serde_json::from_str(include_str!("../web-client.json")).expect("a test reads it"));
+
+/// What one tab of the web client has loaded over REST.
+#[derive(Debug, Clone)]
+pub struct WebPage {
+    open_room: RoomId,
+    is_loaded: bool,
+    /// The requests of an unfinished load that have succeeded.
+    answered: usize,
+    /// The first page of the room list.
+    pub rooms: Vec<ListedRoom>,
+    /// The users on the page: its own, the peers of direct rooms, and the authors in the open room.
+    users: BTreeSet<UserId>,
 }
 
-#[derive(Debug, Subcommand)]
-enum LoadCommand {
-    /// Memory of an idle connection.
-    Idle(connections::IdleOptions),
-    /// CPU time of a connection when all clients reconnect at once.
-    Reconnect(connections::ReconnectOptions),
-    /// CPU time and latency of a delivery at low load.
-    Fanout(deliveries::FanoutOptions),
-    /// Saturation throughput: the most deliveries a second.
-    Saturate(deliveries::SaturateOptions),
-    /// CPU time of a message among users who behave like the web client.
-    WebChat(web_chat::WebChatOptions),
-    /// Memory that the server needs for a reader that has stopped.
-    Stopped(stopped_reader::StoppedReaderOptions),
-    /// Durable messages a second and their latency, compared with SQLite alone.
-    Sends(sends::SendsOptions),
-    /// The 99th percentile of durable deliveries in rooms of two, compared with a bare loop of synced writes.
-    Tail(tail::TailOptions),
-    /// Storage, traffic and delay of streamed answers.
-    Streamed(streamed::StreamedOptions),
-    /// Pages of history a second and their latency, from memory and from a long log.
-    History(reads::HistoryOptions),
-    /// How soon a user with many rooms sees what is unread.
-    ManyRooms(reads::ManyRoomsOptions),
-    /// Latency of messages while many users sign in at once.
-    SignIns(interference::SignInOptions),
-    /// Latency of messages while pictures are uploaded.
-    Pictures(interference::PicturesOptions),
-    /// Latency and rate of messages while the search index is built.
-    Indexing(interference::IndexingOptions),
-    /// CPU time of an unsampled message, with and without a trace collector.
-    Telemetry(paired::TelemetryOptions),
-    /// Fails if a delivery costs too much CPU time. Takes a few seconds, for tests.
-    Guard(paired::GuardOptions),
-    /// Compares all of this with other chat servers, which it installs first: `make bench-peers`.
-    Peers(peer_comparison::PeersOptions),
-    /// Compares stored messages with ejabberd and Synapse, which it installs first: `make bench-peers`.
-    Rivals(rivals::RivalsOptions),
-    /// What a room costs its owner, one of three nodes, as the room gets more members.
-    Growth(growth::GrowthOptions),
-    /// What the same web clients cost the busiest server, the links and the database, as servers are added; with --share, how much
-    /// load the servers carry.
-    Scale(scale::ScaleOptions),
-    /// Load test: simulates users on any server, checks what they receive, and writes a report.
-    Run(scenario::RunOptions),
-    /// Compares the reports of two runs.
-    Compare(scenario::CompareOptions),
-    /// The baseline server of the comparisons; runs until it is killed.
-    #[command(hide = true)]
-    Bare,
+/// A room of the room list.
+#[derive(Debug, Clone, Deserialize)]
+pub struct ListedRoom {
+    /// The room.
+    pub id: RoomId,
+    /// Its newest entry.
+    #[serde(default)]
+    pub head: Seq,
+    /// The user's read mark.
+    #[serde(default)]
+    pub read_seq: Seq,
 }
 
-/// The program's commands and options.
-pub fn command() -> clap::Command {
-    Cli::command()
-}
-
-/// Runs the program with these arguments; the first one is its name.
-///
-/// # Errors
-/// When a server does not behave as it should, or something that the measurement needs is missing.
-pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<()> {
-    let cli = Cli::parse_from(arguments);
-    server::raise_descriptor_limit();
-    if let LoadCommand::Bare = cli.command {
-        // With as many threads as the servers that it is compared with.
-        return Builder::new_multi_thread().enable_all().build()?.block_on(peers::baseline::serve());
+impl WebPage {
+    /// A page that shows this room, and has loaded nothing yet.
+    pub fn new(open_room: RoomId) -> Self {
+        Self { open_room, is_loaded: false, answered: 0, rooms: Vec::new(), users: BTreeSet::new() }
     }
-    // One thread is enough for all clients, and leaves the other cores to the server.
-    let runtime = Builder::new_current_thread().enable_all().build().context("the runtime does not start")?;
-    LocalSet::new().block_on(&runtime, execute(&cli))
-}
 
-async fn execute(cli: &Cli) -> Result<()> {
-    let builds = || server::builds(&cli.rookery, &cli.settings);
-    let build = || builds().map(|mut builds| builds.swap_remove(0));
-    match &cli.command {
-        LoadCommand::Idle(options) => connections::idle(&build()?, options).await,
-        LoadCommand::Reconnect(options) => connections::reconnect(&builds()?, options).await,
-        LoadCommand::Fanout(options) => deliveries::fanout(&builds()?, options).await,
-        LoadCommand::Saturate(options) => deliveries::saturate(&builds()?, options).await,
-        LoadCommand::WebChat(options) => web_chat::run(&builds()?, options).await,
-        LoadCommand::Stopped(options) => stopped_reader::run(&build()?, options).await,
-        LoadCommand::Sends(options) => sends::run(&build()?, options).await,
-        LoadCommand::Tail(options) => tail::run(&builds()?, options).await,
-        LoadCommand::Streamed(options) => streamed::run(&build()?, options).await,
-        LoadCommand::History(options) => reads::history(&build()?, options).await,
-        LoadCommand::ManyRooms(options) => reads::many_rooms(&build()?, options).await,
-        LoadCommand::SignIns(options) => interference::sign_ins(&build()?, options).await,
-        LoadCommand::Pictures(options) => interference::pictures(&build()?, options).await,
-        LoadCommand::Indexing(options) => interference::indexing(&build()?, options).await,
-        LoadCommand::Telemetry(options) => paired::telemetry(&build()?, options).await,
-        LoadCommand::Guard(options) => paired::guard(&build()?, options).await,
-        LoadCommand::Peers(options) => peer_comparison::run(&build()?, options).await,
-        LoadCommand::Rivals(options) => rivals::run(&build()?, options).await,
-        LoadCommand::Growth(options) => growth::run(&build()?, options).await,
-        LoadCommand::Scale(options) if options.names_servers() => scale::run(None, options).await,
-        LoadCommand::Scale(options) => scale::run(Some(&build()?), options).await,
-        LoadCommand::Run(options) if options.names_servers() => scenario::run(options, None).await,
-        LoadCommand::Run(options) => scenario::run(options, Some(&build()?)).await,
-        LoadCommand::Compare(options) => scenario::compare(options),
-        LoadCommand::Bare => unreachable!("it has a runtime of its own"),
+    /// The users whom the page watches.
+    pub fn users(&self) -> Vec<UserId> {
+        self.users.iter().copied().take(MOST_USERS).collect()
+    }
+
+    /// Makes the requests of a page load, or of a reconnect if the page is loaded, one after the other. Requests are repeated as long as
+    /// the server is overloaded or limits the rate, so the caller needs a deadline. A session without a refresh token is not refreshed.
+    /// `progress` is called after each request. After an error, the next call continues with the request that has failed.
+    ///
+    /// # Errors
+    /// A [`client::rest::Refusal`] when the server refuses a request for another reason. Another error when the connection fails.
+    pub async fn load(&mut self, rest: &Rest, mut progress: impl FnMut()) -> Result<()> {
+        let step = if self.is_loaded { "reconnect" } else { "connect" };
+        let mut http = HttpConnection::open(rest).await?;
+        self.users.insert(rest.session().user.id);
+        let requests = PROFILE[step].iter().filter(|line| line.contains('/'));
+        for line in requests.skip(self.answered) {
+            Box::pin(self.request(&mut http, line)).await.context(*line)?;
+            self.answered += 1;
+            progress();
+        }
+        (self.is_loaded, self.answered) = (true, 0);
+        Ok(())
+    }
+
+    async fn request(&mut self, http: &mut HttpConnection<'_>, line: &str) -> Result<()> {
+        let (method, route) = line.split_once(' ').context("no method")?;
+        let path = route.replace("{room}", &self.open_room.to_string());
+        match route.split_once('?').map_or(route, |(route, _)| route) {
+            "/v1/sessions/refresh" if http.rest.session().refresh_token.is_none() => {}
+            "/v1/sessions/refresh" => _ = http.rest.refresh().await?,
+            "/v1/me/rooms" => {
+                let page = http.get_or(&path, "/v1/rooms?limit=100").await?;
+                self.rooms = Vec::deserialize(&page["items"])?;
+                self.add_users(&page["items"], "/peer/id");
+            }
+            "/v1/rooms/{room}/timeline" => {
+                let page =
+                    http.get_or(&path, &format!("/v1/rooms/{}/entries?limit=100", self.open_room)).await?;
+                self.add_users(page.get("items").unwrap_or(&page["entries"]), "/from");
+            }
+            "/v1/users/query" => {
+                http.call(method, &path, Some(json!({ "ids": self.users() }))).await?.parse::<Value>()?;
+            }
+            route => {
+                let answer = http.call(method, &path, None).await?;
+                // A server without file storage has no uploads, and an older one has no drafts.
+                if !(answer.status == 404 && (route.ends_with("/uploads") || route.ends_with("/drafts"))) {
+                    answer.parse::<Value>()?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the user at this JSON pointer of each item.
+    fn add_users(&mut self, items: &Value, pointer: &str) {
+        let ids = items.as_array().into_iter().flatten().filter_map(|item| item.pointer(pointer));
+        self.users.extend(ids.filter_map(|id| UserId::deserialize(id).ok()));
     }
 }
 
-/// Prints progress to stderr.
-fn progress(line: &str) {
-    eprintln!("{line}");
+/// Unlike [`Rest`], and like a browser, it sends many requests over one connection and accepts gzip.
+struct HttpConnection<'a> {
+    rest: &'a Rest,
+    sender: http1::SendRequest<String>,
+    _task: JoinSet<()>,
 }
 
-/// Prints a line of the results to stdout.
-fn print(line: &str) {
-    println!("{line}");
+impl<'a> HttpConnection<'a> {
+    async fn open(rest: &'a Rest) -> Result<Self> {
+        let (sender, connection) = http1::handshake(TokioIo::new(rest.server().connect().await?)).await?;
+        let mut task = JoinSet::new();
+        // Its errors are those of the responses.
+        task.spawn(async move { _ = connection.await });
+        Ok(Self { rest, sender, _task: task })
+    }
+
+    /// Gets `path`, or `older` from a server of version 0.2.0, which lacks that route.
+    async fn get_or(&mut self, path: &str, older: &str) -> Result<Value> {
+        match self.call("GET", path, None).await? {
+            Answer { status: 404, .. } => self.call("GET", older, None).await?.parse(),
+            answer => answer.parse(),
+        }
+    }
+
+    async fn call(&mut self, method: &str, path: &str, body: Option<Value>) -> Result<Answer> {
+        loop {
+            let answer = self.call_once(method, path, body.as_ref()).await?;
+            if !matches!(answer.status, 429 | 503) {
+                return Ok(answer);
+            }
+            sleep(Duration::from_millis(answer.body["retry_after_ms"].as_u64().unwrap_or(RETRY_MS))).await;
+            // The server may have closed the connection by now.
+            *self = Self::open(self.rest).await?;
+        }
+    }
+
+    async fn call_once(&mut self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer> {
+        let url: Uri = (self.rest.server().url() + path).parse()?;
+        let request = Request::builder()
+            .method(method)
+            .uri(url.path_and_query().context("no path")?.as_str())
+            .header(header::HOST, url.authority().context("no host")?.as_str())
+            .header(header::AUTHORIZATION, format!("Bearer {}", self.rest.current_session().access_token))
+            .header(header::ACCEPT_ENCODING, "gzip")
+            .header(header::CONTENT_TYPE, "application/json")
+            .body(body.map(Value::to_string).unwrap_or_default())?;
+        self.sender.ready().await?;
+        let (head, body) = self.sender.send_request(request).await?.into_parts();
+        let bytes = body.collect().await?.to_bytes();
+        let text = match head.headers.contains_key(header::CONTENT_ENCODING) {
+            true => read_to_string(GzDecoder::new(&bytes[..]))?,
+            false => read_to_string(&bytes[..])?,
+        };
+        Ok(Answer { status: head.status.as_u16(), body: serde_json::from_str(&text).unwrap_or_default() })
+    }
 }

@@ -66,7 +66,6 @@ pub(crate) const PROGRAMS: &[(&str, Parts)] = &[
     ),
     ("installation", ALL_SLOW),
     ("load", ALL_SLOW),
-    ("price", ALL_SLOW),
     (
         "store",
         slow(&["scylla", "cql", "contract::rivals::"]).extended(&[

@@ -28,7 +28,6 @@ const REAL_TIME: &[&str] = &[
     "load",
     "message_index",
     "presence",
-    "price",
     "rookery_cluster",
     "store",
 ];

@@ -19,7 +19,6 @@ use client::{
     observe::{Observed, Observer},
     rest::{Person, Refusal, SignedIn},
 };
-use load::WebPage;
 use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame, server::Head};
 use rookery_test_support::Random;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -30,6 +29,7 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep},
 };
+use web_page::WebPage;
 
 use super::layout::{ROOMS, Room, user};
 use crate::support::Server;

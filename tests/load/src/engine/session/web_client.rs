@@ -12,12 +12,12 @@ use protocol::{
 };
 use rand::{RngExt, rngs::SmallRng};
 use serde_json::json;
+use web_page::{PROFILE, WebPage};
 
 use super::{RequestPurpose, UserSession, joined_room::JoinedRoom};
 use crate::engine::{
     frame_socket::encode,
     scan::{self, MessageFormat},
-    web_page::{PROFILE, WebPage},
 };
 
 /// Microseconds from an unread entry to the `read` frame, which covers all entries until then.

@@ -18,9 +18,7 @@ use tokio::{
 };
 
 use super::*;
-use crate::engine::{
-    order_checker::OrderChecker, run_stats::RunStats, session::RunRecorder, web_page::PROFILE,
-};
+use crate::engine::{order_checker::OrderChecker, run_stats::RunStats, session::RunRecorder};
 
 const OPEN: RoomId = RoomId::from_u128(1);
 const CLOSED: RoomId = RoomId::from_u128(2);

@@ -2,22 +2,25 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
-use std::{ffi::OsString, fs};
+use std::{fs, path::Path, process::Command};
 
 use serde_json::Value;
+
+/// Runs the load generator with the server beside it, which `make test` and `cargo test --workspace` build.
+fn load(arguments: &str, folder: &Path) {
+    let program = Path::new(env!("CARGO_BIN_EXE_rookery-load"));
+    let mut command = Command::new(program);
+    command.arg("--rookery").arg(program.with_file_name("rookery")).args(arguments.split_whitespace());
+    let output = command.current_dir(folder).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}
 
 /// Runs a scenario on a server of its own; gives the report's figures. It fails when anything was lost, doubled or
 /// reordered.
 fn run(scenario: &str, more: &str) -> Value {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("report.html");
-    let mut arguments: Vec<OsString> =
-        ["rookery-load", "--rookery", env!("CARGO_BIN_EXE_rookery"), "run", scenario, "--report"]
-            .map(OsString::from)
-            .into();
-    arguments.push(report.clone().into());
-    arguments.extend(more.split_whitespace().map(OsString::from));
-    load::run(arguments).unwrap();
+    load(&format!("run {scenario} --report report.html {more}"), folder.path());
     assert!(fs::read_to_string(&report).unwrap().contains("uPlot"));
     serde_json::from_slice(&fs::read(report.with_extension("json")).unwrap()).unwrap()
 }
@@ -56,4 +59,11 @@ fn readers_who_stop_late_comers_and_history_lose_nothing() {
         assert!(count(&report, "answered") > 0, "{scenario}: {report}");
         assert_eq!(count(&report, "errors"), 0, "{scenario}: {report}");
     }
+}
+
+/// In multiples of the baseline's CPU time, debug builds on a busy machine with two cores took 2.0 to 2.8, and 5 when each member had a
+/// frame of its own. That no task wakes for each member is a test of the outbox.
+#[test]
+fn a_delivery_costs_little_more_cpu_than_that_of_the_baseline() {
+    load("guard --at-most 4", tempfile::tempdir().unwrap().path());
 }
