@@ -136,9 +136,15 @@ fn run_as(server: &mut Server, user: u32) {
 }
 
 #[tokio::test]
+#[ignore = "needs root or sudo: make test-services"]
 async fn another_user_of_the_group_starts_the_server_and_others_are_told_why_commands_fail() {
     if !rustix::process::geteuid().is_root() {
-        return eprintln!("not tested: only root can run a server as other users");
+        // Only root can run a server as other users. A test's thread has the test's name.
+        let mut sudo = Command::new("sudo");
+        sudo.arg("--non-interactive").arg(std::env::current_exe().unwrap());
+        let output =
+            sudo.args(["--ignored", "--exact", std::thread::current().name().unwrap()]).output().unwrap();
+        return assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
     }
     let mut server = Server::start(&[]);
     server.user("alice").await;
