@@ -50,7 +50,7 @@ build-notice:
 
 # Without MAKEFLAGS, Cargo uses all cores instead of the two jobs of make.
 libraries:
-	MAKEFLAGS= cargo build --locked --package rookery $(addprefix --package rookery-,client cluster gateway push terminal) --lib --example bot
+	MAKEFLAGS= cargo build --locked --package rookery $(addprefix --package rookery-,client cluster gateway-rest push terminal) --lib --example bot
 
 run: program
 	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
@@ -116,7 +116,7 @@ test-slow: PART := slow
 test-extended: PART := extended
 
 # Other crates need neither the web client nor a browser.
-test test-slow test-extended: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
+test test-slow test-extended: rust cassandra $(if $(filter-out node% tests/api% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
 	$(BUILD_TESTS)
 	$(RUN_TESTS) $(if $(ONLY)$(NAME),,--part $(PART))
 

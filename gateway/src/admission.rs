@@ -38,7 +38,7 @@ const MAX_PAUSE_PER_WAITING: Duration = Duration::from_millis(100);
 const MAX_SPREAD: Duration = Duration::from_mins(1);
 
 /// Work of one kind that is running, or waits for it.
-pub(crate) struct AdmissionQueue {
+pub struct AdmissionQueue {
     permits: Arc<Semaphore>,
     /// Places of one user that may run or be in the queue of all users. The user's further ones wait for these.
     per_user: usize,
@@ -81,7 +81,7 @@ struct Lease {
 }
 
 /// Counts work as waiting, and then as running, until it is dropped.
-pub(crate) struct Place {
+pub struct Place {
     queue: Arc<AdmissionQueue>,
     user: UserId,
     /// `None` while it waits.
@@ -102,11 +102,7 @@ impl AdmissionQueue {
     }
 
     /// For `GET` requests.
-    pub(crate) fn for_reads(
-        concurrent: usize,
-        max_wait: Duration,
-        counters: Arc<QueueCounters>,
-    ) -> Arc<Self> {
+    pub fn for_reads(concurrent: usize, max_wait: Duration, counters: Arc<QueueCounters>) -> Arc<Self> {
         Arc::new(Self {
             permits: Arc::new(Semaphore::new(concurrent)),
             per_user: USER_READING,
@@ -118,7 +114,7 @@ impl AdmissionQueue {
     }
 
     /// Waits until work of this user may run. `None` if too many wait, or it has waited for too long.
-    pub(crate) async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
+    pub async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
         let place = self.wait_for_turn(user).await;
         self.counters.refused.add(place.is_none().into());
         place
@@ -181,7 +177,7 @@ impl AdmissionQueue {
 
     /// How long a refused client should stay away. Pauses are spread over three quarters of the time that the waiting work needs. With
     /// less, a slow server spends its time on refusing the same clients again. With more, the queue runs empty before they are back.
-    pub(crate) fn pause(&self, random: u128) -> Duration {
+    pub fn pause(&self, random: u128) -> Duration {
         let per_waiting = (self.lock().pace() * 3 / 4).clamp(MIN_PAUSE_PER_WAITING, MAX_PAUSE_PER_WAITING);
         let spread = (MIN_PAUSE + per_waiting * self.counters.waiting.get() as u32).min(MAX_SPREAD);
         MIN_PAUSE + Duration::from_millis((random % spread.as_millis()) as u64)

@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    Counters, SocketSettings,
+    Counters, RestViews, SocketSettings,
     admission::AdmissionQueue,
     heartbeat::TimerWheel,
     limits::AddressLimiter,
@@ -34,6 +34,8 @@ pub struct GatewayParts {
     pub identifier: Arc<dyn Identifier>,
     /// Answers all requests but WebSocket upgrades.
     pub router: Router,
+    /// The forms of the REST API for errors and profiles.
+    pub views: RestViews,
     /// The wall clock.
     pub clock: Arc<dyn Clock>,
     /// Source of ids and secrets.
@@ -80,7 +82,7 @@ impl Gateway {
     /// When the address is in use or the certificate can't be used.
     #[expect(clippy::unused_async, reason = "tells callers that it needs a runtime")]
     pub async fn start(parts: GatewayParts) -> Result<Self, GatewayStartError> {
-        let GatewayParts { rooms, users, identifier, router, clock, random, tracer, settings } = parts;
+        let GatewayParts { rooms, users, identifier, router, views, clock, random, tracer, settings } = parts;
         let at = settings.listen;
         let listen = |source| GatewayStartError::Listen { address: at, source };
         let certificates = settings.tls.clone().map(Certificates::load).transpose()?;
@@ -99,6 +101,7 @@ impl Gateway {
             rooms,
             users,
             identifier,
+            views,
             clock,
             random,
             settings,

@@ -1,5 +1,5 @@
-//! Everything that clients can reach: WebSockets, the REST API and the web client, with authentication and limits. It
-//! knows no database driver and no cluster.
+//! The listener and the WebSockets, with authentication and limits. Other requests go to the router of the REST API, which is the crate
+//! in `rest/`. It knows no database driver and no cluster.
 //!
 //! In reading order:
 //!
@@ -10,7 +10,7 @@
 //! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half, under [`web_socket`];
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
-//! * [`rest`]: the REST API, which translates requests into calls of [`operations`], and [`web`]: the web client;
+//! * [`rest_views`]: what it sends in the forms of the REST API; [`origins`]: the pages that may use the server;
 //! * [`admission`]: the queues in which new sessions and `GET` requests wait for the database;
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
@@ -25,17 +25,17 @@
 //!                                       socket ◀──────────────── outbox
 //! ```
 
-mod admission;
+pub mod admission;
 pub mod counters;
 pub mod frames;
 pub mod gateway;
 mod heartbeat;
 pub mod limits;
 pub mod listener;
-mod origins;
+pub mod origins;
 pub mod outbox;
-mod request;
-pub mod rest;
+pub mod request;
+pub mod rest_views;
 mod send_tracer;
 mod send_window;
 pub mod session;
@@ -45,13 +45,12 @@ mod simulation;
 mod stream;
 pub mod tls;
 mod uptime;
-mod web;
 mod web_socket;
 
 pub use counters::Counters;
 pub use frames::Frames;
 pub use gateway::{Gateway, GatewayParts, GatewayStartError};
 pub use request::ClientAddress;
+pub use rest_views::RestViews;
 pub use session::Meter;
 pub use settings::{ProxyHeader, SocketSettings, TlsFiles};
-pub use web::Asset;

@@ -42,8 +42,7 @@ use self::{
 use crate::{
     Counters, SocketSettings,
     limits::{AddressLimiter, AddressPermit},
-    request::{ClientAddress, ConnectionAbort, SOCKET_PATH},
-    rest::senders,
+    request::{ClientAddress, ConnectionAbort, SOCKET_PATH, without_last_slash},
     session::{self, GatewayContext, UpgradedSocket},
     stream::Transport,
     tls::Certificates,
@@ -225,7 +224,7 @@ impl Listener {
         if let Some(uri) = path_prefix::strip(request.uri(), &settings.path_prefix) {
             *request.uri_mut() = uri;
         }
-        if let Some(uri) = senders::without_last_slash(request.uri()) {
+        if let Some(uri) = without_last_slash(request.uri()) {
             *request.uri_mut() = uri;
         }
         if host::is_for_files(request.headers(), settings) && !request.uri().path().starts_with(FILES_PATH) {
@@ -269,7 +268,7 @@ impl Listener {
         let request = request.map(drop);
         let upgrade = upgrade::check(&request, &self.context.settings)
             .map_err(|refusal| Box::new(refusal.response()))?;
-        let full = |reason: FullReason| Box::new(reason.response());
+        let full = |reason: FullReason| Box::new((self.context.views.problem)(reason.refusal()));
         let permit = self.unidentified.admit(address).ok_or_else(|| full(FullReason::Unidentified))?;
         let through_proxy = match connection.permit {
             Some(_) => None,

@@ -1,7 +1,7 @@
 //! The operator's list of other origins whose pages may use this server.
 
 /// Whether an origin is in the list. `https://*.shop.example` stands for all names below `shop.example`, with that scheme and port.
-pub(crate) fn is_listed(origin: &str, list: &[String]) -> bool {
+pub fn is_listed(origin: &str, list: &[String]) -> bool {
     list.iter().any(|listed| match listed.split_once('*') {
         Some((scheme, domain)) if scheme.ends_with("://") && domain.starts_with('.') => {
             let is_name =

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use actors::Clock;
 use cluster::{Cluster, advice::Advisor};
-use gateway::rest::{Advice, ConnectAdvice, Sockets};
+use rest::{Advice, ConnectAdvice, Sockets};
 
 use crate::context::NodeContext;
 

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
-use gateway::{Frames, rest::MessageSearch};
+use gateway::Frames;
 use identity::oidc::Provider;
 use operations::{OperationParts, Operations, auth::Auth, mail::Mailer};
+use rest::MessageSearch;
 use store::Store;
 use telemetry::Tracer;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};

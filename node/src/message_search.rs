@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::Rooms;
 use anyhow::{Context, Result};
-use gateway::rest::MessageSearch;
+use rest::MessageSearch;
 use search::{EmbeddedIndex, Finder, Indexer, MessageIndex, OpenSearchIndex, OpenSearchOptions};
 
 use crate::{config::OpenSearchConfig, context::NodeContext, stores::OpenStore};

@@ -9,13 +9,10 @@ use std::{
 use actors::{Actors, Peers};
 use anyhow::{Context, Result};
 use cluster::Cluster;
-use gateway::{
-    Gateway, GatewayParts,
-    counters::QueueCounters,
-    rest::{Health, MessageSearch, RestParts, RestSettings, router},
-};
+use gateway::{Gateway, GatewayParts, counters::QueueCounters};
 use integrations::Integrations;
 use operations::{Operations, Registration, digest::Digests, file_service::FileAccess};
+use rest::{Health, MessageSearch, RestParts, RestSettings, router};
 use store::drivers::scratch::Scratch;
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
@@ -196,7 +193,17 @@ impl Server {
             settings: RestSettings { push_key, has_fcm, ..settings::rest(&config) },
         });
         let (identifier, settings) = (self.operations.auth.clone(), settings::sockets(&config)?);
-        let parts = GatewayParts { rooms, users, identifier, router, clock, random, tracer, settings };
+        let parts = GatewayParts {
+            rooms,
+            users,
+            identifier,
+            router,
+            views: rest::VIEWS,
+            clock,
+            random,
+            tracer,
+            settings,
+        };
         Ok(Gateway::start(parts).await?)
     }
 

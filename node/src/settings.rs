@@ -7,16 +7,13 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, bail};
 use credentials::SharedSecret;
-use gateway::{
-    ProxyHeader, SocketSettings, TlsFiles,
-    limits::Rate,
-    rest::{RestSettings, split_url},
-};
+use gateway::{ProxyHeader, SocketSettings, TlsFiles, limits::Rate};
 use hyper::Uri;
 use operations::{
     Allowed, Policy, Registration,
     auth::{AuthSettings, Seal},
 };
+use rest::{RestSettings, split_url};
 use store::{
     drivers::{
         scylla::{Credentials, ScyllaOptions, TlsOptions},

@@ -2,8 +2,7 @@
 
 use std::{convert::Infallible, sync::Arc, time::Duration};
 
-use axum::{body::Body, response::IntoResponse};
-use http::Response;
+use actors::session::Refusal;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use protocol::ErrorCode;
@@ -14,7 +13,6 @@ use tokio::{
 };
 
 use super::Listener;
-use crate::rest::problem::Problem;
 
 /// Connections that are answered at the same time. Further ones are closed without an answer.
 pub(crate) const MAX_TURNED_AWAY: usize = 256;
@@ -37,7 +35,7 @@ pub(super) enum FullReason {
 }
 
 impl FullReason {
-    pub(super) fn response(self) -> Response<Body> {
+    pub(super) fn refusal(self) -> Refusal {
         let (code, why) = match self {
             Self::Address => (ErrorCode::RateLimited, "too many connections from this address"),
             Self::Unidentified => {
@@ -45,7 +43,7 @@ impl FullReason {
             }
             Self::Server => (ErrorCode::Overloaded, "the server has too many connections"),
         };
-        Problem::new(code, why).retry_after(RETRY_AFTER_MS).into_response()
+        Refusal { retry_after_ms: Some(RETRY_AFTER_MS), ..Refusal::new(code, why) }
     }
 }
 
@@ -75,7 +73,8 @@ impl Listener {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let service = service_fn(move |_| async move { Ok::<_, Infallible>(reason.response()) });
+        let problem = self.context.views.problem;
+        let service = service_fn(move |_| async move { Ok::<_, Infallible>(problem(reason.refusal())) });
         // An error concerns only this client, which knows.
         let _ = self.http().keep_alive(false).serve_connection(TokioIo::new(stream), service).await;
     }

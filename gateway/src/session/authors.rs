@@ -1,17 +1,13 @@
 //! Answers `authors`. Unlike a REST request, it needs no read to authenticate the reader.
 
-use std::sync::Arc;
-
 use actors::{
     Session,
     session::{FrameClass, PushOutcome, Refusal},
 };
-use protocol::{ErrorCode, Millis, UserId, client::Authors, server::Profiles};
-use serde_json::Value;
-use store::{Store, StoreError};
+use protocol::{ErrorCode, client::Authors, server::Profiles};
 
 use super::gateway_context::GatewayContext;
-use crate::{Frames, rest::views::complete_profiles};
+use crate::Frames;
 
 /// Pushes the profiles to a session that has the room open.
 pub(super) async fn answer(
@@ -20,6 +16,7 @@ pub(super) async fn answer(
     request: Authors,
 ) -> Result<(), Refusal> {
     let (mut profiles, now) = (Profiles { id: request.id, users: Vec::new() }, gateway.clock.now());
+    let read = gateway.views.profile;
     for user in request.users {
         let profile = gateway.users.author_profile(request.room, user, move |store| read(store, user, now));
         profiles.users.extend(profile.await?);
@@ -32,9 +29,4 @@ pub(super) async fn answer(
             "the profiles don't fit into the connection's buffer: use REST",
         )),
     }
-}
-
-async fn read(store: Arc<dyn Store>, user: UserId, now: Millis) -> Result<Option<Value>, StoreError> {
-    let profile = complete_profiles(&*store, store.users(&[user]).await?, now).await?.pop();
-    Ok(profile.and_then(|profile| serde_json::to_value(profile).ok()))
 }

@@ -7,14 +7,15 @@ use operations::auth::Identifier;
 
 use super::{messages::Now, registry::SessionRegistry};
 use crate::{
-    Counters, SocketSettings, admission::AdmissionQueue, heartbeat::TimerWheel, send_tracer::SendTracer,
-    uptime::Uptime,
+    Counters, RestViews, SocketSettings, admission::AdmissionQueue, heartbeat::TimerWheel,
+    send_tracer::SendTracer, uptime::Uptime,
 };
 
 pub(crate) struct GatewayContext {
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
     pub(crate) identifier: Arc<dyn Identifier>,
+    pub(crate) views: RestViews,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) settings: Arc<SocketSettings>,

@@ -124,6 +124,10 @@ impl Server {
             rooms: actors.rooms.clone(),
             users: actors.users.clone(),
             identifier: Arc::new(Tokens),
+            views: crate::RestViews {
+                problem: |_| unreachable!("there is no listener"),
+                profile: |_, _, _| unreachable!("nobody asks for authors"),
+            },
             clock,
             random: ids,
             settings: Arc::new(settings()),

@@ -17,7 +17,6 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use futures_util::{StreamExt, stream};
-use gateway::rest::Health;
 use http_body_util::{BodyExt, Full, Limited, StreamBody, combinators::BoxBody};
 use hyper::{
     HeaderMap, Method, Request as HttpRequest, Response, StatusCode,
@@ -27,6 +26,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
+use rest::Health;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpListener,

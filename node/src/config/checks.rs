@@ -7,8 +7,8 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail};
-use gateway::rest::split_url;
 use hyper::Uri;
+use rest::split_url;
 
 /// A secret: the first line of the file that `key` names, or `text` if it names none.
 pub(crate) fn secret(key: &str, text: &str, file: &Path) -> Result<String> {

@@ -2,7 +2,7 @@
 
 use std::{fmt, net::Ipv6Addr};
 
-use gateway::rest::split_url;
+use rest::split_url;
 
 /// A host name or an IP address, optionally with a port.
 #[derive(Debug, Clone, PartialEq, Eq)]

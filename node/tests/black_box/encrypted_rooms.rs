@@ -56,7 +56,7 @@ async fn say_in_the_clear(from: &TestDevice, to: &TestDevice, word: &str) {
     .await;
 }
 
-/// `gateway/tests/api/rest_encryption/cluster.rs` reads what passes between servers.
+/// `tests/api/tests/api/rest_encryption/cluster.rs` reads what passes between servers.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn neither_a_text_nor_a_key_is_in_the_database_index_log_traces_or_notifications() {
     let (collector, pushed) = (Collector::start(), Arc::new(Mutex::new(Vec::<Value>::new())));

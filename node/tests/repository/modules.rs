@@ -27,6 +27,7 @@ const CRATES: &[&str] = &[
     "crates/push",
     "crates/telemetry",
     "gateway",
+    "gateway/rest",
     "node",
     "protocol",
     "store",
@@ -208,7 +209,7 @@ fn a_module_of_another_crate_is_named() {
 
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    for large in ["actors", "gateway"] {
+    for large in ["actors", "gateway", "gateway/rest"] {
         let imports = imports(&sources_of(large));
         assert!(imports.len() > 40, "{large}: {imports:?}");
     }

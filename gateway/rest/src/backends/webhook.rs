@@ -1,0 +1,110 @@
+//! The webhook that gets a backend's feed.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use integrations::signature::{is_secret, new_secret};
+use operations::backends::BackendCaller;
+use protocol::ErrorCode;
+use serde::{Deserialize, Serialize};
+use store::rules::programs::{
+    backends::{Backend, KeyScope},
+    feed::{FeedWebhook, Journal},
+    integrations::Receiver,
+};
+use utoipa::ToSchema;
+
+use super::feed::parse_cursor;
+use crate::{
+    context::{Rest, Routes},
+    extract::Json,
+    problem::Problem,
+    routes::{Access, Permission, route},
+};
+
+pub(super) fn routes() -> Routes {
+    let access = Access::of(Permission::Backend(KeyScope::Read));
+    Routes::default().add(route!(put), access).add(route!(show), access).add(route!(delete), access)
+}
+
+/// Where your feed is delivered.
+#[derive(Deserialize, ToSchema)]
+struct BackendWebhookRequest {
+    /// A public https address, or one that the operator has allowed.
+    url: String,
+    /// `whsec_` and 24 to 64 bytes in base64. Default: the present one, or else a new one.
+    secret: Option<String>,
+    /// The cursor after which delivery begins. Default: where it is, or else now.
+    after: Option<String>,
+}
+
+/// The webhook of a backend.
+#[derive(Serialize, ToSchema)]
+struct BackendWebhook {
+    /// Where events go.
+    url: String,
+    /// Signs each request by Standard Webhooks.
+    secret: String,
+    /// Failed attempts since the last success.
+    failures: u32,
+    /// Why the last of them has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_error: Option<String>,
+}
+
+fn answer(hook: Option<FeedWebhook>) -> Result<Answer<BackendWebhook>, Problem> {
+    let FeedWebhook { receiver: Receiver { url, secret }, failures, last_error, .. } =
+        hook.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this backend has no webhook"))?;
+    Ok(Answer(BackendWebhook { url, secret, failures, last_error }))
+}
+
+/// Set your webhook. Scope `read`. It gets the answers of `GET /v1/backend/feed` as POST requests, each until it answers with 2xx.
+#[utoipa::path(put, path = "/v1/backend/webhook", tag = "backends", operation_id = "put_backend_webhook", security(("api_key" = [])),
+    request_body = BackendWebhookRequest, responses((status = 200, body = BackendWebhook)))]
+async fn put(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Json(request): Json<BackendWebhookRequest>,
+) -> Result<Answer<BackendWebhook>, Problem> {
+    let url = checked_url(&rest, &request.url, request.secret.as_deref())?;
+    let after = request.after.map(|text| parse_cursor("after", &text)).transpose()?;
+    let (backend, end) = (caller.id, Journal::of(&*rest.store, caller.id).end().await?);
+    let replace = |old: Option<FeedWebhook>| {
+        let (cursor, secret) =
+            old.map_or_else(|| (end, new_secret(&*rest.random)), |old| (old.cursor, old.receiver.secret));
+        let receiver = Receiver { url: url.clone(), secret: request.secret.clone().unwrap_or(secret) };
+        Some(FeedWebhook {
+            backend,
+            receiver,
+            cursor: after.unwrap_or(cursor),
+            failures: 0,
+            last_error: None,
+        })
+    };
+    let hook = rest.records().change(Backend::key_of(backend), replace).await?;
+    rest.rooms.servers().feed_changed(backend);
+    answer(hook)
+}
+
+/// Get your webhook. Scope `read`.
+#[utoipa::path(get, path = "/v1/backend/webhook", tag = "backends", operation_id = "get_backend_webhook", security(("api_key" = [])),
+    responses((status = 200, body = BackendWebhook)))]
+async fn show(State(rest): State<Rest>, caller: BackendCaller) -> Result<Answer<BackendWebhook>, Problem> {
+    answer(rest.records().get(Backend::key_of(caller.id)).await?)
+}
+
+/// Delete your webhook, if you have one. Scope `read`.
+#[utoipa::path(delete, path = "/v1/backend/webhook", tag = "backends", operation_id = "delete_backend_webhook",
+    security(("api_key" = [])), responses((status = 204)))]
+async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
+    rest.records::<FeedWebhook>().delete(Backend::key_of(caller.id)).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The normal form of a receiver's URL, if that and the secret are valid.
+pub(super) fn checked_url(rest: &Rest, url: &str, secret: Option<&str>) -> Result<String, Problem> {
+    let url = rest.integrations.receivers.check_url(url).map_err(|reason| Problem::field("url", reason))?;
+    if secret.is_some_and(|secret| !is_secret(secret)) {
+        return Err(Problem::field("secret", "must be whsec_ and 24 to 64 bytes in base64"));
+    }
+    Ok(url)
+}
