@@ -31,7 +31,7 @@ class Rooms:
 
     def __init__(self):
         self.messages, self.requests, self.lock = {}, [], Lock()
-        self.capacity, self.cursor, self.refusal = 16_000, None, None
+        self.capacity, self.cursor = 16_000, None
 
     def stored(self):
         return [(message.text, message.end) for message in self.messages.values()]
@@ -59,8 +59,6 @@ class Rooms:
                     return {"seq": 1}
 
     def _start(self, id, lease):
-        if self.refusal:
-            raise self.refusal
         message = self.messages.setdefault(id, Message(lease))
         if message.end:
             return self._ended(id) | {"end": message.end, "text": message.text}
@@ -199,15 +197,6 @@ def test_a_handler_is_called_again_after_it_has_failed_and_after_it_was_replaced
         message.lease = None
         until(lambda: rooms.cursor)
     assert rooms.stored() == [("call 3", "finished")]
-
-
-@pytest.mark.parametrize("refusal", [Refusal("conflict", "", 409), Refusal("not_found", "no such route", 404)])
-def test_an_older_server_gets_an_ordinary_message(chat, rooms, refusal):
-    rooms.refusal = refusal
-    assert chat.send("r", iter([{"status": "Busy"}, "Hel", "lo"]), id="m") == 1
-    assert rooms.messages == {"m": Message(None, "Hello", "ordinary")}
-    with pytest.raises(Refusal, match="too_large"):
-        chat.send("r", repeat("endless" * 100))
 
 
 def test_messages_share_requests_within_the_limit_of_size(chat, rooms):

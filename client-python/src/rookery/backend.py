@@ -2,7 +2,8 @@
 
 import logging
 import ssl
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import cache, partial
 from threading import Event as Flag
 from typing import Any, Literal, cast
@@ -46,6 +47,13 @@ log = logging.getLogger("rookery")
 
 # Seconds between two requests with additions to streamed messages.
 ADDITIONS_INTERVAL = 0.05
+
+
+@dataclass(frozen=True)
+class _Address(Destination):
+    """Where a text goes, whether it is streamed or not."""
+
+    send_whole: Callable[[str], int]
 
 
 class Backend:
@@ -211,7 +219,7 @@ class Backend:
     ) -> MessagePage:
         """A page of up to 100 messages as they are now: the newest, or those before, after or around a `seq`.
 
-        `thread` is the `seq` of a thread's first message. Servers before 0.3.0 refuse this call as `not_found`.
+        `thread` is the `seq` of a thread's first message.
         """
         query = given(before=before, after=after, around=around, thread=thread, limit=limit)
         return MessagePage.from_json(self._call("GET", "rooms", room, "timeline", query=query))
@@ -384,7 +392,7 @@ class Backend:
         prefix = f"answer-{handler.user}" if isinstance(handler, Assistant) else "answer"
         return listener.Listener(self, progress, self._additions.get(), partial(self._address, prefix=prefix), handler)
 
-    def _address(self, event: Event, answer: Answer, prefix: str = "answer") -> Destination:
+    def _address(self, event: Event, answer: Answer, prefix: str = "answer") -> _Address:
         if event.type in PRIVATE_EVENTS:
             raise TypeError(f"an event of the type {event.type} can't be answered")
         in_thread = event.type == "reply" and event.body.get("thread") is True
@@ -392,7 +400,7 @@ class Backend:
         place = given(reply_to=reply_to, thread=in_thread or None)
         return self._destination(event.room, f"{prefix}-{event.id}", answer, place, event.seq)
 
-    def _destination(self, room: Id, id: str, message: Answer, place: Json, question: int | None = None) -> Destination:
+    def _destination(self, room: Id, id: str, message: Answer, place: Json, question: int | None = None) -> _Address:
         if is_text_stream(message.text) and message.cards:
             raise TypeError("a streamed message can't have cards")
         fields = place | _author(message.from_) | given(data=message.data, trusted=message.trusted, mark_read=message.mark_read)
@@ -408,16 +416,16 @@ class Backend:
             kept = first() if part == id else fields
             return self._call("PUT", "rooms", room, "streams", part, body=kept | given(lease=lease, question=question))
 
-        def send_whole(text: str, own: Json) -> int:
-            body = given(text=text, cards=message.cards) | first() | own
+        def send_whole(text: str) -> int:
+            body = given(text=text, cards=message.cards) | first()
             return int(self._call("PUT", "rooms", room, "messages", id, body=body)["seq"])
 
-        return Destination(id, start, send_whole)
+        return _Address(id, start, send_whole)
 
-    def _deliver(self, to: Destination, text: str | TextStream) -> int:
+    def _deliver(self, to: _Address, text: str | TextStream) -> int:
         if is_text_stream(text):
             return write_once(self._additions.get(), to, text, self._transport.timeout) or 0
-        return to.send_whole(cast(str, text), {}) or 0
+        return to.send_whole(cast(str, text))
 
     def _call(self, method: str, *segments: Id, body: Json | None = None, query: Json | None = None) -> Any:
         return self._transport.request(method, path("backend", *segments), body, query=query)

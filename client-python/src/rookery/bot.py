@@ -86,7 +86,7 @@ class Bot:
         with self._plain.required(room):
             if not is_text_stream(text := body.get("text")):
                 return self._post(room, body)
-            to = _destination(self._transport, room, uuid4().hex, body, partial(self._post, room))
+            to = _destination(self._transport, room, uuid4().hex, body)
             return write_once(self._additions.get(), to, text, self._transport.timeout)
 
     def _post(self, room: str, body: Json) -> int | None:
@@ -318,20 +318,16 @@ class _Listener:
         message = Message(key=key, room=room, seq=seq, at=entry["at"], from_=entry["from"], text=text_of(body), body=body)
         if not (answer := self._runner.call(self._handler, message, stopped)):
             return True
-
-        def put(body: Json) -> None:
-            self._transport.request("PUT", path("rooms", room, "entries", seq, "answer"), {"body": body, "check": entry["at"]})
-
         in_thread = {"thread": True} if entry["kind"] == "reply" and body.get("thread") is True else {}
         reply, target = _body(answer) | in_thread, entry["target"] if in_thread else seq
         try:
             # The message may be from before the room was encrypted.
             with self._plain.required(room):
                 if is_text_stream(text := reply.get("text")):
-                    to = _destination(self._transport, room, f"answer-{seq}", reply, put, reply_to=target, question=seq)
+                    to = _destination(self._transport, room, f"answer-{seq}", reply, reply_to=target, question=seq)
                     with self._staleness.streaming():
                         return writer.write(to, text, stopped)
-                put(reply)
+                self._transport.request("PUT", path("rooms", room, "entries", seq, "answer"), {"body": reply, "check": entry["at"]})
         except (Refusal, InvalidItem) as error:
             if isinstance(error, Refusal) and error.code not in FINAL_CODES:
                 raise
@@ -339,13 +335,13 @@ class _Listener:
         return True
 
 
-def _destination(transport: Transport, room: str, id: str, body: Json, send: Callable[[Json], int | None], **fields: int) -> Destination:
+def _destination(transport: Transport, room: str, id: str, body: Json, **fields: int) -> Destination:
     def start(part: str, lease: str) -> Any:
         # Further parts of a long text don't mention the users again.
         kept = {name: value for name, value in body.items() if name != "text" and (part == id or name != "mentions")}
         return transport.request("PUT", path("rooms", room, "streams", part), {**fields, "body": kept, "lease": lease})
 
-    return Destination(id, start, lambda text, own: send(body | own | {"text": text}))
+    return Destination(id, start)
 
 
 def _body(content: str | TextStream | Json) -> Json:

@@ -276,11 +276,7 @@ def _begin(answer: object) -> Awaitable[None] | None:
 
 
 def _repeating(to: Destination, stop: Flag) -> Destination:
-    return Destination(
-        to.id,
-        lambda id, lease: _repeat(partial(to.start, id, lease), stop),
-        lambda text, own: _repeat(partial(to.send_whole, text, own), stop),
-    )
+    return Destination(to.id, lambda id, lease: _repeat(partial(to.start, id, lease), stop))
 
 
 def _is_about_answer(refusal: Refusal) -> bool:

@@ -16,7 +16,7 @@ import { inThread, threadOf } from "./protocol/threads.js";
 import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./protocol/wire.js";
 import { additionsOf, botDestination } from "./writing/bots.js";
 import { isTextStream, SourceFailure, type TextStream } from "./writing/source.js";
-import { repeating, Writer, type Destination, type HandlerContext } from "./writing/writer.js";
+import { repeating, Writer, type HandlerContext } from "./writing/writer.js";
 
 export { streamMessage, type StreamOptions } from "./writing/bots.js";
 export type { TextItem, TextStream } from "./writing/source.js";
@@ -233,8 +233,7 @@ class RoomBot {
     const { text, body = {}, kind = "reply" } = isTextStream(answer) ? { text: answer } : answer;
     const [seq, root] = [entry.seq, threadOf(entry)];
     const place = kind === "reply" && { reply_to: root ?? seq, body: root ? inThread(body) : body };
-    const sendWhole: Destination["sendWhole"] = (text, own) => this.#send(entry, { kind, body: { ...body, ...own, text } }).then(() => null);
-    const to = botDestination(this.rookery, this.room, `answer-${seq}`, { question: seq, body, ...place }, sendWhole);
+    const to = botDestination(this.rookery, this.room, `answer-${seq}`, { question: seq, body, ...place });
     try {
       return await writer.write(repeating(to, (request) => this.#repeat(request, seq)), text);
     } catch (error) {

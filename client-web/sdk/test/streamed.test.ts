@@ -162,20 +162,6 @@ test("a bot streams nothing to an encrypted room, whatever the server would answ
   expect(request).not.toHaveBeenCalled();
 });
 
-test.each([true, false])("nor does it send the whole text to an encrypted room outside its list; may read: %s", async (mayRead) => {
-  async function* secret() {
-    yield "Secret";
-  }
-  shop.intercept = (path) => {
-    if (path.includes("/streams/")) return problem(409, "conflict");
-    if (path.endsWith("/entries")) return problem(409, "encrypted");
-    return mayRead ? new Response('{"encrypted":true}') : problem(403, "forbidden");
-  };
-  const post = vi.spyOn(alice.rest, "post");
-  await expect(streamMessage(alice, id("unlisted"), secret())).rejects.toMatchObject({ code: "encrypted" });
-  expect(JSON.stringify(post.mock.calls)).not.toContain("Secret");
-});
-
 test("the user who asked and administrators can stop it, and a refusal is reported", async () => {
   const canStop = () => streamsOf(alice).unfinished(room.id).map((one) => one.canStop);
   await whole("Hers", { asked_by: id("alice") });

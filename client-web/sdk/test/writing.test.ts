@@ -142,13 +142,6 @@ describe("send", () => {
   });
 
   test("options in place of the text are explained", () => expect(backend.send("r", { text: "Hi" } as never)).rejects.toThrow("send(room, text"));
-
-  test.each([[409, "conflict", ""], [404, "not_found", "no such route"]])("after %i %s, the text becomes an ordinary message", async (status, code, detail) => {
-    server.intercept = (path) => path.includes("streams") && problem(status, code, detail);
-    expect(await backend.send("r", script({ status: "Busy" }, "Hel", "lo"), { id: "m" })).toBe(1);
-    expect(server.messages.get("m")).toMatchObject({ text: "Hello", end: "ordinary" });
-    await expect(backend.send("r", script("x".repeat(20_000), Infinity))).rejects.toMatchObject({ code: "too_large" });
-  });
 });
 
 describe("a streamed answer", () => {

@@ -48,7 +48,7 @@ class Source:
     def __init__(self, items: TextStream, runner: Runner, stopped: Flag) -> None:
         """`stopped` is set if the source is closed before its end."""
         self.is_started = self.is_closed = self._is_done = False
-        self.last_fields: Json = {}
+        self._last_fields: Json = {}
         self._items, self._runner, self._stopped = items, runner, stopped
         self._lock = Lock()
         self._task: Future[None] | None = None
@@ -153,10 +153,10 @@ class Source:
             raise InvalidItem(f"an item of a streamed text must be {forms}, not this {type(item).__name__}")
         if isinstance(status, str):
             self._draft.append("", _shortened(status))
-        if len(encoded := _encoded(self.last_fields | own)) > DATA_BYTES:
+        if len(encoded := _encoded(self._last_fields | own)) > DATA_BYTES:
             raise InvalidItem(f"the data of a streamed text has at most {DATA_BYTES} bytes")
         # A copy, which the application can't change any more.
-        self.last_fields = json.loads(encoded)
+        self._last_fields = json.loads(encoded)
 
     def _skip(self) -> None:
         compared = self._buffer[: len(self._stored) - self._equal]
@@ -182,12 +182,12 @@ class Source:
 
     def _finish(self) -> None:
         has_text = bool(self._draft.text.strip())
-        if self.last_fields and has_text and len(_encoded(self.last_fields)) > self._splitter.free:
+        if self._last_fields and has_text and len(_encoded(self._last_fields)) > self._splitter.free:
             self._draft.finish(self._when_full)
             return
-        if self.last_fields and not has_text and self._is_later_part:
+        if self._last_fields and not has_text and self._is_later_part:
             self._draft.append(NO_TEXT)
-        self._draft.finish("finished", self.last_fields)
+        self._draft.finish("finished", self._last_fields)
 
     def _resume(self) -> None:
         if self._space:

@@ -13,7 +13,7 @@ from ..handlers import HandlerFailure, Runner
 from ..models import Json, TextStream
 from ..process import PerProcess
 from .additions import Additions
-from .draft import Draft, End, Role
+from .draft import Draft, Role
 from .source import InvalidItem, Source
 
 # The most messages for one text, which ends an endless generator. The last one is then stored as `interrupted`.
@@ -26,8 +26,6 @@ HEAD_START = 2.0
 INTERRUPT_PATIENCE = 5.0
 # Seconds between checks of `stop`: a thread can't wait for two things at once.
 STOP_CHECK = 0.5
-# The capacity for collecting an ordinary message. It is so large that the server's 16 KiB are the limit, and not the splitter.
-WHOLE_CAPACITY = 20 * 1024
 
 # Asynchronous clients of other services work on only one loop, so all calls of `send` share theirs.
 _runner = PerProcess(Runner)
@@ -40,8 +38,6 @@ class Destination:
     id: str
     start: Callable[[str, str], Json]
     """Starts the first part or a later one, given its id and a lease."""
-    send_whole: Callable[[str, Json], int | None]
-    """Sends an ordinary message instead, with the data of its end."""
 
 
 def write_once(additions: Additions, to: Destination, text: TextStream, timeout: float) -> int | None:
@@ -74,15 +70,7 @@ class Writer:
         with closing(Source(text, self._runner, stopped)) as source:
             if len(to.id.encode()) > MAX_ID_BYTES:
                 raise ValueError(f"the id of a streamed message has at most {MAX_ID_BYTES} bytes")
-            try:
-                started = self._start(to)
-            except Refusal as refusal:
-                if self._stored or not _lacks_streaming(refusal):
-                    raise
-            else:
-                return self._write_parts(to, started, source, can_restart)
-            self._send_whole(to, source)
-            return True
+            return self._write_parts(to, self._start(to), source, can_restart)
 
     def interrupt(self) -> None:
         """Ends the message that a failure has left unfinished, if there is one."""
@@ -161,43 +149,20 @@ class Writer:
         self.seq = self.seq or outcome.get("seq")
         return _is_discarded(outcome) or (draft.end != "continued" and draft.is_leased)
 
-    def _send_whole(self, to: Destination, source: Source) -> None:
-        draft = _LocalDraft("", "", "writer", 0, Flag(), Flag())
-        source.fill(draft, WHOLE_CAPACITY, [], "interrupted")
-        if self._wait(draft)["end"] != "finished":
-            raise Refusal("too_large", "the text can't be streamed here, and exceeds one message")
-        if draft.text:
-            self.seq = to.send_whole(draft.text, source.last_fields)
-
     def _draft(self, started: Json, role: Role) -> Draft:
         return self._additions.draft(started["stream"], started["lease"], role, self._patience)
 
     def _carry(self, draft: Draft) -> Json:
         with self._additions.carrying(draft):
-            return self._wait(draft)
-
-    def _wait(self, draft: Draft) -> Json:
-        while not self._stop.is_set():
-            with suppress(Empty):
-                outcome = draft.outcomes.get(timeout=STOP_CHECK)
-                if isinstance(outcome, BaseException):
-                    raise outcome
-                return outcome
-        raise Stopped
-
-
-class _LocalDraft(Draft):
-    """Collects a text without sending it."""
-
-    def finish(self, end: End, last_fields: Json | None = None) -> None:
-        self.outcomes.put({"end": end})
+            while not self._stop.is_set():
+                with suppress(Empty):
+                    outcome = draft.outcomes.get(timeout=STOP_CHECK)
+                    if isinstance(outcome, BaseException):
+                        raise outcome
+                    return outcome
+            raise Stopped
 
 
 def _is_discarded(outcome: Json) -> bool:
     """A start would open a discarded message again."""
     return outcome["state"] == "ended" and outcome.get("seq") is None
-
-
-def _lacks_streaming(refusal: Refusal) -> bool:
-    """The server is of version 0.2.0, or its update is not finalised."""
-    return refusal.code == "conflict" or (refusal.code, refusal.detail) == ("not_found", "no such route")

@@ -9,7 +9,7 @@ import type { Seq } from "../protocol/wire.js";
 import { systemClock } from "../runtime/retries.js";
 import { Additions } from "../writing/additions.js";
 import { isTextStream, type TextStream } from "../writing/source.js";
-import { writeOnce, type Destination } from "../writing/writer.js";
+import { writeOnce } from "../writing/writer.js";
 import { Assistant, type AssistantHandler, type AssistOptions } from "./assistant.js";
 import { isPrivate, withText, withTexts } from "./events.js";
 import { blobOf, isStored, type NewFile, type StoredFile } from "./files.js";
@@ -323,7 +323,7 @@ export class Backend {
     return { text, to: this.#destination(room, options, question) };
   }
 
-  #destination(room: ExternalId, options: SendOptions & Abortable, question?: Seq): Destination {
+  #destination(room: ExternalId, options: SendOptions & Abortable, question?: Seq): Outgoing["to"] {
     const { id: given = this.#platform.crypto.randomUUID(), from, mentions, files, cards, markRead, signal, ...rest } = options;
     const [id, fields] = [idText(given), { mark_read: markRead, ...rest, from: from === undefined ? undefined : idText(from) }];
     const mentioned = mentions?.map(idText);
@@ -337,7 +337,7 @@ export class Backend {
     return {
       id,
       start: async (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? await first() : fields), question, lease }),
-      sendWhole: async (text, own) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...(await first()), ...own, text, cards })).seq,
+      sendWhole: async (text) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...(await first()), text, cards })).seq,
     };
   }
 

@@ -5,6 +5,7 @@
 import { backoff } from "../connection/backoff.js";
 import { isRoomGone, Refusal } from "../protocol/refusal.js";
 import { isTemporary, pause } from "../runtime/retries.js";
+import type { Seq } from "../protocol/wire.js";
 import type { Additions } from "../writing/additions.js";
 import { isTextStream, SourceFailure, type TextStream } from "../writing/source.js";
 import { repeating, Writer, type Destination, type HandlerContext } from "../writing/writer.js";
@@ -70,7 +71,10 @@ export interface StoredProgress {
 
 export interface Outgoing {
   text: string | TextStream;
-  to: Destination;
+  to: Destination & {
+    /** Sends a text that is not streamed. */
+    sendWhole(text: string): Promise<Seq>;
+  };
 }
 
 /** The private part of `Backend` that streams answers. */

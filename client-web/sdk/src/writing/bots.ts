@@ -1,5 +1,5 @@
 /** The routes with which a bot streams messages. */
-import { hasStatus, Refusal } from "../protocol/refusal.js";
+import { Refusal } from "../protocol/refusal.js";
 import type { Body, Id, Seq } from "../protocol/wire.js";
 import type { Rookery } from "../rookery.js";
 import { defined } from "../runtime/defined.js";
@@ -36,38 +36,15 @@ export function additionsOf(rookery: Rookery): Additions {
   return additions;
 }
 
-/** Asks the server, because `rookery.isEncrypted` does not for a room outside the list of a client without keys. */
-async function isEncryptedNow({ rest }: Rookery, room: Id): Promise<boolean> {
-  try {
-    return !!(await rest.room(room)).encrypted;
-  } catch (error) {
-    if (!hasStatus(error, 403)) throw error;
-  }
-  // The token may not read. Every room refuses a reaction to no entry, and an encrypted room does so with its own code.
-  return rest.post(room, { kind: "reaction", target: 0, body: {} }).then(() => false, (error: Refusal) => {
-    if (error.code !== "encrypted" && error.code !== "not_found") throw error;
-    return error.code === "encrypted";
-  });
-}
-
-const encryptedRoom = (): Refusal => new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
-
 /** Only the first part has the body's mentions. */
-export function botDestination(
-  rookery: Rookery, room: Id, id: string, fields: { reply_to?: Seq; question?: Seq; body: Body }, sendWhole: Destination["sendWhole"],
-): Destination {
+export function botDestination(rookery: Rookery, room: Id, id: string, fields: { reply_to?: Seq; question?: Seq; body: Body }): Destination {
   const bodyOf = (part: string) => wellFormed(part === id ? fields.body : { ...fields.body, mentions: undefined });
   const start: Destination["start"] = async (part, lease) => {
     // The server is not trusted to refuse plain text.
-    if (await rookery.isEncrypted(room)) throw encryptedRoom();
+    if (await rookery.isEncrypted(room)) throw new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
     return rookery.auth.request("PUT", `/v1/rooms/${room}/streams/${part}`, { ...fields, body: bodyOf(part), lease });
   };
-  const sendIfPlain: Destination["sendWhole"] = async (text, own) => {
-    // Unlike a start, this request has the text.
-    if (await isEncryptedNow(rookery, room)) throw encryptedRoom();
-    return sendWhole(text, own);
-  };
-  return { id, sendWhole: sendIfPlain, start };
+  return { id, start };
 }
 
 /**
@@ -77,14 +54,7 @@ export function botDestination(
  */
 export function streamMessage(rookery: Rookery, room: Id, text: TextStream, { target, body = {}, signal }: StreamOptions = {}): Promise<Seq | null> {
   const id = randomId();
-  const to = botDestination(rookery, room, id, defined({ reply_to: target, body }), async (text, own) => {
-    try {
-      return (await rookery.rest.post(room, defined({ kind: target ? "reply" : "message", target, body: { ...body, ...own, text }, writer: id, n: 1 }))).seq;
-    } catch (error) {
-      if (error instanceof Refusal && error.code === "stored") return null;
-      throw error;
-    }
-  });
+  const to = botDestination(rookery, room, id, defined({ reply_to: target, body }));
   const patient = repeating(to, (request) => retry({ clock: systemClock, random: Math.random }, TIMEOUT_MS, request, signal));
   return writeOnce(additionsOf(rookery), patient, text, TIMEOUT_MS, signal);
 }

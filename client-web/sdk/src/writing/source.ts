@@ -1,6 +1,4 @@
 /** Reads the application's iterable, and only as far as the current message has space. */
-import { Refusal } from "../protocol/refusal.js";
-import { DEFAULT_LIMITS } from "../protocol/wire.js";
 import { defined } from "../runtime/defined.js";
 import { byteLength, wellFormed as wellFormedBody } from "../sending/sendable.js";
 import type { Draft, End, LastFields } from "./draft.js";
@@ -44,7 +42,7 @@ const isObject = (value: unknown): boolean => typeof value === "object" && !!val
 const jsonBytes = (value: unknown): number => byteLength(JSON.stringify(value));
 
 export class Source {
-  lastFields: LastFields | undefined;
+  #lastFields: LastFields | undefined;
   isStarted = false;
   isClosed = false;
   #isDone = false;
@@ -82,18 +80,9 @@ export class Source {
   }
 
   #finish(draft: Draft, isLaterPart: boolean, whenFull: End): void {
-    if (this.lastFields && draft.text.trim() && jsonBytes(this.lastFields) > this.#splitter.free) return draft.finish(whenFull);
-    if (this.lastFields && !draft.text.trim() && isLaterPart) draft.append(NO_TEXT);
-    draft.finish("finished", this.lastFields);
-  }
-
-  /** The whole text, for an ordinary message. */
-  async collect(): Promise<string> {
-    while (!this.#isDone && !this.isClosed) {
-      await this.#read();
-      if (this.#buffer.length > DEFAULT_LIMITS.body_bytes) throw new Refusal("too_large", "the text can't be streamed here, and exceeds one message", 0);
-    }
-    return this.#buffer;
+    if (this.#lastFields && draft.text.trim() && jsonBytes(this.#lastFields) > this.#splitter.free) return draft.finish(whenFull);
+    if (this.#lastFields && !draft.text.trim() && isLaterPart) draft.append(NO_TEXT);
+    draft.finish("finished", this.#lastFields);
   }
 
   close(): void {
@@ -144,7 +133,7 @@ export class Source {
 
   #addFields(fields: LastFields): void {
     // A copy, which the application can't change any more.
-    this.lastFields = { ...this.lastFields, ...wellFormedBody({ ...fields }) };
-    if (jsonBytes(this.lastFields) > DATA_BYTES) throw new TypeError(`the data of a streamed text has at most ${DATA_BYTES} bytes`);
+    this.#lastFields = { ...this.#lastFields, ...wellFormedBody({ ...fields }) };
+    if (jsonBytes(this.#lastFields) > DATA_BYTES) throw new TypeError(`the data of a streamed text has at most ${DATA_BYTES} bytes`);
   }
 }

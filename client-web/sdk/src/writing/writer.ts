@@ -9,7 +9,7 @@ import type { Seq } from "../protocol/wire.js";
 import { pause } from "../runtime/retries.js";
 import { byteLength } from "../sending/sendable.js";
 import type { Additions } from "./additions.js";
-import { Draft, type DraftRole, type LastFields, type Outcome } from "./draft.js";
+import { Draft, type DraftRole, type Outcome } from "./draft.js";
 import { Source, SourceFailure, type TextStream } from "./source.js";
 
 /** The most messages for one text, which ends an endless iterable. The last one is then stored as `interrupted`. */
@@ -38,20 +38,14 @@ export interface Destination {
   id: string;
   /** Starts the message `id`, which is the first part or a later one. */
   start(id: string, lease: string): Promise<Started>;
-  /** Sends an ordinary message instead. */
-  sendWhole(text: string, own?: LastFields): Promise<Seq | null>;
 }
 
 /** The same destination, whose requests `repeat` makes. */
-export const repeating = ({ id, start, sendWhole }: Destination, repeat: <T>(request: () => Promise<T>) => Promise<T>): Destination =>
-  ({ id, start: (id, lease) => repeat(() => start(id, lease)), sendWhole: (text, own) => repeat(() => sendWhole(text, own)) });
+export const repeating = ({ id, start }: Destination, repeat: <T>(request: () => Promise<T>) => Promise<T>): Destination =>
+  ({ id, start: (id, lease) => repeat(() => start(id, lease)) });
 
 /** A start would open a discarded message again. */
 const isDiscarded = (outcome: Outcome): boolean => outcome.state === "ended" && outcome.seq == null;
-
-/** The server is of version 0.2.0, or its update is not finalised. */
-const lacksStreaming = (error: unknown): boolean =>
-  error instanceof Refusal && (error.code === "conflict" || (error.code === "not_found" && error.message === "no such route"));
 
 /** Writes a text that can't be produced again. Returns the position of its first message, or null if it is empty. */
 export async function writeOnce(additions: Additions, to: Destination, text: TextStream, timeoutMs: number, signal?: AbortSignal): Promise<Seq | null> {
@@ -93,10 +87,7 @@ export class Writer {
     const source = new Source(text, this.#abort);
     try {
       if (byteLength(to.id) > MAX_ID_BYTES) throw new TypeError(`the id of a streamed message has at most ${MAX_ID_BYTES} bytes`);
-      const start = await this.#start(to).catch((error: unknown) => {
-        if (this.#stored.length || !lacksStreaming(error)) throw error;
-      });
-      return await (start ? this.#writeParts(to, start, source, canRestart) : this.#sendWhole(to, source));
+      return await this.#writeParts(to, await this.#start(to), source, canRestart);
     } finally {
       source.close();
     }
@@ -183,15 +174,5 @@ export class Writer {
     if (isDiscarded(outcome) && draft.text.trim()) throw new Refusal("not_found", "the message was discarded: its author can't send in this room", 0);
     this.seq ??= outcome.seq ?? null;
     return isDiscarded(outcome) || (draft.end !== "continued" && draft.isLeased(this.additions.link.clock.now()));
-  }
-
-  async #sendWhole(to: Destination, source: Source): Promise<true> {
-    this.signal?.throwIfAborted();
-    const text = await new Promise<string>((resolve, reject) => {
-      this.#call.signal.addEventListener("abort", () => reject(this.signal?.reason));
-      source.collect().then(resolve, reject);
-    });
-    if (text) this.seq = await to.sendWhole(text, source.lastFields);
-    return true;
   }
 }
