@@ -7,7 +7,7 @@ runs:
     - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with:
         go-version: "1.27"
         cache: false
