@@ -22,7 +22,7 @@
   const attempt = new Attempt();
   const fields = $derived(fieldsOf(attempt.failure));
   const about = (field: string) => fields.find((one) => one.field === field)?.message;
-  let options = $state.raw<AccountOptions>();
+  let options = $state.raw<Partial<AccountOptions>>();
   /** Set while the user asks for a new password. */
   let ForgotPassword = $state.raw<Awaited<ReturnType<typeof loadSignIn>>["ForgotPassword"]>();
   const policy = $derived(options?.registration);

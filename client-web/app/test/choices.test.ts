@@ -4,8 +4,8 @@ import { ALL_ROOMS, merge, minuteOf, roomSettingsFor, settingsFor, timeOf, type 
 
 const NIGHT = { from: 1320, until: 420 };
 const NONE = { from: 0, until: 0 };
-const choices = (more: Partial<Choices> = {}): Choices => ({ quiet: NONE, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false, ...more });
-const server = (more: Partial<NotificationSettings> = {}): NotificationSettings => ({ quiet_hours: null, show_text: false, rooms: [], ...more });
+const choices = (more: Partial<Choices> = {}): Choices => ({ paused_until: null, quiet_days: null, quiet: NONE, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false, ...more });
+const server = (more: Partial<NotificationSettings> = {}): NotificationSettings => ({ quiet_hours: null, quiet_days: null, paused_until: null, show_text: false, rooms: [], ...more });
 const hours = (utc_offset: number) => ({ from: "22:00", until: "07:00", utc_offset });
 
 test("the server's choices replace those of the browser", () => {

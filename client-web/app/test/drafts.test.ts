@@ -35,7 +35,6 @@ class Device {
   losesResponse = false;
   readonly requests: Rest["drafts"] = {
     list: (room) => this.#request("GET", () => {
-      if (refusal?.status === 404) throw refusal;
       return { items: [...stored.values()].filter((draft) => draft.room === (room ?? draft.room)), incarnation };
     }),
     save: (room, { thread, base, body }) => this.#request("PUT", () => change(room, thread, base, body)),
@@ -216,16 +215,12 @@ test("when a room is encrypted, its draft stays on the device, and no text is se
   expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["PUT", "GET"], "hello, in secret", false]);
 });
 
-test.each([
-  ["lacks the routes", new Refusal("not_found", "", 404), ["GET"]],
-  ["is not finalised", new Refusal("conflict", "", 409), ["GET", "PUT", "GET"]],
-  ["has too many drafts", new Refusal("too_many", "", 409), ["GET", "PUT"]],
-])("if the server %s, the draft stays on the device and nothing is repeated", async (_, error, requests) => {
-  refusal = error;
+test("if the server has too many drafts, the draft stays on the device and nothing is repeated", async () => {
+  refusal = new Refusal("too_many", "", 409);
   desk.reload();
   desk.type("hello");
   await pass(3_600_000);
-  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([requests, "hello", false]);
+  expect([desk.sent, desk.text(), isSaved(desk.drafts.get("room")!)]).toEqual([["GET", "PUT"], "hello", false]);
 });
 
 test("a text that continues the other one replaces it, and a body of another application is read with care", () => {

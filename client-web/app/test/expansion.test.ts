@@ -96,8 +96,8 @@ test("a listener receives the final body instead of a notice", async () => {
   expect(tell).not.toHaveBeenCalled();
 });
 
-test("a server without groups does not block a message", async () => {
-  listGroups.mockRejectedValueOnce(new Refusal("not_found", "", 404));
+test("a user who may not list the groups can still send", async () => {
+  listGroups.mockRejectedValueOnce(new Refusal("forbidden", "", 403));
   say("@design and @zoe");
   expect(await sent(1)).toEqual([withMentions("@design and @zoe", { users: ["zoe"] })]);
 });

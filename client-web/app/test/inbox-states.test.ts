@@ -81,22 +81,13 @@ test("a kept item stops counting when it is deleted", async () => {
   expect(chat.badge).toBe(2);
 });
 
-test.each([404, 409])("a tick that the server refuses with %i moves the read mark, and nothing else does", async (status) => {
-  change.mockRejectedValue(new Refusal("other", "", status));
+test("refused changes are dropped, and only the user's own tick is reported", async () => {
+  const tellError = vi.spyOn(chat, "tellError");
+  change.mockRejectedValue(new Refusal("not_a_member", "", 403));
   inboxStates.see("yard", [mention(19)], () => true);
   tick(12);
   await settle();
-  expect(markRead.mock.calls).toEqual([["yard", 12]]);
-  expect(account.names("unsent.")).toEqual([]);
-});
-
-test("a server without states gets no changes", async () => {
-  list.mockRejectedValueOnce(new Refusal("not_found", "", 404));
-  await announce();
-  inboxStates.keep("yard", { after: 10, upto: 20 }, NOTHING_SHOWN);
-  tick(12);
-  await settle();
-  expect([requests(), markRead.mock.calls]).toEqual([[], [["yard", 12]]]);
+  expect([tellError.mock.calls.length, markRead.mock.calls, account.names("unsent.")]).toEqual([1, [], []]);
 });
 
 test("a range costs a request only if it may have an item that was not on the screen", async () => {
@@ -144,14 +135,6 @@ test("marking a room as read ends its kept items, also those that the page has n
   await markRoomRead(yard);
   await settle();
   expect(requests()).toEqual([{ done_upto: 20 }]);
-});
-
-test.each([404, 409])("marking a room as read works on a server that refuses states with %i", async (status) => {
-  const tellError = vi.spyOn(chat, "tellError");
-  change.mockRejectedValue(new Refusal("other", "", status));
-  await markRoomRead(yard);
-  await settle();
-  expect([markRead.mock.calls, tellError.mock.calls, account.names("unsent.")]).toEqual([[["yard", 20]], [], []]);
 });
 
 test("marking many rooms as read costs a request only for those in which the server keeps items", async () => {

@@ -1,14 +1,15 @@
-import { NOTICES_BOT, type Entry, type FollowedThread, type InboxItem, type InboxState, type ListedRoom, type ScheduledItem } from "@rookery/sdk";
+import { NOTICES_BOT, type Entry, type FollowedThread, type InboxState, type ListedRoom, type ScheduledItem } from "@rookery/sdk";
 import { expect, test } from "vitest";
 import { itemsOf, type Filter, type Item, type Sources } from "../src/inbox/items.js";
 import { InboxOrder } from "../src/inbox/order.js";
 import { remindersOf } from "../src/inbox/reminders.js";
+import type { FeedItem } from "../src/lib/inbox/feeditem.js";
 import { Overrides, stateOf } from "../src/lib/inbox/overrides.js";
 
 const room = (id: string, more: Partial<ListedRoom> = {}) => ({ id, role: "member", head: 20, read_seq: 10, unread: 0, mentions: 0, last: null, ...more }) as ListedRoom;
 const entry = (seq: number, more: Partial<Entry> = {}): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text: "x" }, ...more });
 const inThread = (seq: number): Entry => entry(seq, { kind: "reply", target: 1, body: { text: "x", thread: true } });
-const mention = (one: Entry, id = "yard"): InboxItem => ({ kind: "mention", room: id, entry: one });
+const mention = (one: Entry, id = "yard"): FeedItem => ({ kind: "mention", room: id, entry: one });
 const thread = (last: number, read_seq: number): FollowedThread => ({ room: "yard", root: entry(1), last: inThread(last), replies: 2, unread: Number(last > read_seq), read_seq });
 
 /** The keys of the items; those of new ones end with a star. */
@@ -38,7 +39,7 @@ test("a room stands for the mentions that the server does not list", () => {
 });
 
 test("reactions are new until they were seen, and rooms that the user has left have no items", () => {
-  const listed = [14, 12].map((seq): InboxItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
+  const listed = [14, 12].map((seq): FeedItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
   expect(shown("all", { listed: [...listed, mention(entry(13), "left")], reactionsSeen: 12 })).toEqual(["reaction yard 14*", "reaction yard 12"]);
 });
 
@@ -48,7 +49,7 @@ test("an item's own state counts instead of the read mark, and the newest of the
 });
 
 test("a reaction that is ticked off leaves the others new", () => {
-  const listed = [14, 12].map((seq): InboxItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
+  const listed = [14, 12].map((seq): FeedItem => ({ kind: "reaction", room: "yard", entry: entry(seq, { kind: "reaction", target: 2 }) }));
   expect(shown("all", { listed, opened: new Set(["reaction yard 14"]) })).toEqual(["reaction yard 12*", "reaction yard 14"]);
 });
 

@@ -77,7 +77,7 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
   async inbox() {
     vi.spyOn(rest, "blocks").mockResolvedValue({ items: [] });
     vi.spyOn(rest, "searchMessages").mockResolvedValue({ items: [], complete: true });
-    vi.spyOn(rest, "inbox").mockResolvedValue({ items: stored!.map((entry) => ({ kind: "mention", room: room.id, entry })) });
+    vi.spyOn(rest, "inbox").mockResolvedValue({ items: stored!.map((entry) => ({ kind: "mention", room: room.id, entry, unread: true })) });
     const feed = new InboxFeed(rookery, () => {});
     await feed.load();
     return () => feed.present.map(({ kind, entry }) => render(InboxRow, { props: { item: { key: "", kind, room, isNew: false, entry } } }).body).join();

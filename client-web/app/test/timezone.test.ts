@@ -40,9 +40,3 @@ test("a new browser does not reveal the zone of a user who hides it", async () =
   await connectIn("Europe/Paris", "Europe/Paris");
   expect(rest.changeMe).not.toHaveBeenCalled();
 });
-
-test("a report that an older server has ignored is repeated", async () => {
-  rest.changeMe.mockResolvedValueOnce({});
-  await connectIn("Europe/Paris", "Europe/Paris");
-  expect(rest.changeMe).toHaveBeenCalledTimes(2);
-});

@@ -4,7 +4,6 @@
  */
 import type { Connection } from "./connection/connection.js";
 import { Requests } from "./connection/requests.js";
-import type { Refusal } from "./protocol/refusal.js";
 import type { Id, Seq, ServerFrame } from "./protocol/wire.js";
 import type { Profile } from "./rest/resources.js";
 import { withStatus } from "./rest/rest.js";
@@ -19,8 +18,6 @@ export class Authors {
   #heads = new Map<Id, Seq>();
   /** Those who have written or typed since then. */
   #authors = new Map<Id, { room: Id; isAsked?: true }>();
-  /** False for a connection to a server up to 0.2.0. */
-  #isSupported = true;
   #requests: Requests;
 
   constructor(clock: Clock, connection: Connection) {
@@ -28,12 +25,11 @@ export class Authors {
     connection.on("down", () => {
       this.#heads.clear();
       this.#authors.clear();
-      this.#isSupported = true;
     });
   }
 
   has(user: Id): boolean {
-    return this.#isSupported && this.#authors.has(user);
+    return this.#authors.has(user);
   }
 
   /** Whether this is an author whom `request` has not named yet. */
@@ -59,9 +55,7 @@ export class Authors {
     const users = fresh.filter((user) => this.#authors.get(user)!.room === room).slice(0, AUTHORS_AT_ONCE);
     for (const user of users) this.#authors.set(user, { room, isAsked: true });
     const others = this.request(fresh);
-    const frame = await this.#requests.ask((id) => ({ type: "authors", id, room, users })).catch(({ code }: Refusal) => {
-      if (code === "unsupported") this.#isSupported = false;
-    });
+    const frame = await this.#requests.ask((id) => ({ type: "authors", id, room, users })).catch(() => {});
     const profiles = frame?.type === "profiles" ? (frame.users as Profile[]).map(withStatus) : [];
     for (const user of users) if (!profiles.some(({ id }) => id === user)) this.#authors.delete(user);
     return [...profiles, ...(await others)];

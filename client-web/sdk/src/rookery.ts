@@ -82,7 +82,7 @@ export interface RookeryOptions {
   keys?: string | KeyStorage;
   /** Expands the names from `withGroupNames` before a message is sent. Without this option, those names mention nobody. */
   resolveGroups?: GroupResolver;
-  /** Replaces parts of the environment, such as storage, or `socket` on older versions of Node. */
+  /** Replaces parts of the environment, such as storage or `socket`. */
   platform?: Partial<Platform>;
 }
 
@@ -275,7 +275,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.#rooms.loadMore();
   }
 
-  /** Adds a page of the rooms that match to the list, and returns it. A server up to 0.2.0 can't filter, and returns all rooms. */
+  /** Adds a page of the rooms that match to the list, and returns it. */
   findRooms(filter: RoomFilter): Promise<List<MyRoom>> {
     return this.#rooms.find(filter);
   }

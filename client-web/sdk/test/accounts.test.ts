@@ -24,21 +24,19 @@ function client(answer: (path: string) => Response | Promise<Response> | undefin
 }
 
 describe("accounts", () => {
-  test("a client learns who may create an account, and older servers accept everybody", async () => {
+  test("a client learns who may create an account", async () => {
     const closed = client((path) => (path === "/v1/registration" ? new Response('{"registration":"closed"}') : undefined));
     expect(await closed.registration()).toBe("closed");
-    expect(await client().registration()).toBe("open");
     const broken = client(() => new Response("{}", { status: 503 }));
     await expect(broken.registration()).rejects.toMatchObject({ status: 503 });
   });
 
   test("a client learns whether the server sends mail, and asks for a new password without a session", async () => {
-    expect(await client().auth.accountOptions()).toEqual({ registration: "open", mail: false });
-    const modern = client((path) =>
+    const rookery = client((path) =>
       path === "/v1/registration" ? new Response('{"registration":"closed","mail":true}') : new Response(null, { status: 204 }));
-    expect(await modern.auth.accountOptions()).toEqual({ registration: "closed", mail: true });
-    await modern.auth.requestPasswordReset("ann");
-    await modern.auth.resetPassword("secret", "a long password");
+    expect(await rookery.auth.accountOptions()).toEqual({ registration: "closed", mail: true });
+    await rookery.auth.requestPasswordReset("ann");
+    await rookery.auth.resetPassword("secret", "a long password");
     expect(asked.slice(-2)).toEqual([
       { path: "/v1/password-reset", body: { name: "ann" } },
       { path: "/v1/password-reset", body: { token: "secret", new_password: "a long password" } },

@@ -4,12 +4,12 @@ import { id, World } from "./fake.js";
 
 test.each([
   ["come over the connection", true, 2, 0],
-  ["come over REST from an older server, which gets one frame", false, 1, 2],
-])("the profiles of new authors %s", async (_, knowsAuthors, frames, requests) => {
+  ["come over REST if the server refuses the frame", false, 2, 2],
+])("the profiles of new authors %s", async (_, answersAuthors, frames, requests) => {
   const world = new World();
   const { server, clock } = world;
   const room = server.room("yard");
-  server.knowsAuthors = knowsAuthors;
+  server.answersAuthors = answersAuthors;
   const rookery = await world.tab();
   const asked = vi.spyOn(rookery.rest, "users");
   rookery.open(room.id);
@@ -18,7 +18,7 @@ test.each([
   server.say(room, "Hello");
   server.tellAll({ type: "typing", room: room.id, user: id("eve") });
   for (const name of ["bob", "eve"]) await clock.until(() => rookery.people.profile(id(name))?.name === name);
-  expect([server.of("authors").length, asked.mock.calls.length, rookery.people.isAuthor(id("bob"))]).toEqual([frames, requests, knowsAuthors]);
+  expect([server.of("authors").length, asked.mock.calls.length, rookery.people.isAuthor(id("bob"))]).toEqual([frames, requests, answersAuthors]);
   rookery.closeRoom(room.id);
   await clock.until(() => !rookery.people.isAuthor(id("bob")));
 });

@@ -68,7 +68,7 @@ class FakeSocket implements Socket {
   send(text: string): void {
     // Chromium logs an error, and some libraries throw one.
     if (this.readyState !== 1) throw new Error("the socket is not open");
-    // `JSON.stringify` escapes halves of characters. Release d61934f answers them without saying which message it was.
+    // `JSON.stringify` escapes halves of characters. The server refuses them, which the SDK must prevent.
     if (/\\ud[89a-f]/.test(text)) return this.tell({ type: "error", code: "invalid", message: "lone surrogate" });
     setImmediate(() => this.server.heard(this, decodeClient(text)));
   }
@@ -88,6 +88,12 @@ class FakeSocket implements Socket {
     if (this.readyState === 1) setImmediate(() => this.readyState === 1 && this.onmessage?.({ data: JSON.stringify(frame) }));
   }
 }
+
+/** The server's default rate limits. */
+export const RATES: Rates = {
+  frames: { per_second: 50, burst: 100 }, sends: { per_second: 30, burst: 60 }, opens: { per_second: 10, burst: 60 },
+  history: { per_second: 10, burst: 30 }, pings: { per_second: 10, burst: 20 },
+};
 
 export class FakeRoom {
   incarnation = 1;
@@ -148,8 +154,8 @@ export class FakeServer {
   refusesWithoutClose = false;
   heartbeat = 25_000;
   limits = { ...DEFAULT_LIMITS };
-  knowsAuthors = true;
-  rates: Rates | undefined;
+  answersAuthors = true;
+  rates = RATES;
   /** The oldest entry that can be read. */
   first = 1;
   /** When each of `heardFrames` came. */
@@ -216,7 +222,7 @@ export class FakeServer {
       case "send": return this.#send(socket, frame);
       case "history": return this.#history(socket, frame);
       case "authors":
-        if (!this.knowsAuthors) return socket.tell({ type: "error", id: frame.id, code: "unsupported", message: "" });
+        if (!this.answersAuthors) return socket.tell({ type: "error", id: frame.id, code: "unavailable", message: "" });
         return socket.tell({ type: "profiles", id: frame.id, users: frame.users.flatMap((user) => this.profiles.get(user) ?? []) });
       case "ping": return this.answersPings ? socket.tell({ type: "pong", ...(frame.id && { id: frame.id }), server_time: 0 }) : undefined;
       case "refresh": return socket.tell({ type: "refreshed", id: frame.id, expires_at: 0 });
@@ -265,7 +271,7 @@ export class FakeServer {
     socket.tell({
       type: "welcome", id: frame.id!, version: 1, user: socket.user, device: this.#devices.get(frame.token!)!, session: id("session"),
       server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: this.limits,
-      ...(this.rates && { rates: this.rates }),
+      rates: this.rates,
     });
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
       if (open) this.#open(socket, room, after, incarnation);

@@ -4,6 +4,7 @@ import { decodeClient, decodeServer } from "@rookery/sdk";
 import { ERROR_CODES, TRANSIENT_CODES } from "../src/protocol/wire.js";
 import { comeBack } from "../src/protocol/close.js";
 import { CLIENT_SHAPES, SERVER_SHAPES } from "../src/protocol/decode.js";
+import { RATES } from "./fake.js";
 
 const folder = new URL("../../../protocol/fixtures/", import.meta.url);
 const read = (side: string) =>
@@ -16,7 +17,10 @@ for (const [side, decode, shapes] of [["client", decodeClient, CLIENT_SHAPES], [
     const fixtures = [...read(side), ...read("optional").filter(([name]) => /^(identify|open|authors)/.test(name) === (side === "client"))];
 
     test.each(fixtures)("%s decodes and encodes to the same JSON", (_name, text) => {
-      expect(decode(text)).toEqual(JSON.parse(text));
+      const frame = JSON.parse(text) as { type: string };
+      // The server always sends `rates`, which its fixture of `welcome` may lack.
+      const complete = frame.type === "welcome" ? { rates: RATES, ...frame } : frame;
+      expect(decode(JSON.stringify(complete))).toEqual(complete);
     });
 
     test("cover every kind of frame, and no other", () => {

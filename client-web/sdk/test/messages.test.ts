@@ -108,7 +108,7 @@ describe("what others do", () => {
   });
 
   test.each([true, false])("people who rename themselves are renamed, in messages and in the list of rooms (announced: %s)", async (isAnnounced) => {
-    world.server.knowsAuthors = isAnnounced;
+    world.server.answersAuthors = isAnnounced;
     say("bob", { text: "I am Bob" });
     await until(() => last()?.from.name === "Bob", "the name");
     alice.learnRoom({ ...alice.room(room.id)!, peer: { id: id("bob"), name: "bob", display_name: "Bob", colour: "#000000" } });
@@ -230,18 +230,4 @@ test("a body has the type of its kind, or is none", () => {
   expect(bodyOf({ kind: "reaction", body: { emoji: 1 } }, "reaction")).toBeNull();
   expect(bodyOf({ kind: "message", body: { text: "x" } }, "reply")).toBeNull();
   expect(bodyOf({ kind: "message" }, "message")).toBeNull();
-});
-
-test("without the timeline route, opening a room and loading older messages skip pages that have only edits", async () => {
-  room = world.server.room("drafts");
-  for (const text of ["first", "second"]) {
-    const seq = say("bob", { text });
-    for (let version = 1; version <= 130; version++) say("bob", { text: `${text} ${version}` }, "edit", seq);
-  }
-  alice.open(room.id);
-  await until(() => messages().length > 0, "a message");
-  let hasMore: boolean | undefined;
-  void alice.loadOlderMessages(room.id).then((result) => (hasMore = result));
-  await until(() => hasMore !== undefined, "the older message");
-  expect([messages().map(({ text }) => text), hasMore]).toEqual([["first 130", "second 130"], false]);
 });

@@ -39,13 +39,13 @@ test("without a resolver, the names of groups are dropped", async () => {
   expect(sent()).toEqual([{ text: "@design" }]);
 });
 
-test.each([false, true])("from a server that ignores names, only the named are taken (encrypted: %s)", async (isEncrypted) => {
+test.each([false, true])("only the named members are taken, and the server learns no names of an encrypted room (encrypted: %s)", async (isEncrypted) => {
   const paths: string[] = [];
   respond = (path) => {
     paths.push(path);
-    return Response.json(path.includes("/members") ? { items: [{ user: user("bob") }, { user: user("eve") }], next: "more" } : { items: [user("zoe")] });
+    return Response.json({ items: isEncrypted ? [{ user: user("bob") }, { user: user("eve") }] : [{ user: user("bob"), matched: "bob" }] });
   };
   const found = await findMentioned({ rest: alice.rest, isEncrypted: async () => isEncrypted }, order.id, ["Bob.", "zoe"]);
-  expect([...found.keys()]).toEqual(isEncrypted ? ["bob"] : ["bob", "zoe"]);
+  expect([...found.keys()]).toEqual(["bob"]);
   expect(paths.join().includes("zoe")).toBe(!isEncrypted);
 });

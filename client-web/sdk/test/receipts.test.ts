@@ -77,8 +77,8 @@ test("a late response does not undo a frame", async () => {
   expect(shown()).toEqual([bob(7)]);
 });
 
-test("a server without receipts is not asked again", async () => {
-  respond = () => problem(409, "conflict");
+test("a refused request is not repeated", async () => {
+  respond = () => problem(403, "not_a_member");
   changeMembers();
   await pass();
   expect([shown(), requests()]).toEqual([[], 2]);

@@ -7,18 +7,17 @@ import { id, World } from "./fake.js";
 const TOTALS = { rooms: 350, unread_rooms: 0, unread: 0, mentions: 0 };
 let world: World;
 let requests: string[];
-let isOldServer: boolean;
 const room = (at: number) => world.server.room(`room ${at}`);
 
 beforeEach(() => {
-  [world, requests, isOldServer] = [new World(), [], false];
+  [world, requests] = [new World(), []];
   for (let at = 0; at < TOTALS.rooms; at++) room(at);
 });
 
 async function fetch(url: string, init: RequestInit): Promise<Response> {
   const { pathname, searchParams: query } = new URL(url);
   if (pathname.includes("/rooms")) requests.push([pathname, ...query.keys()].filter((key) => key !== "limit").join(" "));
-  if (pathname !== "/v1/me/rooms" || isOldServer) return world.server.fetch(url, init);
+  if (pathname !== "/v1/me/rooms") return world.server.fetch(url, init);
   const { items: all } = await (await world.server.fetch("/v1/rooms?", init)).json() as { items: MyRoom[] };
   const [invited, encrypted, unread] = [all.filter((one) => !one.role), all.filter((one) => one.encrypted), all.filter((one) => one.unread)];
   const ids = all.filter((one) => query.get("ids")?.includes(one.id));
@@ -33,7 +32,7 @@ async function connect(rooms: RoomScope = "recent", totals = TOTALS): Promise<Ro
   await rookery.signIn("alice", "password");
   await rookery.start();
   await world.clock.until(() => rookery.connection.state === "ready");
-  if (rooms !== "all" && !isOldServer) world.server.tellAll({ type: "totals", ...totals });
+  if (rooms !== "all") world.server.tellAll({ type: "totals", ...totals });
   await world.clock.advance(1_000);
   return rookery;
 }
@@ -56,12 +55,6 @@ test("invitations and encrypted rooms are listed, however old", async () => {
   room(300).encrypted = true;
   const rookery = await connect();
   expect([rookery.rooms.length, rookery.room(room(200).id)?.state, rookery.room(room(300).id)?.encrypted]).toEqual([102, "invited", true]);
-});
-
-test("a server without the route gives the whole list", async () => {
-  isOldServer = true;
-  const rookery = await connect();
-  expect([rookery.rooms.length, rookery.hasMoreRooms]).toEqual([350, false]);
 });
 
 test("messages in rooms that are not loaded are news, and their rooms share a request", async () => {
@@ -117,9 +110,8 @@ test("a query loads only the pages that are needed, each once", async () => {
 });
 
 test("with `opened`, a room can be included that was joined after the last page", async () => {
-  isOldServer = true;
   const rookery = await connect("opened");
-  await rookery.loadMoreRooms();
+  while (rookery.hasMoreRooms) await rookery.loadMoreRooms();
   const joined = room(TOTALS.rooms);
   await rookery.includeRooms([joined.id]);
   expect(rookery.room(joined.id)).toBeDefined();

@@ -290,7 +290,7 @@ test("any member of a group conversation sees a bot without its owner, and remov
   const group = await bob.rest.group([adaId, carol.me]);
   carol.close();
   await bob.rest.bots.addTo(bot.id, group.id);
-  // Only older servers leave a bot behind, so the test adds the mark to the response.
+  // Only data from earlier releases has a bot without its owner, so the test adds the mark to the response.
   const members = await bob.rest.members(group.id);
   const items = members.items.map((member) => ({ ...member, without_owner: member.user.bot }));
   await ada.page.route(MEMBERS, (route) => route.fulfill({ json: { items } }));

@@ -24,12 +24,6 @@ const NETWORK = /establish a connection|was interrupted|NetworkError|ERR_CONNECT
 /** What a browser says by itself when a server without files answers the question what may be uploaded. */
 const WITHOUT_FILES = /status of 404.*\/v1\/rooms\/\w+\/uploads/;
 
-/** What a browser says by itself when a server of 0.3.0 is asked for drafts. */
-const WITHOUT_DRAFTS = /status of 404.*\/v1\/me\/drafts/;
-
-/** The same when an older server is asked for its user groups or custom emoji. */
-const OLDER_SERVER = /status of 404.*\/v1\/(user-groups|emoji)$/;
-
 /** What Firefox says about a style that Playwright adds for a screenshot, and the page's policy refuses. */
 const SCREENSHOT = /blocked an inline style.*sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT/;
 
@@ -72,7 +66,7 @@ export class Person {
   }
 
   #complain(text: string): void {
-    if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, WITHOUT_DRAFTS, OLDER_SERVER, SCREENSHOT, BLOCKED].some((known) => known.test(text))) this.complaints.push(text);
+    if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, SCREENSHOT, BLOCKED].some((known) => known.test(text))) this.complaints.push(text);
   }
 
   /** Creates an account, and dismisses the welcome. */

@@ -123,15 +123,3 @@ test.each([1, 2])("lists stay equal to the log while old messages change (seed %
     await change(8);
   }
 });
-
-test("with a server that lacks pages, the SDK reads messages from the log", async () => {
-  vi.spyOn(bob.rest, "timeline").mockRejectedValue(new Refusal("not_found", "no such route", 404));
-  const { room, root } = await newRoom();
-  await talk(room, 120);
-  await post(room, "edit", root, { text: "How?" });
-  await talk(room, 120);
-  bob.open(room);
-  await until(() => bob.messages(room).length, "the newest messages");
-  while (await bob.loadOlderMessages(room));
-  expect(bob.messages(room)).toHaveLength(241);
-});

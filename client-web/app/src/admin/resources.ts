@@ -41,7 +41,7 @@ export interface HandOver {
   webhooks: number;
   /** Encrypted rooms that the recipient is not in, and rooms that have banned the recipient. */
   skipped: RoomName[];
-  working_secrets?: WorkingSecret[];
+  working_secrets: WorkingSecret[];
 }
 export interface ResetLink {
   user: Profile;
@@ -204,10 +204,10 @@ export interface Health {
   job_backlog: number;
   failing_webhooks: Integration[];
   /** Their labels. */
-  providers_down?: string[];
+  providers_down: string[];
   /** The first 100. */
-  accounts_without_provider?: Profile[];
-  working_secrets?: WorkingSecret[];
+  accounts_without_provider: Profile[];
+  working_secrets: WorkingSecret[];
   mail: boolean;
   servers: ServerHealth[];
   /** `text` and `advice` are in English. */
@@ -264,8 +264,7 @@ export interface Backend {
   webhook?: { host: string; failures: number; last_error?: string };
   message_hook?: { host: string; last_error?: string };
   ignored_fields?: { request: string; field: string; at: Millis }[];
-  /** Missing on older servers. */
-  staff?: Profile[];
+  staff: Profile[];
 }
 export interface KeyRequest {
   scopes: KeyScope[];

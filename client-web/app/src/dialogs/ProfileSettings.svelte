@@ -31,7 +31,7 @@
     showLocalTime(wantsTime);
     auth.profileChanged(me);
     if (hasNewTitle) savedTitle = me.title ?? "";
-    attempt.told = hasNewTitle && wanted && !me.title ? words.notUpdated : t.saved;
+    attempt.told = t.saved;
   });
 </script>
 

@@ -1,8 +1,6 @@
 <script lang="ts">
   import type { QuietDays } from "@rookery/sdk";
-  import { reason } from "../lib/errors/reasons.js";
   import { notifications } from "../lib/notifications/notifications.svelte.js";
-  import { isUnsupported } from "../lib/people/dnd.svelte.js";
   import { formatTime } from "../lib/settings/language.svelte.js";
   import { deviceZone } from "../lib/time/zone.js";
   import Failure from "../parts/Failure.svelte";
@@ -38,7 +36,7 @@
     {/each}
   </div>
 {/if}
-<Failure error={failure} why={(error) => (isUnsupported(error) ? words.notUpdated : reason(error))} />
+<Failure error={failure} />
 
 <style>
   .days { display: flex; flex-wrap: wrap; gap: var(--s1); }

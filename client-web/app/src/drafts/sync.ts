@@ -44,11 +44,10 @@ export const isSaved = (local: Local): boolean => isSame(local, local.synced?.ba
 
 /** Whether repeating a request is useless. */
 const isFinal = (error: unknown): error is Refusal =>
-  error instanceof Refusal && (error.code === "encrypted" || [400, 403, 404, 405, 409, 410, 413, 422].includes(error.status));
+  error instanceof Refusal && (error.code === "encrypted" || [400, 403, 404, 409, 410, 413, 422].includes(error.status));
 
 export class DraftSync {
-  /** `unsupported`: the server of this connection has no drafts. */
-  #state: "offline" | "online" | "unsupported" = "offline";
+  #isOnline = false;
   #isRunning = false;
   /** The rooms whose drafts have to be loaded; undefined for all rooms. */
   readonly #toLoad = new Set<Id | undefined>();
@@ -68,7 +67,7 @@ export class DraftSync {
 
   /** Each connection may have missed changes. */
   connected(): void {
-    this.#state = "online";
+    this.#isOnline = true;
     this.#toLoad.add(undefined);
     this.wake();
   }
@@ -80,7 +79,7 @@ export class DraftSync {
   }
 
   disconnected(): void {
-    this.#state = "offline";
+    this.#isOnline = false;
     clearTimeout(this.#retry);
   }
 
@@ -128,7 +127,7 @@ export class DraftSync {
     this.#isRunning = true;
     clearTimeout(this.#retry);
     try {
-      while (this.#state === "online" && (this.#toLoad.size || this.#toSave.size)) {
+      while (this.#isOnline && (this.#toLoad.size || this.#toSave.size)) {
         const [[room], [place]] = [this.#toLoad, this.#toSave];
         await (this.#toLoad.size ? this.#load(room) : this.#save(place!));
       }
@@ -138,7 +137,7 @@ export class DraftSync {
       this.#toLoad.add(undefined);
       const asked = (error instanceof Refusal && error.retryAfterMs) || 0;
       const wait = Math.max(asked, Math.min(LONGEST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#failures++));
-      if (this.#state === "online") this.#retry = setTimeout(() => void this.#run(), wait);
+      if (this.#isOnline) this.#retry = setTimeout(() => void this.#run(), wait);
     } finally {
       this.#isRunning = false;
     }
@@ -148,16 +147,9 @@ export class DraftSync {
     this.#toLoad.delete(room);
     const places = () => this.sources.places().filter((place) => !room || fieldAt(place).room === room);
     const before = new Map(places().map((place) => [place, this.#versionAt(place)]));
-    let stored: Map<string, StoredDraft>;
-    try {
-      const { items, incarnation } = await this.sources.requests.list(room);
-      stored = new Map(items.map((draft) => [placeOf(draft), draft]));
-      this.#incarnation = incarnation;
-    } catch (error) {
-      if (!isFinal(error)) throw error;
-      if (this.#state === "online") this.#state = "unsupported";
-      return;
-    }
+    const { items, incarnation } = await this.sources.requests.list(room);
+    const stored = new Map(items.map((draft) => [placeOf(draft), draft]));
+    this.#incarnation = incarnation;
     for (const place of new Set([...places(), ...stored.keys()])) await this.#receive(place, stored.get(place), before.get(place));
   }
 
@@ -170,7 +162,7 @@ export class DraftSync {
     // The server also deletes the drafts of a room that was encrypted or left. This browser then has the only copy.
     const wasDropped = isGone && !(await sources.mayStore(room));
     const wasOfferTaken = !!offer && (stored ? isSame(contentOf(stored.body), offer) : isGone && !wasDropped && (await sources.wasSent(room, offer)));
-    if (this.#state !== "online") return;
+    if (!this.#isOnline) return;
     // Another tab has been faster, and may have seen a newer version.
     if (this.#versionAt(place) !== before) return void (this.#versionAt(place) !== stored?.version && this.#toLoad.add(room));
     this.#toSave.add(place);
@@ -210,7 +202,6 @@ export class DraftSync {
       if (!isFinal(error)) throw error;
       sources.put(place, { synced: base && { base } });
       if (error.code === "conflict") await this.#load(field.room);
-      // A cluster whose update is not finalised reports a conflict, too, but has no other version.
       if (this.#versionAt(place) === base?.version && !this.#outdated.has(place)) this.#refused.set(place, content);
     }
   }

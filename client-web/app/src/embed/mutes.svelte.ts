@@ -1,6 +1,5 @@
 /** The conversations that the element's user has muted. */
 import type { Id, Rookery } from "@rookery/sdk";
-import { hasStatus } from "../../../sdk/src/protocol/refusal.js";
 import { Refreshes } from "../../../sdk/src/rooms/refreshes.js";
 import { chat } from "../lib/chat.svelte.js";
 import { isMuted } from "../lib/notifications/attention.js";
@@ -30,12 +29,9 @@ class Mutes {
 
   #refresh(): void {
     this.#refreshes.run("mutes", async () => {
-      const settings = await this.rookery.rest.notifications().catch((error: unknown) => {
-        // An older server does not list the settings of a backend's user.
-        if (!hasStatus(error, 403)) throw error;
-      });
-      const muted = settings?.rooms.filter(({ level, muted_until }) => isMuted({ level, muted_until: muted_until ?? 0 }, Date.now()));
-      if (muted) this.#rooms = new Set(muted.map(({ room }) => room));
+      const settings = await this.rookery.rest.notifications();
+      const muted = settings.rooms.filter(({ level, muted_until }) => isMuted({ level, muted_until: muted_until ?? 0 }, Date.now()));
+      this.#rooms = new Set(muted.map(({ room }) => room));
     });
   }
 }

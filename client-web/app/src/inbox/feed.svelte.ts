@@ -1,7 +1,8 @@
 /** Loads the mentions, replies and reactions of the inbox page by page, and adds those that arrive. */
 import {
-  isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxItem, type InboxState, type ListedRoom, type Rookery, type Seq,
+  isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxState, type ListedRoom, type Rookery, type Seq,
 } from "@rookery/sdk";
+import type { FeedItem } from "../lib/inbox/feeditem.js";
 import { isItem } from "../lib/inbox/overrides.js";
 import { messages } from "../lib/state/messages.js";
 import { isErased } from "../lib/state/people.svelte.js";
@@ -17,12 +18,12 @@ const NEWEST_ENTRIES = 100;
 /** Undefined before the first page, and null after the last. */
 type Cursor = string | null | undefined;
 
-const keyOf = ({ room, entry }: InboxItem): string => `${room} ${entry.seq}`;
+const keyOf = ({ room, entry }: FeedItem): string => `${room} ${entry.seq}`;
 
 /** See the top of this file. */
 export class InboxFeed {
   /** The newest first, as they were loaded. Show `present` instead. */
-  items = $state.raw<readonly InboxItem[]>([]);
+  items = $state.raw<readonly FeedItem[]>([]);
   failure = $state.raw<unknown>(null);
   /** The search has failed or is incomplete, so mentions of everybody that were read may be missing. */
   lacksRoomMentions = $state(false);
@@ -31,7 +32,7 @@ export class InboxFeed {
   /** The server's inbox leaves these users out, but the other sources don't. */
   #blocked = new Set<Id>();
   /** From the last call of `include`. */
-  #included: InboxItem[] = [];
+  #included: FeedItem[] = [];
   /** Loads run one at a time, because they share the cursors. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -39,7 +40,7 @@ export class InboxFeed {
   constructor(private readonly rookery: Rookery, private readonly needThread: (room: Id, root: Seq) => void) {}
 
   /** The items with their messages as they are now, without those that are gone. */
-  get present(): InboxItem[] {
+  get present(): FeedItem[] {
     return this.items.flatMap((item) => {
       const entry = item.kind === "reaction" ? item.entry : messages.now(item.room, item.entry);
       const target = item.target && messages.now(item.room, item.target);
@@ -93,7 +94,7 @@ export class InboxFeed {
     return () => stops.forEach((stop) => stop());
   }
 
-  #run(load: (add: (items: InboxItem[]) => void) => Promise<void>): Promise<void> {
+  #run(load: (add: (items: FeedItem[]) => void) => Promise<void>): Promise<void> {
     const run = () => messages.loading((learn) => load((items) => {
       for (const { room, entry, target } of items) learn(room, [entry, target]);
       this.#put(items);
@@ -101,8 +102,8 @@ export class InboxFeed {
     return (this.#queue = this.#queue.then(run).then(() => void (this.failure = null), (error: unknown) => void (this.failure = error)));
   }
 
-  async #nextPage(): Promise<InboxItem[]> {
-    let listed: InboxItem[] = [];
+  async #nextPage(): Promise<FeedItem[]> {
+    let listed: FeedItem[] = [];
     for (let pages = 0; pages < MOST_EMPTY_PAGES && this.#next !== null && !listed.length; pages++) {
       const { items, next = null } = await this.rookery.rest.inbox(this.#next);
       [listed, this.#next] = [items, next];
@@ -115,7 +116,7 @@ export class InboxFeed {
   }
 
   /** Reads the rooms that count more mentions than `known` has. */
-  async #unreadRoomMentions(known: readonly InboxItem[]): Promise<InboxItem[]> {
+  async #unreadRoomMentions(known: readonly FeedItem[]): Promise<FeedItem[]> {
     const { rooms, me } = this.rookery;
     const lacking = rooms.filter(({ id, durability, mentions, read_seq }) => durability === "durable"
       && mentions > known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length);
@@ -156,7 +157,7 @@ export class InboxFeed {
     }).catch(() => []);
   }
 
-  #put(items: readonly InboxItem[]): void {
+  #put(items: readonly FeedItem[]): void {
     const all = [...this.items, ...items].filter(({ entry }) => !this.#blocked.has(entry.from));
     this.items = [...new Map(all.map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
   }

@@ -1,5 +1,6 @@
 /** Merges the server's inbox with the user's threads, reminders, invitations and unread rooms. Functions without side effects. */
-import { isImported, isOnlyInThread, threadOf, type Entry, type FollowedThread, type Id, type InboxItem, type ListedRoom, type Millis, type Seq } from "@rookery/sdk";
+import { isImported, isOnlyInThread, threadOf, type Entry, type FollowedThread, type Id, type ListedRoom, type Millis, type Seq } from "@rookery/sdk";
+import type { FeedItem } from "../lib/inbox/feeditem.js";
 import type { Overrides } from "../lib/inbox/overrides.js";
 import type { Reminder } from "./reminders.js";
 
@@ -26,7 +27,7 @@ export interface Item {
 
 export interface Sources {
   me: Id;
-  listed: readonly InboxItem[];
+  listed: readonly FeedItem[];
   overrides: Overrides;
   reminders: readonly Reminder[];
   rooms: readonly ListedRoom[];
@@ -81,7 +82,7 @@ function isListed({ room, seq, entry, count = 0 }: Item, listed: readonly Item[]
   return !!last && (last.isNew || count <= replies.filter(({ isNew }) => isNew).length);
 }
 
-function ofListed({ kind, entry, target }: InboxItem, room: ListedRoom, { threads, reactionsSeen, opened, overrides }: Sources): Item {
+function ofListed({ kind, entry, target }: FeedItem, room: ListedRoom, { threads, reactionsSeen, opened, overrides }: Sources): Item {
   // A new mention turns out to be a reply when its target is loaded.
   const item = { key: `${kind === "reply" ? "mention" : kind} ${room.id} ${entry.seq}`, kind, room, entry, target };
   if (kind === "reaction") return { ...item, seq: entry.target, isNew: entry.at > reactionsSeen && !opened.has(item.key) };

@@ -33,7 +33,7 @@ export class Marking {
   /** Any other message is done when it comes on the screen, but a reminder opens another message than its notice. */
   open(item: Item): void {
     this.#remember(item);
-    if (item.reminder && item.isNew && inboxStates.isSupported) inboxStates.set(item.room.id, stateFor(item, false));
+    if (item.reminder && item.isNew) inboxStates.set(item.room.id, stateFor(item, false));
   }
 
   /** `rows`: the list that contains the item. */
@@ -52,7 +52,7 @@ export class Marking {
     if (isNew) return false;
     if (kind === "thread") return this.#marks.has(key) || entry!.from !== chat.me?.id;
     if (kind === "room" || kind === "reaction") return this.opened.has(key) && this.#marks.has(key);
-    return inboxStates.isSupported && (kind === "mention" || kind === "reply" || kind === "reminder");
+    return kind === "mention" || kind === "reply" || kind === "reminder";
   }
 
   renew(item: Item): void {

@@ -1,5 +1,6 @@
 /** Finds mentions of everybody. The server's inbox lacks them, because each would cost a write for every member of its room. */
-import { isImported, isOnlyInThread, mentionsOf, type Entry, type Id, type InboxItem, type ListedRoom, type Rookery, type Seq } from "@rookery/sdk";
+import { isImported, isOnlyInThread, mentionsOf, type Entry, type Id, type ListedRoom, type Rookery, type Seq } from "@rookery/sdk";
+import type { FeedItem } from "../lib/inbox/feeditem.js";
 import { readPage } from "../lib/timeline/readpage.js";
 
 /** As long as the server's inbox keeps its items. */
@@ -12,7 +13,7 @@ const MOST_PAGES = 3;
 export const isRoomMention = (entry: Entry, me: Id): boolean => mentionsOf(entry).room && entry.from !== me && !isOnlyInThread(entry) && !isImported(entry);
 
 /** A page of the search, without the messages in `known`. The query contains nothing that the user has written. */
-export async function searchRoomMentions(rookery: Rookery, known: readonly InboxItem[], cursor: string | null = null): Promise<{ items: InboxItem[]; next: string | null; complete: boolean }> {
+export async function searchRoomMentions(rookery: Rookery, known: readonly FeedItem[], cursor: string | null = null): Promise<{ items: FeedItem[]; next: string | null; complete: boolean }> {
   const { items, next = null, complete } = await rookery.rest.searchMessages("mentions:me -from:me", { sort: "newest", limit: HITS, cursor });
   const recent = items.filter(({ at }) => at > Date.now() - KEPT_MS);
   const byRoom = new Map<Id, Seq[]>();
@@ -22,8 +23,8 @@ export async function searchRoomMentions(rookery: Rookery, known: readonly Inbox
 }
 
 /** Those among a room's unread messages. The search lacks the last seconds and all encrypted rooms, and a server may have none. */
-export async function readRoomMentions(rookery: Rookery, { id, read_seq }: ListedRoom): Promise<InboxItem[]> {
-  const found: InboxItem[] = [];
+export async function readRoomMentions(rookery: Rookery, { id, read_seq }: ListedRoom): Promise<FeedItem[]> {
+  const found: FeedItem[] = [];
   let after: Seq | null = read_seq;
   for (let pages = 0; pages < MOST_PAGES && after !== null; pages++) {
     const { items, newer } = await readPage(rookery.rest, id, {}, { after });
@@ -34,7 +35,7 @@ export async function readRoomMentions(rookery: Rookery, { id, read_seq }: Liste
   return found;
 }
 
-async function itemsAt({ rest, me }: Rookery, room: Id, seqs: Seq[]): Promise<InboxItem[]> {
+async function itemsAt({ rest, me }: Rookery, room: Id, seqs: Seq[]): Promise<FeedItem[]> {
   const messages = seqs.length ? (await rest.messages(room, seqs)).items : [];
   return messages.filter((entry) => isRoomMention(entry, me)).map((entry) => ({ kind: "mention", room, entry }));
 }

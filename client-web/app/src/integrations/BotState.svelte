@@ -3,8 +3,8 @@
   import { integrationTexts as words } from "../texts/integrations.js";
 
   /** Says why the bot of a webhook or command can't post, and offers to restore it. Shows nothing while the bot is active. */
-  let { name, state = "active", isSwitchedOff, onrestore }: {
-    name: string; state?: RoomBotState | undefined; isSwitchedOff: boolean; onrestore: () => void;
+  let { name, state, isSwitchedOff, onrestore }: {
+    name: string; state: RoomBotState; isSwitchedOff: boolean; onrestore: () => void;
   } = $props();
   const id = $props.id();
 </script>

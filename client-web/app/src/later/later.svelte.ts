@@ -5,7 +5,6 @@ import { chat } from "../lib/chat.svelte.js";
 import { preferences } from "../lib/settings/preferences.svelte.js";
 import { settings } from "../lib/settings/settings.svelte.js";
 import { kept } from "../lib/state/kept.svelte.js";
-import { words } from "../texts/later.js";
 import { Creator } from "./creator.js";
 
 /** A preference that is set while the user has items. Without it, a page does not ask for the list until the user opens it. */
@@ -15,9 +14,6 @@ const SURELY_FUTURE_MS = 86_400_000;
 
 /** Whether a failed request has certainly changed nothing. */
 export const isRefused = (error: unknown): boolean => error instanceof Refusal && error.status >= 400 && error.status < 500;
-
-/** A server of 0.3.0 ignores `repeat`. */
-const cantRepeat = (): Refusal => new Refusal("other", words.cantRepeat, 409);
 
 class Later {
   /** Whether `items` are from the server. Changing those of the last visit could overwrite a newer text. */
@@ -70,11 +66,9 @@ class Later {
 
   async create(wanted: NewScheduledItem): Promise<Id> {
     try {
-      const { id, repeat } = await this.#creator.create(wanted);
+      const { id } = await this.#creator.create(wanted);
       this.#mark(true);
-      if (repeat || !wanted.repeat) return id;
-      await this.delete(id);
-      throw cantRepeat();
+      return id;
     } catch (error) {
       // The server may have stored it, so the next connection has to look.
       if (!isRefused(error)) this.#mark(true);
@@ -89,8 +83,7 @@ class Later {
   }
 
   async change(id: Id, change: ScheduledChange): Promise<void> {
-    const { repeat } = await this.#requests.change(id, change).finally(() => void this.load());
-    if (change.repeat && !repeat) throw cantRepeat();
+    await this.#requests.change(id, change).finally(() => void this.load());
   }
 
   async delete(id: Id): Promise<void> {

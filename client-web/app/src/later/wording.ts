@@ -27,4 +27,3 @@ const because = (reasons: Record<string, string>, error: unknown): string =>
 
 export const whyNotCreated = (error: unknown): string => because(words.notCreatedReasons, error);
 export const whyNotChanged = (error: unknown): string => because(words.notChangedReasons, error);
-export const whyNotLoaded = (error: unknown): string => because({ not_found: words.unsupported, conflict: words.unsupported }, error);

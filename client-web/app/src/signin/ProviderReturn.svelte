@@ -39,7 +39,7 @@
       const { nextStep } = error as Refusal;
       if (nextStep === "reauthenticate" && !begun.reauthenticate) return goToProvider(provider, { reauthenticate: true });
       if (nextStep !== "link_account") throw error;
-      unlinked = (await session.accountOptions()).sign_in?.providers.find(({ name }) => name === provider);
+      unlinked = (await session.accountOptions()).sign_in.providers.find(({ name }) => name === provider);
       if (!unlinked) throw error;
     }
   }

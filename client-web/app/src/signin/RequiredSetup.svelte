@@ -22,7 +22,7 @@
   function onadded() {
     isAdded = true;
     const { permissions, ...me } = chat.me!;
-    chat.rookery.auth.profileChanged({ ...me, permissions: { ...permissions!, needs_second_factor: false } });
+    chat.rookery.auth.profileChanged({ ...me, permissions: { ...permissions, needs_second_factor: false } });
   }
 </script>
 

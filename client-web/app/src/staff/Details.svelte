@@ -33,8 +33,7 @@
   const customers = $derived(shown.filter(({ external, bot }) => external && !bot));
 
   function unlessRefused(error: unknown): null {
-    // Older servers lack the route.
-    if (error instanceof Refusal && [403, 404, 409].includes(error.status)) return null;
+    if (error instanceof Refusal && [403, 404].includes(error.status)) return null;
     throw error;
   }
 

@@ -13,7 +13,7 @@ export class OnDemand<T> {
   #loadedAt = -Infinity;
   #running: Promise<T> | null = null;
 
-  /** `none` stands for the resource where the server lacks its route, and where `isOffered` says that this user may not read it. */
+  /** `none` stands for the resource if `isOffered` or the server says that this user may not read it. */
   constructor(private readonly path: string, private readonly none: T, readonly isOffered: () => boolean) {}
 
   /** The resource, not older than `maxAge` milliseconds. It rejects if the server can't be reached. */
@@ -31,7 +31,7 @@ export class OnDemand<T> {
 
   async #request(): Promise<T> {
     const value = await chat.rookery.auth.request<T>("GET", this.path).catch((error: unknown) => {
-      if (error instanceof Refusal && (error.status === 403 || error.status === 404)) return this.none;
+      if (error instanceof Refusal && error.status === 403) return this.none;
       throw error;
     });
     this.#loadedAt = performance.now();

@@ -8,7 +8,6 @@ const en = {
   needAttention: "due or not sent",
   empty: "Nothing is planned. Choose “Save for later” or “Remind me” in a message's menu, or schedule a message with the clock beside the send button.",
   needsConnection: "Reminders and scheduled messages are loaded when there is a connection.",
-  unsupported: "This server has no reminders or scheduled messages until it is fully updated.",
 
   presets: { in20Minutes: "In 20 minutes", in1Hour: "In 1 hour", in3Hours: "In 3 hours", thisMorning: "This morning", tomorrow: "Tomorrow", monday: "Next Monday" },
   customTime: "Choose a time…",
@@ -32,7 +31,6 @@ const en = {
   repeats: { day: "Every day", weekday: "Monday to Friday", week: "Every week", month: "Every month" },
   thenRepeats: { day: "It repeats every day.", weekday: "It repeats from Monday to Friday.", week: "It repeats every week.", month: "It repeats every month." },
   nextTime: (repeats: string, when: string) => `${repeats} · next: ${when}`,
-  cantRepeat: "This server can't repeat reminders until it is fully updated.",
   dueSince: (when: string) => `Due since ${when}`,
   snooze: "Remind me again",
   done: "Mark as done",
@@ -71,8 +69,7 @@ const en = {
   notCreatedReasons: {
     too_many: "You can have up to 200 reminders and scheduled messages. Delete some under “Later”.",
     encrypted: "This conversation is encrypted, so the server can't keep a text for it.",
-    not_found: "The message or room no longer exists, or this server can't schedule yet.",
-    conflict: "This server can't schedule until it is fully updated.",
+    not_found: "The message or room no longer exists.",
   } as Record<string, string>,
   notChangedReasons: {
     not_found: "This has already been sent or deleted.",
@@ -96,7 +93,6 @@ const de: typeof en = {
   needAttention: "fällig oder nicht gesendet",
   empty: "Nichts ist geplant. Wähle „Für später merken“ oder „Erinnere mich“ im Menü einer Nachricht, oder plane eine Nachricht mit der Uhr neben dem Knopf zum Senden.",
   needsConnection: "Erinnerungen und geplante Nachrichten werden geladen, sobald es eine Verbindung gibt.",
-  unsupported: "Erinnerungen und geplante Nachrichten gibt es auf diesem Server erst nach Abschluss seines Updates.",
 
   presets: { in20Minutes: "In 20 Minuten", in1Hour: "In 1 Stunde", in3Hours: "In 3 Stunden", thisMorning: "Heute Morgen", tomorrow: "Morgen", monday: "Nächsten Montag" },
   customTime: "Zeit wählen …",
@@ -120,7 +116,6 @@ const de: typeof en = {
   repeats: { day: "Jeden Tag", weekday: "Montag bis Freitag", week: "Jede Woche", month: "Jeden Monat" },
   thenRepeats: { day: "Sie wiederholt sich jeden Tag.", weekday: "Sie wiederholt sich von Montag bis Freitag.", week: "Sie wiederholt sich jede Woche.", month: "Sie wiederholt sich jeden Monat." },
   nextTime: (repeats, when) => `${repeats} · nächstes Mal: ${when}`,
-  cantRepeat: "Dieser Server kann Erinnerungen erst nach Abschluss seines Updates wiederholen.",
   dueSince: (when) => `Fällig seit ${when}`,
   snooze: "Noch einmal erinnern",
   done: "Als erledigt markieren",
@@ -158,8 +153,7 @@ const de: typeof en = {
   notCreatedReasons: {
     too_many: "Du kannst bis zu 200 Erinnerungen und geplante Nachrichten haben. Lösche einige unter „Später“.",
     encrypted: "Diese Unterhaltung ist verschlüsselt, daher kann der Server keinen Text für sie aufbewahren.",
-    not_found: "Die Nachricht oder den Raum gibt es nicht mehr, oder dieser Server kann noch nichts planen.",
-    conflict: "Dieser Server kann erst nach Abschluss seines Updates etwas planen.",
+    not_found: "Die Nachricht oder den Raum gibt es nicht mehr.",
   },
   notChangedReasons: {
     not_found: "Das wurde schon gesendet oder gelöscht.",

@@ -109,14 +109,8 @@ export class Auth extends Emitter<AuthEvents> {
   }
 
   /** Asks the server who may create an account, and whether it sends mail. */
-  async accountOptions(): Promise<AccountOptions> {
-    try {
-      return { mail: false, ...(await this.#call<{ registration: RegistrationPolicy; mail?: boolean }>("GET", "/v1/registration")) };
-    } catch (error) {
-      // Servers of release d61934f accept everybody and don't know the question.
-      if (hasStatus(error, 404)) return { registration: "open", mail: false };
-      throw error;
-    }
+  accountOptions(): Promise<AccountOptions> {
+    return this.#call("GET", "/v1/registration");
   }
 
   /** Fails as `invite_invalid` if no account can be created with this invitation link. Does not use the link up. */
@@ -237,7 +231,7 @@ export class Auth extends Emitter<AuthEvents> {
     if (this.#channel || typeof token === "function") return;
     // A bot in a page has nothing to do with the user of the other tabs.
     this.#channel = this.platform.channel(token);
-    this.#channel.onmessage = (message) => this.#heard(message as TabMessage);
+    this.#channel.onmessage = (message) => this.#heard(message as TabMessage & { server: string });
   }
 
   close(): void {
@@ -411,9 +405,9 @@ export class Auth extends Emitter<AuthEvents> {
     this.#channel?.post({ ...message, server: this.#server });
   }
 
-  #heard(message: TabMessage): void {
+  #heard(message: TabMessage & { server: string }): void {
     const mine = this.#session;
-    if ((message.server ?? this.#server) !== this.#server) return;
+    if (message.server !== this.#server) return;
     if (message.type === "signed_out") {
       if (message.device === mine?.device && !this.#leaving) this.#ended(message.reason, false);
       return;
@@ -453,11 +447,9 @@ export class Auth extends Emitter<AuthEvents> {
   }
 }
 
-/** Tabs with a release before 0.2.0 name no `server`. */
-type TabMessage = { server?: string } & (
+type TabMessage =
   | { type: "session"; session: LiveSession; replaced: string | undefined }
-  | { type: "signed_out"; device: Id; reason: SignedOutReason }
-);
+  | { type: "signed_out"; device: Id; reason: SignedOutReason };
 
 /** The device that a refresh token belongs to: the token begins with that id and a dot. */
 export const deviceOfToken = (refreshToken: string | undefined): Id | undefined => /^([0-9a-f]{32})\./.exec(refreshToken ?? "")?.[1];

@@ -18,7 +18,7 @@ export interface Session {
    * Missing where it is in a cookie.
    */
   device_proof?: string;
-  /** Older servers omit this field, and so does the session of a bot. */
+  /** Missing in the session of a bot. */
   server?: ServerInfo;
 }
 
@@ -93,10 +93,8 @@ export interface AccountOptions {
   registration: RegistrationPolicy;
   /** Whether the server sends mail, so that people can reset a forgotten password. */
   mail: boolean;
-  /** Older servers omit this field. */
-  server?: ServerInfo;
-  /** Older servers omit this field, and accept only passwords. */
-  sign_in?: SignInOptions;
+  server: ServerInfo;
+  sign_in: SignInOptions;
 }
 
 export interface AuthOptions {

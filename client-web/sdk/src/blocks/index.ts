@@ -82,7 +82,7 @@ class Blocks extends Emitter<BlocksEvents> {
     const [turn, user] = [++this.#begun, this.client.me];
     const { items } = await this.client.rest.blocks().catch((error: unknown) => {
       // Such as for a bot, which can't block.
-      if (hasStatus(error, 403, 404)) return { items: NONE };
+      if (hasStatus(error, 403)) return { items: NONE };
       throw error;
     });
     if (turn < this.#shown || user !== this.client.me) return;

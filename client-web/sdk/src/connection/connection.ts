@@ -6,7 +6,7 @@ import { STALLED_MS, within } from "../runtime/deadline.js";
 import { decodeServer } from "../protocol/decode.js";
 import { defined } from "../runtime/defined.js";
 import { Emitter } from "../runtime/emitter.js";
-import { Pacer, ratesOf } from "./pacer.js";
+import { Pacer } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "../runtime/platform.js";
 import { hasStatus, Refusal } from "../protocol/refusal.js";
 import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "../protocol/wire.js";
@@ -275,7 +275,7 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   #stands(welcome: Welcome): void {
     this.#welcome = welcome;
-    this.#pacer = new Pacer(this.platform.clock, ratesOf(welcome), (frame) => write(this.#socket, frame));
+    this.#pacer = new Pacer(this.platform.clock, welcome.rates, (frame) => write(this.#socket, frame));
     this.#readyAt = this.platform.clock.now();
     this.#refused = 0;
     this.#advised = false;

@@ -1,18 +1,12 @@
 /** Holds frames back so that the client keeps to the rates that `welcome` names. */
 import type { Clock } from "../runtime/platform.js";
-import type { ClientFrame, Rates, Welcome } from "../protocol/wire.js";
+import type { ClientFrame, Rates } from "../protocol/wire.js";
 
 /** Frames that may wait. With more, the application is sending without end: further ones are not taken. */
 export const QUEUE_FRAMES = 4_096;
 /** The parts of a rate and of a burst that are used: the network may deliver frames closer together than they were sent. */
 const RATE_PART = 0.95;
 const BURST_PART = 2 / 3;
-
-/** The rates of a server. Release d61934f names none, and has these by default. */
-export const ratesOf = (welcome?: Welcome): Rates => ({
-  frames: { per_second: 50, burst: 100 }, sends: { per_second: 30, burst: 60 }, opens: { per_second: 10, burst: 60 },
-  history: { per_second: 10, burst: 30 }, pings: { per_second: 10, burst: 20 }, ...welcome?.rates,
-});
 
 /** The rate that a frame counts against besides `frames`. `close` must not overtake `open`. */
 const KINDS: Record<string, keyof Rates> = { send: "sends", open: "opens", close: "opens", history: "history", ping: "pings" };

@@ -26,9 +26,8 @@ export async function ownerOf({ storage, server }: Context, device: Id): Promise
 export function isRevoked({ platform: { clock, fetch }, server }: Context, device: Id): Promise<boolean> {
   const ask = async (signal: AbortSignal) => {
     const response = await fetch(`${server}/v1/sessions/${device}/state`, { method: "GET", signal });
-    const { state, code } = (await response.json()) as { state?: string; code?: string };
-    // Servers before 0.2.0 lack the route, and resume no session. The error page of a proxy has no code.
-    return state === "revoked" || code === "not_found";
+    const { state } = (await response.json()) as { state?: string };
+    return state === "revoked";
   };
   return within(clock, REFRESH_MS, ask).catch(() => false);
 }

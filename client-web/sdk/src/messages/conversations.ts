@@ -4,7 +4,6 @@ import { History } from "./history.js";
 import type { TimelinePage, TimelineQuery } from "./pages.js";
 import { isErasedProfile } from "../protocol/erasure.js";
 import type { People } from "../people.js";
-import type { Refusal } from "../protocol/refusal.js";
 import type { Rest } from "../rest/rest.js";
 import { hasOlder, lastSeq } from "./timeline.js";
 import type { PendingMessage } from "../sending/pendinglist.js";
@@ -93,13 +92,8 @@ export class Conversations {
 
   /** Loads a page of older messages. Returns whether there may be more. */
   async older(room: Id): Promise<boolean> {
-    try {
-      if (this.hasOlder(room)) await this.#history(room).older();
-      return this.hasOlder(room);
-    } catch (error) {
-      if ((error as Refusal).status !== 404) throw error;
-      return this.#olderFromLog(room);
-    }
+    if (this.hasOlder(room)) await this.#history(room).older();
+    return this.hasOlder(room);
   }
 
   /** Reads any page, and does not keep it. */
@@ -153,15 +147,6 @@ export class Conversations {
   #history(room: Id): History {
     const read = (before: Seq) => this.#read(room, { before, replies: true });
     return (this.#of(room).history ??= new History(this.sources.timelines.get(room), read, () => this.changed(room)));
-  }
-
-  /** A server of 0.2.0 has only the log, where a whole page may be edits and reactions. Reads on until a page has a message. */
-  async #olderFromLog(room: Id): Promise<boolean> {
-    const { timelines } = this.sources;
-    const { base } = timelines.get(room);
-    const oldest = this.get(room)[0]?.seq;
-    const hasMore = await timelines.older(room);
-    return hasMore && timelines.get(room).base < base && this.get(room)[0]?.seq === oldest ? this.#olderFromLog(room) : hasMore;
   }
 
   async #read(room: Id, query: TimelineQuery): Promise<TimelinePage> {

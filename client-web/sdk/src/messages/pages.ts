@@ -15,11 +15,11 @@ export interface TimelineQuery {
   replies?: boolean;
   /** A room's page also has joins, new names and other events. */
   events?: boolean;
-  /** Long lists of reactions, joins and leaves come as counts with a few names. Servers of 0.3.0 ignore it. */
+  /** Long lists of reactions, joins and leaves come as counts with a few names. */
   counts?: boolean;
   /** The most users that each reaction lists, besides the reader. */
   reactors?: number;
-  /** A room's page names some users who have replied in its threads. Servers of 0.3.0 ignore it. */
+  /** A room's page names some users who have replied in its threads. */
   participants?: boolean;
 }
 

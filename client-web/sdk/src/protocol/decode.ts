@@ -56,7 +56,7 @@ const limits = fields({
   page_entries: count, watched_users: count,
 });
 const rate = fields({ per_second: count, burst: count });
-const rates = fields({ frames: maybe(rate), sends: maybe(rate), opens: maybe(rate), history: maybe(rate), pings: maybe(rate) });
+const rates = fields({ frames: rate, sends: rate, opens: rate, history: rate, pings: rate });
 const historyFrom: Check = (value, path) => {
   const [[name, seq] = [""], other] = Object.entries(object(value, path));
   if (other || !["before", "after", "around"].includes(name)) fail(path, "before, after or around");
@@ -90,7 +90,7 @@ export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
 export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   welcome: {
     id: maybe(count), version: count, user: id, device: id, session: id, server_time: count, expires_at: count,
-    heartbeat_ms: count, limits, rates: maybe(rates),
+    heartbeat_ms: count, limits, rates,
   },
   opened: {
     id: maybe(count), room: id, incarnation: count, durability: oneOf("durable", "ephemeral"), head: count,

@@ -206,8 +206,7 @@ export interface Welcome {
   expires_at: Millis;
   heartbeat_ms: number;
   limits: Limits;
-  /** Servers of release d61934f don't send them. */
-  rates?: Rates;
+  rates: Rates;
 }
 export interface Opened {
   type: "opened";

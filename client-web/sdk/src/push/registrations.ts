@@ -130,7 +130,7 @@ export class Registrations implements PushDevice {
       this.#cancelRetry();
       for (const ended of (await this.#change((all) => all)).filter(({ isOver }) => isOver)) {
         await this.client.auth.askAnonymously("POST", "/v1/push-removals", { user: ended.user, address: ended.address }).catch((error: unknown) => {
-          // A server without this route has no such registrations either.
+          // A permanent refusal would be the same next time.
           if (!isTemporary(error)) return;
           this.#retryLater(error);
           throw error;

@@ -88,8 +88,8 @@ class Receipts extends Emitter<ReceiptsEvents> {
       if (!watched) return;
       [watched.recent, watched.head] = [NONE, this.client.room(room)?.head ?? 0];
       const { items } = await this.client.rest.receipts(room).catch((error: unknown) => {
-        // Also from a server of 0.2.0, and until its update is finalised.
-        if (hasStatus(error, 403, 404, 409)) return { items: NONE };
+        // The user is no member.
+        if (hasStatus(error, 403, 404)) return { items: NONE };
         throw error;
       });
       // The server stores marks up to a second late.

@@ -36,8 +36,7 @@ export interface IncomingHook {
   name: string;
   /** The account that appears as the author of these messages. */
   bot: Id;
-  /** Older servers omit this field. */
-  state?: RoomBotState;
+  state: RoomBotState;
   /** An administrator of the server has switched it off. Only an administrator can undo that. */
   switched_off?: boolean;
   created_by: Id;
@@ -95,8 +94,7 @@ export interface RoomCommand {
   usage: string;
   /** The account that replies. */
   bot: Id;
-  /** Older servers omit this field. */
-  state?: RoomBotState;
+  state: RoomBotState;
   /** An administrator of the server has switched it off. Only an administrator can undo that. */
   switched_off?: boolean;
   /** The host of its URL. */

@@ -46,8 +46,7 @@ export interface OwnProfile extends Profile {
   full_name?: string;
   email?: string;
   created_at: Millis;
-  /** Older servers omit this field: they allow everything, and have no page for administrators. */
-  permissions?: Permissions;
+  permissions: Permissions;
 }
 /** What the user may do on this server. */
 export interface Permissions {
@@ -212,8 +211,8 @@ export interface MessageReport {
   at: Millis;
   /** In the reporter's words; may be empty. */
   reason: string;
-  /** When it is deleted. Older servers omit this field. */
-  expires_at?: Millis;
+  /** When it is deleted. */
+  expires_at: Millis;
 }
 /** How many replies a thread has. */
 export interface ThreadSummary {
@@ -249,8 +248,8 @@ export interface InboxItem {
   entry: Entry;
   /** The user's message that a `reply` or `reaction` is about. */
   target?: Entry;
-  /** Whether it is new: by its own state, or else by the read mark of its room or thread. Older servers leave it out. */
-  unread?: boolean;
+  /** Whether it is new: by its own state, or else by the read mark of its room or thread. */
+  unread: boolean;
 }
 /** An inbox item with a state of its own, which counts instead of the read mark. It expires after 30 days. */
 export interface InboxState {
@@ -298,10 +297,10 @@ export interface RoomNotifications {
 export interface NotificationSettings {
   /** Null for none. */
   quiet_hours: QuietHours | null;
-  /** Null for none. Servers of 0.3.0 omit this field and the next. */
-  quiet_days?: QuietDays | null;
+  /** Null for none. */
+  quiet_days: QuietDays | null;
   /** No notifications before this time. Null once it has passed. */
-  paused_until?: Millis | null;
+  paused_until: Millis | null;
   /** Whether notifications contain the text of the message. */
   show_text: boolean;
   /** The rooms for which the user has chosen something. */

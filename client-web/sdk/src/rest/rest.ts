@@ -45,7 +45,7 @@ export class Rest {
   }
 
   me = () => this.ask<OwnProfile>("GET", "/v1/me");
-  /** An empty `title` or `time_zone` removes it. Servers of 0.3.0 ignore both. */
+  /** An empty `title` or `time_zone` removes it. */
   changeMe = (change: { display_name?: string; full_name?: string; colour?: string; title?: string; time_zone?: string }) =>
     this.ask<OwnProfile>("PATCH", "/v1/me", change);
   /** Replaces the own data of a backend's user. */
@@ -79,7 +79,7 @@ export class Rest {
   setNotifications = (settings: { quiet_hours: QuietHours | null; show_text: boolean }) =>
     this.ask<void>("PUT", "/v1/me/notifications", settings);
   roomNotifications = (room: Id) => this.ask<RoomNotifications>("GET", `/v1/rooms/${room}/notifications`);
-  /** `paused_until: 0` ends the pause, and empty `days` remove the quiet days. Causes the event `preferences`. Servers of 0.3.0 lack this route. */
+  /** `paused_until: 0` ends the pause, and empty `days` remove the quiet days. Causes the event `preferences`. */
   changeNotifications = (change: { paused_until?: Millis; quiet_days?: QuietDays }) => this.ask<void>("PATCH", "/v1/me/notifications", change);
   setRoomNotifications = (room: Id, settings: RoomNotifications) =>
     this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
@@ -105,7 +105,7 @@ export class Rest {
   sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
 
   rooms = (cursor?: string | null, limit = 100) => this.ask<List<MyRoom>>("GET", `/v1/rooms${query({ limit, cursor })}`);
-  /** A page of the user's rooms and invitations, by latest activity. Servers up to 0.2.0 respond with 404. */
+  /** A page of the user's rooms and invitations, by latest activity. */
   recentRooms = (filter: RoomFilter = {}) => this.ask<RoomPage>("GET", `/v1/me/rooms${query({ ...filter })}`);
   room = (room: Id) => this.ask<MyRoom>("GET", `/v1/rooms/${room}`);
   /** A room by the id that the product's backend has given it. Refused with `not_found` unless the user is a member. */
@@ -148,7 +148,7 @@ export class Rest {
     this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query({ limit, cursor, state })}`);
   /**
    * Members by the beginning of a name (`q`), or by the `names` that mention them, with commas between them. A page may be empty although it
-   * has a `next`. Servers of 0.3.0 ignore both, and list all members.
+   * has a `next`.
    */
   findMembers = (room: Id, which: { q?: string; names?: string; state?: "joined" | "invited" | "banned"; cursor?: string | null; limit?: number }) =>
     this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query(which)}`);
@@ -168,7 +168,7 @@ export class Rest {
     checkPage(page, "page");
     return page;
   }
-  /** A page of messages as they are now, of a room or a thread. Servers of 0.2.0 respond with 404. */
+  /** A page of messages as they are now, of a room or a thread. */
   async timeline(room: Id, which: TimelineQuery = {}): Promise<TimelinePage> {
     const page = await this.ask<TimelinePage>("GET", `/v1/rooms/${room}/timeline${query(which as Query)}`);
     return { ...page, users: page.users.map(withStatus) };
@@ -209,22 +209,22 @@ export class Rest {
   /** The next page. `cursor` is the previous page's `next`. */
   moreFollowedThreads = (cursor: string) => this.ask<List<FollowedThread>>("GET", `/v1/threads${query({ cursor })}`);
   /**
-   * Only the followed threads with unread replies, those of a room, or one of them. Servers up to 0.2.0 ignore the filter. `truncated`: the
-   * user follows more than the 1,000 that the server lists.
+   * Only the followed threads with unread replies, those of a room, or one of them. `truncated`: the user follows more than the 1,000
+   * that the server lists.
    */
   findFollowedThreads = (filter: { unread?: true; room?: Id; root?: Seq; cursor?: string | null | undefined }) =>
     this.ask<List<FollowedThread> & { truncated?: boolean }>("GET", `/v1/threads${query(filter)}`);
   /**
    * The mentions of the user, and the replies and reactions to their messages, of the last 30 days: newest first. A page may be short, and
-   * still have a `next`. Older servers respond with 404.
+   * still have a `next`.
    */
   inbox = (cursor?: string | null, limit?: number) => this.ask<List<InboxItem>>("GET", `/v1/inbox${query({ cursor, limit })}`);
   /**
    * The items that are new or done regardless of their read marks. Each change causes the event `preferences`. A page may be empty, and
-   * still have a `next`. Older servers respond with 404.
+   * still have a `next`.
    */
   inboxStates = (cursor?: string | null) => this.ask<List<InboxState>>("GET", `/v1/inbox/states${query({ cursor })}`);
-  /** Returns the room's states afterwards. Only for durable rooms. Refused with `conflict` until the update of a cluster is finalised. */
+  /** Returns the room's states afterwards. Only for durable rooms. */
   changeInbox = (room: Id, change: InboxChange) => this.ask<{ items: InboxState[] }>("PATCH", `/v1/rooms/${room}/inbox`, change);
 
   /**

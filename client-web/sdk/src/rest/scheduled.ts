@@ -21,7 +21,7 @@ export interface NewScheduledItem {
   target?: Seq;
   /** A reminder's text, of at most 256 characters. Refused in encrypted rooms. */
   note?: string;
-  /** For reminders. After each notice, they are `waiting` again. Servers of 0.3.0 ignore this field, and omit it in the response. */
+  /** For reminders. After each notice, they are `waiting` again. */
   repeat?: Repeat;
 }
 
@@ -37,7 +37,7 @@ export interface ScheduledItem extends NewScheduledItem {
 /** A new `at` moves all times of a repeating reminder. */
 export type ScheduledChange = { at?: Millis; body?: Body; note?: string; repeat?: Repeat; stop_repeating?: true };
 
-/** Each change causes the event `preferences` on all of the user's devices. Servers up to 0.2.0 respond with 404. */
+/** Each change causes the event `preferences` on all of the user's devices. */
 export const scheduledRequests = (ask: Ask) => ({
   /** All items of the user, by time. There are at most 200. */
   list: () => ask<List<ScheduledItem>>("GET", "/v1/me/scheduled"),

@@ -1,5 +1,4 @@
 /** Requests the list of rooms, as a whole or in parts, and knows what is left to load. */
-import { hasStatus } from "../protocol/refusal.js";
 import type { List, MyRoom, RoomFilter, RoomPage } from "../rest/resources.js";
 import type { Rest } from "../rest/rest.js";
 import type { Id, RoomTotals } from "../protocol/wire.js";
@@ -59,12 +58,8 @@ export class RoomPages {
     return items;
   }
 
-  /** Servers up to 0.2.0 lack this route. Then the page has all rooms, whatever the filter. */
   page(filter: RoomFilter): Promise<RoomPage> {
-    return this.rest.recentRooms({ limit: PAGE_ROOMS, ...filter }).catch(async (error: unknown) => {
-      if (!hasStatus(error, 404)) throw error;
-      return { items: await allPages(this.rest.rooms) };
-    });
+    return this.rest.recentRooms({ limit: PAGE_ROOMS, ...filter });
   }
 
   /** Any number of rooms, without those that the user does not have. */

@@ -42,7 +42,7 @@ const SMALL_ROOM = 30;
 const ERASURE_MS = 5_000;
 /** On waking, a list of this age is loaded again, for the changes that the server does not announce. */
 const LIST_AGE_MS = 30 * 60_000;
-/** On waking, invitations are requested at most this often: rooms with over 500 of them, and servers before 0.2.0, don't announce changes. */
+/** On waking, invitations are requested at most this often: rooms with over 500 of them don't announce changes. */
 const INVITATIONS_AGE_MS = 60_000;
 /** Invitations that are requested then. Further ones wait for the list. */
 const MOST_INVITATIONS = 10;

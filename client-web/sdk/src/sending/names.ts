@@ -37,12 +37,9 @@ export async function findMentioned(client: Asking, room: Id, names: readonly st
   const { rest } = client;
   // The server must not learn the words of an encrypted room, whose members fit into one page.
   const isSecret = await client.isEncrypted(room);
-  const { items, next } = await rest.findMembers(room, { limit: 100, names: isSecret ? "" : names.join() });
+  const { items } = await rest.findMembers(room, { limit: 100, names: isSecret ? "" : names.join() });
   const forms = new Set(names.flatMap((name) => [name, name.replace(/[._-]+$/, "")]).map((name) => name.toLowerCase()));
-  // A server of 0.3.0 has ignored the names. Its accounts stand in for the further pages, unless the user may not list them.
-  const accounts = next && !isSecret ? await Promise.all([...forms].map((name) => rest.findUsers(name, 1).then(({ items }) => items, unlessForbidden))) : [];
-  const all: { user: Profile; matched?: string }[] = [...items, ...accounts.flat().map((user) => ({ user }))];
-  return new Map(all.filter(({ user, matched }) => matched || forms.has(user.name)).map(({ user, matched = user.name }) => [matched, user]));
+  return new Map(items.filter(({ user, matched }) => matched || forms.has(user.name)).map(({ user, matched = user.name }) => [matched, user]));
 }
 
 /** As `withNames`, but looks the names up now: for a body that does not pass through the outbox. */

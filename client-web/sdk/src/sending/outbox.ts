@@ -9,7 +9,7 @@ import { completeEdit, isMessage } from "../protocol/bodies.js";
 import { replacementOf } from "../protocol/verdicts.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
-import { Buckets, ratesOf } from "../connection/pacer.js";
+import { Buckets } from "../connection/pacer.js";
 import { unresolvedIn } from "./names.js";
 import { SendQueue } from "./sendqueue.js";
 import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setBody, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
@@ -172,7 +172,7 @@ export class Outbox {
   }
 
   connected(welcome: Welcome, now: number): OutboxOutput[] {
-    this.#rates = ratesOf(welcome);
+    this.#rates = welcome.rates;
     this.#limits = welcome.limits;
     return this.pump(now);
   }

@@ -11,7 +11,7 @@ export interface StoredSend {
   /** Missing if it was definitely refused or given up: then it waits for the user, not for the server. */
   writer?: Id;
   n?: number;
-  /** Until it has a number, because files are missing: the writer of the tab that has it. Release d61934f ignores such messages. */
+  /** Until it has a number, because files are missing: the writer of the tab that has it. */
   owner?: Id;
   uploads?: readonly Upload[];
   kind: Kind;

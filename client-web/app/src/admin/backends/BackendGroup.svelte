@@ -57,7 +57,7 @@
       {/each}
     </ul>
   {:else}<p class="card empty">{words.noKeys}</p>{/if}
-  {#if backend.staff}<BackendStaff {backend} {reload} />{/if}
+  <BackendStaff {backend} {reload} />
 </Group>
 
 <style>

@@ -12,7 +12,7 @@
 
   /** The accounts that a backend may add to its rooms. */
   let { backend, reload }: { backend: Backend; reload: () => Promise<void> } = $props();
-  const { name, display_name, staff = [] } = $derived(backend);
+  const { name, display_name, staff } = $derived(backend);
   const id = $props.id();
   let isChoosing = $state(false);
 

@@ -32,8 +32,8 @@
 <Page title={common.sections.health} help={words.help}>
   {#snippet actions()}<button class="button" type="button" onclick={() => Promise.all([health.load(), usage.load()])}>{common.refresh}</button>{/snippet}
   <WhenLoaded loaded={health}>
-    {#snippet children({ problems, providers_down, accounts_without_provider: stranded = [], working_secrets = [], version, database, last_backup, job_backlog, servers, failing_webhooks, mail })}
-      <Problems {problems} providersDown={providers_down ?? []} />
+    {#snippet children({ problems, providers_down, accounts_without_provider: stranded, working_secrets, version, database, last_backup, job_backlog, servers, failing_webhooks, mail })}
+      <Problems {problems} providersDown={providers_down} />
       {#if problems.some(({ code }) => code === "sso_unenforced")}<p><button class="button" type="button" onclick={askDropSso}>{words.dropSso}</button></p>{/if}
       <WorkingSecrets secrets={working_secrets} onended={() => health.load()} />
       {#if stranded.length}

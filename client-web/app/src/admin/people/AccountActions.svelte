@@ -81,12 +81,12 @@
   /** The account is disabled even if this fails, and Health has the same list. */
   async function loadSecrets(): Promise<void> {
     const health = await api.health().catch(() => null);
-    secrets = health?.working_secrets?.filter(({ holder }) => holder?.id === user.id) ?? secrets;
+    secrets = health?.working_secrets.filter(({ holder }) => holder?.id === user.id) ?? secrets;
   }
 
   async function handOver(password: Password): Promise<string> {
     const result = await api.handOver(user.id, recipient!.id, replacesSecrets, password);
-    [skipped, secrets] = [result.skipped, result.working_secrets ?? []];
+    [skipped, secrets] = [result.skipped, result.working_secrets];
     await reload();
     return words.handedOver(result.rooms, result.bots, result.webhooks);
   }

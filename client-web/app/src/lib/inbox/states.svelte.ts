@@ -16,8 +16,6 @@ const CHANGES = `${UNSENT}inbox-states`;
 const AT_ONCE = 100;
 /** Wait after a request that has failed. */
 const AGAIN_MS = 30_000;
-/** The statuses of a server that has no states: it is older, or the update of its cluster is not finalised. */
-const UNSUPPORTED = [404, 409];
 
 interface Queued extends Change {
   id: string;
@@ -36,7 +34,6 @@ const inOneTab = (run: () => Promise<void>): Promise<unknown> => (navigator.lock
 class InboxStates {
   /** The items that the server has reported on this page, with their messages. */
   items = $state.raw<readonly InboxState[]>([]);
-  isSupported = $state(true);
   /**
    * The items that this page has shown or knows to be ticked off. The server forgets that when the read mark has passed them, so each
    * `keep` names them again.
@@ -141,7 +138,6 @@ class InboxStates {
 
   #change(change: Omit<Queued, "id">): void {
     if (chat.room(change.room)?.durability === "ephemeral") return;
-    if (!this.isSupported) return useReadMarks(change);
     account.set(CHANGES, [...read(CHANGES), { ...change, id: crypto.getRandomValues(new Uint32Array(2)).join() }]);
     this.#show();
     this.#sync();
@@ -190,9 +186,8 @@ class InboxStates {
       const { items } = await chat.rookery.rest.changeInbox(room, requestOf(change));
       this.#confirm(items, room);
     } catch (error) {
-      if (!(error instanceof Refusal) || ![400, 403, ...UNSUPPORTED].includes(error.status)) throw error;
-      if (UNSUPPORTED.includes(error.status)) useReadMarks(change);
-      if (change.isExplicit && (!UNSUPPORTED.includes(error.status) || change.states?.[0]?.unread)) chat.tellError(error);
+      if (!(error instanceof Refusal) || ![400, 403, 404].includes(error.status)) throw error;
+      if (change.isExplicit) chat.tellError(error);
     }
     const left = read<Queued>(CHANGES).filter(({ id }) => id !== change.id);
     account.set(CHANGES, left.length ? left : null);
@@ -205,12 +200,8 @@ class InboxStates {
       const all = await requestAll();
       for (const { room, entry, target } of all) learn(room, [entry, target]);
       return all;
-    }).catch((error: unknown) => {
-      if (error instanceof Refusal && UNSUPPORTED.includes(error.status)) return null;
-      throw error;
     });
-    this.isSupported = items !== null;
-    this.#confirm(items ?? []);
+    this.#confirm(items);
     this.#show();
     if (this.#isLoaded) return;
     this.#isLoaded = true;
@@ -232,15 +223,6 @@ const me = (): Id => chat.me?.id ?? "";
 async function requestAll(cursor?: string): Promise<InboxState[]> {
   const { items, next } = await chat.rookery.rest.inboxStates(cursor);
   return next ? [...items, ...(await requestAll(next))] : items;
-}
-
-/** Without states, only a read mark can tick an item off. It covers the earlier messages of its room or thread, too. */
-function useReadMarks({ isExplicit, states = [] }: Omit<Queued, "id">): void {
-  for (const { room, seq, unread, root, isInRoom } of isExplicit ? states : []) {
-    if (unread || !chat.room(room)) continue;
-    if (isInRoom) chat.rookery.markRead(room, seq);
-    else chat.threads.markRead(room, root!, seq).catch(chat.tellError);
-  }
 }
 
 /** Marked as pure, so that the element's build leaves it out. */

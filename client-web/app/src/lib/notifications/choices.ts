@@ -10,7 +10,7 @@ export const ALL_ROOMS = "";
 export const DEFAULT_CHOICE: RoomChoice = { level: null, muted_until: 0 };
 
 /** `paused_until` and `quiet_days` are changed only with a connection, so they are always the server's. */
-export interface Choices extends Pick<NotificationSettings, "paused_until" | "quiet_days"> {
+export interface Choices extends Partial<Pick<NotificationSettings, "paused_until" | "quiet_days">> {
   quiet: QuietHours;
   /** Whether notifications have the text of the message. Null: the server has not said it, and the user has chosen nothing. */
   show_text: boolean | null;
@@ -51,9 +51,9 @@ export function merge(mine: Choices, theirs: NotificationSettings, utcOffset: nu
   if (isKept || hasMoved) unsent.add(ALL_ROOMS);
   if (mine.is_old) for (const room of Object.keys(mine.rooms)) if (!(room in rooms)) unsent.add(room);
   for (const room of unsent) if (room !== ALL_ROOMS) rooms[room] = mine.rooms[room] ?? DEFAULT_CHOICE;
-  const { paused_until = null, quiet_days } = theirs;
   return {
-    ...(quiet_days !== undefined && { paused_until, quiet_days }),
+    paused_until: theirs.paused_until,
+    quiet_days: theirs.quiet_days,
     quiet: isKept ? mine.quiet : hoursOf(theirs.quiet_hours),
     show_text: (isNewer ? mine.show_text : null) ?? theirs.show_text,
     rooms,

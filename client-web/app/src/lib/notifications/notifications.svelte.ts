@@ -184,7 +184,7 @@ class Notifications {
     this.#isQueued = true;
     // What could not be sent stays for the next time.
     this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch((error: unknown) => {
-      this.#hasFailed = !(error instanceof Refusal && error.status === 404) && !isFinal(error);
+      this.#hasFailed = !isFinal(error);
     });
   }
 

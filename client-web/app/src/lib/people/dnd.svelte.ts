@@ -3,7 +3,7 @@
  * one counts. So the choice is a preference, which each page applies. The server pauses the notifications: each page sets the status when it
  * connects during the pause, and takes it back when the pause is over.
  */
-import { Refusal, type Millis, type PresenceStatus } from "@rookery/sdk";
+import type { Millis, PresenceStatus } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { when } from "../../later/wording.js";
 import { settingsTexts as words } from "../../texts/settings.js";
@@ -23,9 +23,6 @@ const AGAIN_MS = 30_000;
 /** A longer timer would overflow. */
 const LONGEST_WAIT_MS = 2 ** 31 - 1;
 
-/** Whether a failure means that the server is too old, or that the update of its cluster is not finalised. */
-export const isUnsupported = (error: unknown): boolean => error instanceof Refusal && [404, 405, 409].includes(error.status);
-
 /** The user's status apart from "do not disturb". */
 export function usualStatus(): "online" | "away" | "invisible" {
   const chosen = preferences.values[CHOSEN];
@@ -33,9 +30,7 @@ export function usualStatus(): "online" | "away" | "invisible" {
 }
 
 export async function pauseUntil(until: Millis): Promise<void> {
-  await notifications.changeSilence({ paused_until: until }).catch((error: unknown) => {
-    throw isUnsupported(error) ? new Refusal("other", words.notUpdated, 409) : error;
-  });
+  await notifications.changeSilence({ paused_until: until });
   // Another kind of client may have made the user invisible.
   preferences.change({ [STATUS_END]: until, ...(chat.status === "invisible" && { [CHOSEN]: "invisible" }) });
   presence.choose("dnd");
@@ -44,11 +39,7 @@ export async function pauseUntil(until: Millis): Promise<void> {
 
 /** Sets a status without an end, and ends the pause. */
 export async function chooseStatus(status: PresenceStatus): Promise<void> {
-  if (preferences.values[STATUS_END] || notifications.pausedUntil) {
-    await notifications.changeSilence({ paused_until: 0 }).catch((error: unknown) => {
-      if (!isUnsupported(error)) throw error;
-    });
-  }
+  if (preferences.values[STATUS_END] || notifications.pausedUntil) await notifications.changeSilence({ paused_until: 0 });
   preferences.change(status === "dnd" ? { [STATUS_END]: NEVER } : { [STATUS_END]: null, [CHOSEN]: status === "online" ? null : status });
   presence.choose(status);
 }

@@ -1,7 +1,7 @@
 /** The members of a room in one state, or those whom a search finds. Pages are added at the end, and the room's entries keep them current. */
 import { bodyOf, type Entry, type Id, type Member, type MembershipChange } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
-import { hasText, withChanges } from "./memberships.js";
+import { withChanges } from "./memberships.js";
 
 const PAGE = 100;
 /** The requests of one step. A search may return empty pages; after these, the user decides whether it goes on. */
@@ -81,8 +81,7 @@ export class MemberList {
         const { items, next = null } = await chat.rookery.rest.findMembers(this.room, { limit: PAGE, state: this.state, cursor, ...(this.q && { q: this.q }) });
         if (step !== this.#step) return;
         chat.rookery.people.learn(items.map(({ user }) => user));
-        // A server of 0.3.0 ignores the search.
-        found.push(...items.filter((member) => hasText(member, this.q)).sort(this.compare));
+        found.push(...[...items].sort(this.compare));
         cursor = next;
       }
       if (!from) this.changes = this.changes.slice(included);

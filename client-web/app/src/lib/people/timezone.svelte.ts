@@ -24,7 +24,7 @@ export async function reportZone(): Promise<void> {
   // Browsers that hide their zone say UTC.
   if (time_zone === reported || time_zone === "UTC" || chat.me?.external) return;
   // This browser's copy of the preferences may not have arrived yet.
-  if ((await rest.preferences()).values[HIDDEN] !== true && !(await rest.changeMe({ time_zone })).time_zone) return;
+  if ((await rest.preferences()).values[HIDDEN] !== true) await rest.changeMe({ time_zone });
   const quiet = reported ? (await rest.notifications()).quiet_days : null;
   if (quiet) await notifications.changeSilence({ quiet_days: { ...quiet, time_zone } });
   account.set(REPORTED, time_zone);
@@ -32,7 +32,7 @@ export async function reportZone(): Promise<void> {
 
 /** For as long as the calling component exists. */
 export function followZone(): void {
-  /** A server that can't store it yet is not asked again with each connection, because all pages reconnect during its update. */
+  /** A zone that the server has refused is not reported again with each connection. */
   let tried: string | undefined;
   $effect(() => {
     if (chat.link.state !== "ready" || tried === clock.zone) return;

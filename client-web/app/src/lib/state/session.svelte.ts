@@ -28,7 +28,7 @@ const KEYS = "keys";
 const FAREWELL = "farewell";
 /** The server's name and look at the last visit, which are shown until it has answered. */
 const SERVER_INFO = "server";
-/** Older servers restrict nobody. */
+/** Without a profile, nothing is hidden: the server decides. */
 const UNRESTRICTED: Permissions = { invite: true, create_rooms: true, create_bots: true };
 /** Without a server, the page tries again at this interval, and when the network comes back. */
 const START_AGAIN_MS = 5_000;
@@ -118,7 +118,7 @@ class Session {
   /** Asks what the server offers to people without a session, and shows its name and look. */
   async accountOptions(): Promise<AccountOptions> {
     const options = await rookery.auth.accountOptions();
-    this.#showServer(options.server ?? {});
+    this.#showServer(options.server);
     return options;
   }
 

@@ -1,11 +1,12 @@
 /** What the offline copy has of the inbox, the threads and "Later". Functions without side effects. */
-import { isMessage, type Entry, type FollowedThread, type Id, type InboxItem, type ListedRoom, type ScheduledItem, type Seq } from "@rookery/sdk";
+import { isMessage, type Entry, type FollowedThread, type Id, type ListedRoom, type ScheduledItem, type Seq } from "@rookery/sdk";
+import type { FeedItem } from "../inbox/feeditem.js";
 
 /** Of each list. The server allows no more scheduled items. */
 export const MOST_KEPT = 200;
 
 export interface Lists {
-  inbox: readonly InboxItem[];
+  inbox: readonly FeedItem[];
   threads: readonly FollowedThread[] | null;
   scheduled: ScheduledItem[] | null;
   /** The saved messages and those of reminders. Null: the user can't read it. */
