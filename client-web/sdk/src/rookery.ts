@@ -74,8 +74,6 @@ export interface RookeryOptions {
   rooms?: RoomScope;
   /** For large rooms that are not open, `last` and `news` have only the start of a text, may be 5 s late, and skip some messages without a mention. */
   previews?: boolean;
-  /** Asks for the frame `draft`, which announces each change of `rest.drafts`. */
-  drafts?: boolean;
   /** For encrypted rooms: `() => import("@rookery/sdk/encryption")`. Called when the client meets the first one. */
   encryption?: () => Promise<EncryptionModule>;
   /** Where the keys of encrypted rooms are kept. Node needs the path of a folder; browsers use IndexedDB by default. */
@@ -124,11 +122,11 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const resumable = () => this.#encryption.hooks()?.then((hooks) => hooks.storedDevices()).catch(() => []);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => clientRequest(this, this.#encryption, method, path, body));
-    const { rooms: scope = "all", previews, drafts } = options;
+    const { rooms: scope = "all", previews } = options;
     const url = socketUrl(withOrigin(server));
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
-      latest: scope !== "opened", totals: scope !== "all", previews, drafts, prepare: () => this.#lifecycle.externalUser?.prepare?.(),
+      latest: scope !== "opened", totals: scope !== "all", previews, prepare: () => this.#lifecycle.externalUser?.prepare?.(),
       receive: (frame, pass) => this.#encryption.hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });

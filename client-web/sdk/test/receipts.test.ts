@@ -2,7 +2,6 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Receipt, Rookery } from "@rookery/sdk";
 import { receiptsOf } from "@rookery/sdk/receipts";
-import { streamsOf } from "@rookery/sdk/streamed";
 import { id, type FakeRoom } from "./fake.js";
 import { problem, Shop } from "./shop.js";
 
@@ -32,14 +31,13 @@ beforeEach(async () => {
   shop.intercept = (path) => (path.endsWith("/receipts") ? respond() : undefined);
   alice = shop.client();
   unwatch = receiptsOf(alice).watch(room.id);
-  streamsOf(alice);
   await alice.start();
   alice.open(room.id);
   await pass();
 });
 
 test("one request loads the marks, and frames only move them forward", async () => {
-  expect(shop.server.of("identify")).toMatchObject([{ receipts: true, streamed: true }]);
+  expect(shop.server.of("identify")).toMatchObject([{ changes: true, drafts: true, receipts: true }]);
   expect(shown()).toEqual([bob(1)]);
   for (const seq of [5, 3]) tell(bob(seq));
   await pass();
@@ -75,6 +73,18 @@ test("a late response does not undo a frame", async () => {
   changeMembers();
   await pass();
   expect(shown()).toEqual([bob(7)]);
+});
+
+test("a connected client needs no new connection for them", async () => {
+  const late = shop.client();
+  await late.start();
+  await pass();
+  const connections = shop.server.of("identify").length;
+  receiptsOf(late).watch(room.id);
+  await pass();
+  tell(bob(5));
+  await pass();
+  expect([receiptsOf(late).of(room.id), shop.server.of("identify").length]).toEqual([[bob(5)], connections]);
 });
 
 test("a refused request is not repeated", async () => {

@@ -69,8 +69,6 @@ export interface ConnectionOptions {
   totals?: boolean;
   /** Asks for short `latest` frames of large rooms. */
   previews?: boolean | undefined;
-  /** Asks for `draft` frames. */
-  drafts?: boolean | undefined;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
@@ -83,8 +81,8 @@ function write(socket: Socket | null, frame: ClientFrame): void {
 
 /** See the top of this file. */
 export class Connection extends Emitter<ConnectionEvents> {
-  /** Returns further fields for each `identify`. `features.ts` sets it. */
-  declare features?: () => Record<string, boolean>;
+  /** Called for each `identify`. `streamed/asking.ts` sets it. */
+  declare asksForStreams?: () => boolean;
   #state: ConnectionState = "offline";
   #socket: Socket | null = null;
   #welcome: Welcome | null = null;
@@ -239,10 +237,12 @@ export class Connection extends Emitter<ConnectionEvents> {
       this.#handshakeMs = this.platform.clock.now() - this.#dialledAt;
       this.#identified = token;
       const resume = this.options.resume();
-      const { client, latest, totals, previews, drafts } = this.options;
+      const { client, latest, totals, previews } = this.options;
       write(socket, {
-        type: "identify", id: this.nextId(), token, client, resume, changes: true,
-        ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }), ...(drafts && { drafts }), ...this.features?.(),
+        type: "identify", id: this.nextId(), token, client, resume,
+        // Servers of 0.4.0 send the frames `changed`, `draft` and `receipt` only on request, and a cluster has such servers during its update.
+        changes: true, drafts: true, receipts: true,
+        ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }), ...(this.asksForStreams?.() && { streamed: true }),
       });
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };

@@ -156,22 +156,34 @@ export interface Resume {
 
 export type HistoryFrom = { before: Seq } | { after: Seq } | { around: Seq };
 
+/** The first frame of a connection. */
+interface Identify {
+  type: "identify";
+  id?: number;
+  token?: string;
+  ticket?: string;
+  client?: string;
+  resume?: Record<Id, Resume>;
+  changes?: boolean;
+  drafts?: boolean;
+  receipts?: boolean;
+  /** Asks for `latest` frames. */
+  latest?: boolean;
+  /** Asks for `totals` instead of the first `heads`, if the user has more than 100 rooms. */
+  totals?: boolean;
+  /** Asks for short `latest` frames of large rooms. */
+  previews?: boolean;
+  /** Asks for the frames of unfinished messages. */
+  streamed?: boolean;
+}
+
 /** Frames of the client. */
 export type ClientFrame =
-  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume> }
-  /** Asks for `changed`, too. */
-  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes: boolean }
-  /** Asks for `latest`, too. */
-  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean }
-  /** Asks for `totals` instead of the first `heads`, if the user has more than 100 rooms. */
-  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest?: boolean; totals: boolean }
-  /** Asks for short `latest` frames of large rooms. */
-  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean; totals?: boolean; previews: boolean }
+  | Identify
   /** Asks for the `profiles` of at most 20 users of an open room. */
   | { type: "authors"; id: number; room: Id; users: Id[] }
-  | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number }
-  /** With the check value of the position, as in `Resume`. */
-  | { type: "open"; id: number; room: Id; after: Seq; incarnation?: number; check: number }
+  /** `check`: the check value of the position, as in `Resume`. */
+  | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number; check?: number }
   | { type: "close"; id: number; room: Id }
   | SendFrame
   | { type: "history"; id: number; room: Id; from?: HistoryFrom; limit?: number }
@@ -301,9 +313,8 @@ export type ServerFrame =
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
   | { type: "typing"; room: Id; user: Id }
-  /** Only for clients that use `@rookery/sdk/receipts`. */
   | { type: "receipt"; room: Id; user: Id; seq: Seq }
-  /** Only after an `identify` with `drafts`. Without a `version`, the draft was deleted. */
+  /** Without a `version`, the draft was deleted. */
   | { type: "draft"; room: Id; thread?: Seq; version?: string }
   | { type: "presence"; users: UserPresence[] }
   | { type: "status"; status: PresenceStatus }

@@ -1,6 +1,5 @@
 /** The entry `@rookery/sdk/receipts`: how far the other members of a room have read. */
 import type { Client } from "../client.js";
-import { askFor } from "../connection/features.js";
 import { removesUser } from "../protocol/bodies.js";
 import { hasStatus } from "../protocol/refusal.js";
 import type { Id, Receipt, Seq, ServerFrame } from "../protocol/wire.js";
@@ -39,7 +38,6 @@ class Receipts extends Emitter<ReceiptsEvents> {
     super();
     const { connection } = client;
     this.#refreshes = new Refreshes(connection.platform, connection);
-    askFor(connection, "receipts");
     connection.on("ready", () => this.#rooms.forEach((_, room) => this.#request(room)));
     connection.on("frame", (frame) => this.#heard(frame));
     // Outside a backend's rooms, a preference switches receipts on.
@@ -107,7 +105,7 @@ export type { Receipts };
 
 const attached = new WeakMap<Client, Receipts>();
 
-/** Makes a client receive receipts, and always returns the same object for it. A connected client reconnects at the first call. */
+/** The read receipts of a client. Each call returns the same object. */
 export function receiptsOf(client: Client): Receipts {
   if (!attached.has(client)) attached.set(client, new Receipts(client));
   return attached.get(client)!;

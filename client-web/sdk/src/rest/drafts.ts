@@ -16,7 +16,7 @@ export interface StoredDraft {
 /** `base`: the version that this one replaces. Without it, the server must have no draft for this room or thread. */
 export type DraftChange = Pick<StoredDraft, "thread" | "body"> & { base?: string };
 
-/** With the client's option `drafts`, each change causes the frame `draft` on all of the user's devices. */
+/** Each change causes the frame `draft` on all of the user's devices. */
 export const draftRequests = (ask: Ask) => ({
   /** All drafts of the user, or those of one room, newest first. `incarnation` changes when a backup is restored. */
   list: (room?: Id) => ask<List<StoredDraft> & { incarnation: number }>("GET", `/v1/me/drafts${room ? `?room=${room}` : ""}`),

@@ -1,10 +1,10 @@
 /** Receives the unfinished messages of a client's open rooms, and stops them. They are only in memory. */
 import type { Client } from "../client.js";
-import { askFor } from "../connection/features.js";
 import { lastSeq } from "../messages/timeline.js";
 import type { Body, Id, Millis, Seq, ServerFrame } from "../protocol/wire.js";
 import { Emitter } from "../runtime/emitter.js";
 import { isEqual } from "../runtime/snapshots.js";
+import { askForStreams } from "./asking.js";
 import { streamedKey } from "./mark.js";
 import { RoomStreams, type Growing } from "./room.js";
 
@@ -49,7 +49,7 @@ export class Streams extends Emitter<StreamsEvents> {
   constructor(private readonly client: Client) {
     super();
     const { connection, timelines } = client;
-    askFor(connection, "streamed");
+    askForStreams(connection);
     connection.on("frame", (frame) => this.#heard(frame));
     connection.on("down", () => this.#rooms.forEach((open) => this.#stopTimer(open)));
     timelines.on("entries", ({ room, entries }) => this.#change(room, ({ streams }) => streams.entries(entries)));

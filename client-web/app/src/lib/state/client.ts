@@ -5,7 +5,7 @@ import { server } from "../page/place.js";
 import { loadShell } from "../page/shell.js";
 
 export const rookery = new Rookery(isEmbedded ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
-  : { server, rooms: "recent", previews: true, drafts: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption(),
+  : { server, rooms: "recent", previews: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption(),
     resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names) });
 
 /** Such as "Firefox on Linux", for the list of signed-in devices. */
