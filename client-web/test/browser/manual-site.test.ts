@@ -62,8 +62,8 @@ describe.runIf(process.env["ROOKERY_TEST_SITE"])("the manual's site", () => {
     }
   });
 
-  test("a path that a release prints leads to its page", async () => {
-    await page.goto(`${url}docs/databases.md#several-data-centres`, { waitUntil: "commit" });
+  test("a path that the program prints leads to its page", async () => {
+    await page.goto(`${url}docs/operate/databases.md#several-data-centres`, { waitUntil: "commit" });
     await page.waitForURL(`${url}operate/databases.html#several-data-centres`);
   });
 
