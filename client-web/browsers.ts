@@ -20,8 +20,11 @@ interface Syntax {
 }
 
 function isInOldest({ __compat }: Identifier): boolean {
-  return Object.entries(OLDEST).every(([browser, oldest]) => [__compat?.support[browser as keyof typeof OLDEST] ?? []].flat().some(
-    ({ version_added, prefix, flags }) => !prefix && !flags && parseFloat(String(version_added).replace("≤", "")) <= oldest));
+  return Object.entries(OLDEST).every(([browser, oldest]) =>
+    [__compat?.support[browser as keyof typeof OLDEST] ?? []]
+      .flat()
+      .some(({ version_added, prefix, flags }) => !prefix && !flags && parseFloat(String(version_added).replace("≤", "")) <= oldest),
+  );
 }
 
 /** Names that one of the oldest browsers lacks: `Owner`, `Owner.member`, and `.member` if no owner has it in all of them. */

@@ -28,7 +28,8 @@ export function element(): Plugin {
     // The SDK loads this module on demand. As a file of its own, it would share code and state with all copies of the client.
     transform: {
       filter: { id: /sdk\/src\/files\/files\.ts$/ },
-      handler: (code) => `import { decryptFile } from "./download.js";\n${code.replace('const { decryptFile } = await import("./download.js");', "")}`,
+      handler: (code) =>
+        `import { decryptFile } from "./download.js";\n${code.replace('const { decryptFile } = await import("./download.js");', "")}`,
     },
     generateBundle: {
       // The styles are written last.
@@ -39,8 +40,10 @@ export function element(): Plugin {
         for (const chunk of Object.values(bundle)) {
           if (chunk.type !== "chunk") continue;
           // That import would lack the query, and so evaluate another copy.
-          if (chunk.imports.includes(CLIENT)) this.error(`${chunk.fileName} imports ${CLIENT}: import its source statically in app/src/embed/`);
-          if (chunk.fileName === CLIENT && chunk.imports.length) this.error(`all copies of ${CLIENT} would share ${chunk.imports.join(", ")}`);
+          if (chunk.imports.includes(CLIENT))
+            this.error(`${chunk.fileName} imports ${CLIENT}: import its source statically in app/src/embed/`);
+          if (chunk.fileName === CLIENT && chunk.imports.length)
+            this.error(`all copies of ${CLIENT} would share ${chunk.imports.join(", ")}`);
           const define = { [STYLES]: JSON.stringify(styles.type === "asset" && styles.source.toString()) };
           // Vite leaves the white space in libraries.
           chunk.code = (await transform(chunk.code, { minifyWhitespace: true, define, charset: "utf8" })).code;

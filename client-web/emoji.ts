@@ -25,15 +25,21 @@ const short = (emoji: string): string => emoji.replace(/(\p{Emoji_Presentation})
 function groups(language: string): (string | number)[][][] {
   const data = read(`emojibase-data/${language}/compact.json`) as Datum[];
   const codes = read("emojibase-data/en/shortcodes/iamcal.json") as Record<string, string | string[]>;
-  return Array.from({ length: GROUPS }, (_, group) => group).filter((group) => group !== COMPONENTS).map((group) =>
-    data.filter((one) => one.group === group).sort((a, b) => a.order! - b.order!).map((one) => {
-      const emoji = short(one.unicode);
-      // Only where one sign after the person gives the tone: couples have two.
-      const toned = one.skins?.some((skin) => short(skin.unicode) === tone(emoji)) ?? false;
-      const names = [codes[one.hexcode] ?? []].flat();
-      const tags = (one.tags ?? []).filter((tag) => !one.label.includes(tag));
-      return [emoji, one.label, names.join(" "), tags.join(" "), ...(toned ? [1] : [])];
-    }));
+  return Array.from({ length: GROUPS }, (_, group) => group)
+    .filter((group) => group !== COMPONENTS)
+    .map((group) =>
+      data
+        .filter((one) => one.group === group)
+        .sort((a, b) => a.order! - b.order!)
+        .map((one) => {
+          const emoji = short(one.unicode);
+          // Only where one sign after the person gives the tone: couples have two.
+          const toned = one.skins?.some((skin) => short(skin.unicode) === tone(emoji)) ?? false;
+          const names = [codes[one.hexcode] ?? []].flat();
+          const tags = (one.tags ?? []).filter((tag) => !one.label.includes(tag));
+          return [emoji, one.label, names.join(" "), tags.join(" "), ...(toned ? [1] : [])];
+        }),
+    );
 }
 
 function tone(emoji: string): string {
@@ -45,6 +51,9 @@ export function emoji(): Plugin {
   return {
     name: "emoji",
     resolveId: (id) => (id.startsWith(PREFIX) ? `\0${id}` : null),
-    load: (id) => (id.startsWith(`\0${PREFIX}`) ? `export default JSON.parse(${JSON.stringify(JSON.stringify(groups(id.slice(PREFIX.length + 1))))})` : null),
+    load: (id) =>
+      id.startsWith(`\0${PREFIX}`)
+        ? `export default JSON.parse(${JSON.stringify(JSON.stringify(groups(id.slice(PREFIX.length + 1))))})`
+        : null,
   };
 }

@@ -10,10 +10,12 @@ import { worker } from "./worker.js";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 const alias = {
-  "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
+  "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"),
+  "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
   "@rookery/sdk/blocks": here("sdk/src/blocks/index.ts"),
   "@rookery/sdk/receipts": here("sdk/src/receipts/index.ts"),
-  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
+  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"),
+  "@rookery/sdk": here("sdk/src/index.ts"),
 };
 
 const application = (): UserConfig => ({
@@ -43,7 +45,12 @@ const embed = (): UserConfig => ({
   root: here("app"),
   publicDir: false,
   // Without `innerHTML`, which a page's policy may forbid.
-  plugins: [emoji(), svelte({ configFile: here("svelte.config.js"), compilerOptions: { fragments: "tree", discloseVersion: false } }), element(), oldestBrowsers()],
+  plugins: [
+    emoji(),
+    svelte({ configFile: here("svelte.config.js"), compilerOptions: { fragments: "tree", discloseVersion: false } }),
+    element(),
+    oldestBrowsers(),
+  ],
   css: { postcss: { plugins: [lightDark({ preserve: false }), inShadowRoot] } },
   resolve: { alias },
   build: {

@@ -7,12 +7,17 @@ import { defineConfig, type ViteUserConfig } from "vitest/config";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 // The longer names first: the last one is their prefix.
 const alias = {
-  "@rookery/sdk/backend": here("sdk/src/backend/index.ts"), "@rookery/sdk/react": here("sdk/src/react/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
-  "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"),
+  "@rookery/sdk/backend": here("sdk/src/backend/index.ts"),
+  "@rookery/sdk/react": here("sdk/src/react/index.ts"),
+  "@rookery/sdk/signin": here("sdk/src/signin/index.ts"),
+  "@rookery/sdk/bot": here("sdk/src/bot.ts"),
+  "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"),
   "@rookery/sdk/blocks": here("sdk/src/blocks/index.ts"),
   "@rookery/sdk/push": here("sdk/src/push/index.ts"),
-  "@rookery/sdk/native": here("sdk/src/native/index.ts"), "@rookery/sdk/receipts": here("sdk/src/receipts/index.ts"),
-  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
+  "@rookery/sdk/native": here("sdk/src/native/index.ts"),
+  "@rookery/sdk/receipts": here("sdk/src/receipts/index.ts"),
+  "@rookery/sdk/streamed": here("sdk/src/streamed/index.ts"),
+  "@rookery/sdk": here("sdk/src/index.ts"),
 };
 
 /** Files that run alone, after the others. */
@@ -30,13 +35,20 @@ function withServer(mode: string): ViteUserConfig {
   const isFirefox = process.env["BROWSER"] === "firefox";
   // Firefox takes about four times as long as Chromium to start.
   const patience = isFirefox ? 300_000 : 180_000;
-  const env = { CHROMIUM_SHELL: process.env["CHROMIUM_SHELL"] ?? (!process.env["CHROMIUM"] && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "") };
+  const env = {
+    CHROMIUM_SHELL: process.env["CHROMIUM_SHELL"] ?? (!process.env["CHROMIUM"] && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : ""),
+  };
   const path = (name: string) => `test/${mode}/**/${name}.test.ts`;
   const project = (name: string, groupOrder: number, files: string, except: string[] = []) => ({
     resolve: { alias },
     test: {
-      name, env, include: [path(files)], exclude: except.map(path), sequence: { groupOrder },
-      testTimeout: patience, hookTimeout: patience,
+      name,
+      env,
+      include: [path(files)],
+      exclude: except.map(path),
+      sequence: { groupOrder },
+      testTimeout: patience,
+      hookTimeout: patience,
     },
   });
   const alone = ALONE[mode] ?? [];

@@ -144,7 +144,9 @@ async function renew(cache, pathname, copy, asked) {
 `;
 
 /** What notifications say, for when no page is open. */
-const TEXTS = Object.fromEntries(Object.entries({ en, de }).map(([code, { nameInRoom, withoutText }]) => [code, { inRoom: nameInRoom("NAME", "ROOM"), ...withoutText }]));
+const TEXTS = Object.fromEntries(
+  Object.entries({ en, de }).map(([code, { nameInRoom, withoutText }]) => [code, { inRoom: nameInRoom("NAME", "ROOM"), ...withoutText }]),
+);
 
 /** These scripts and all that they can't begin without. */
 function withImports(bundle: Rolldown.OutputBundle, names: string[]): Set<string> {
@@ -172,10 +174,15 @@ export function worker(extra: string[]): Plugin {
       order: "post",
       handler(_, bundle) {
         const styles = Object.keys(bundle).filter((name) => name.endsWith(".css") && !RARE_STYLES.test(name));
-        const begin = Object.values(bundle).flatMap((one) => (one.type === "chunk" && (one.isEntry || OFFLINE.includes(one.name)) ? [one.fileName] : []));
+        const begin = Object.values(bundle).flatMap((one) =>
+          one.type === "chunk" && (one.isEntry || OFFLINE.includes(one.name)) ? [one.fileName] : [],
+        );
         const files = ["", ...extra, ...styles, ...withImports(bundle, begin)].sort();
         const version = createHash("sha256").update(Object.keys(bundle).sort().join()).digest("hex").slice(0, 12);
-        const source = SCRIPT.trimStart().replace("VERSION", version).replace("FILE_LIST", JSON.stringify(files)).replace("TEXTS_BY_LANGUAGE", JSON.stringify(TEXTS));
+        const source = SCRIPT.trimStart()
+          .replace("VERSION", version)
+          .replace("FILE_LIST", JSON.stringify(files))
+          .replace("TEXTS_BY_LANGUAGE", JSON.stringify(TEXTS));
         this.emitFile({ type: "asset", fileName: "sw.js", source });
       },
     },

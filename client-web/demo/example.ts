@@ -28,7 +28,10 @@ export class Example {
   readonly server = new Server(this.#settings);
   #backend: ChildProcess | undefined;
 
-  constructor(private readonly name: ExampleName, private readonly print: (text: string) => void = () => {}) {}
+  constructor(
+    private readonly name: ExampleName,
+    private readonly print: (text: string) => void = () => {},
+  ) {}
 
   async start(): Promise<this> {
     const { backend, title } = EXAMPLES[this.name];
@@ -49,7 +52,12 @@ export class Example {
     const { backend, title, staff } = EXAMPLES[this.name];
     for (const [at, [name, display_name]] of Object.entries<string>(staff).entries()) {
       const client = new Rookery({ server: this.server.url });
-      await client.register({ name, display_name, password: DEMO_PASSWORD, ...(at === 0 && { setup_token: await this.server.setupToken() }) });
+      await client.register({
+        name,
+        display_name,
+        password: DEMO_PASSWORD,
+        ...(at === 0 && { setup_token: await this.server.setupToken() }),
+      });
       if (at === 0) await client.auth.request("PATCH", "/v1/admin/settings", { name: title });
       client.close();
       this.server.admin(["add-staff", backend, name]);
@@ -62,7 +70,11 @@ export class Example {
     await build({ entryPoints: [join(cwd, "backend.ts")], outfile, alias, bundle: true, platform: "node", format: "esm" });
     const env = { ROOKERY_URL: this.server.page, ROOKERY_KEY: this.key, PORT: new URL(this.url).port };
     const child = (this.#backend = spawn(process.execPath, [outfile], { cwd, env }));
-    for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", this.print).on("data", (text: string) => (this.output += text));
+    for (const stream of [child.stdout, child.stderr])
+      stream
+        .setEncoding("utf8")
+        .on("data", this.print)
+        .on("data", (text: string) => (this.output += text));
     await until(() => {
       if (child.exitCode !== null) throw new Error(`the backend has exited:\n${this.output}`);
       return this.output.includes(this.url);

@@ -6,10 +6,13 @@ import { createTeam, DEMO_PASSWORD, SERVER_NAME } from "./team.js";
 // The team writes faster than people do.
 const server = new Server(WITHOUT_LIMITS);
 
-await startUntilInterrupted(async () => {
-  await server.start();
-  await createTeam(server.url, await server.setupToken());
-}, () => server.stop());
+await startUntilInterrupted(
+  async () => {
+    await server.start();
+    await createTeam(server.url, await server.setupToken());
+  },
+  () => server.stop(),
+);
 
 console.log(`
 ${SERVER_NAME}, a fictional team, is at ${server.url}/

@@ -7,7 +7,10 @@ const name = process.argv.at(-1) as ExampleName;
 if (!Object.hasOwn(EXAMPLES, name)) throw new Error(`name an example: ${Object.keys(EXAMPLES).join(" or ")}`);
 
 const example = new Example(name, (text) => process.stdout.write(text));
-await startUntilInterrupted(() => example.start(), () => example.stop());
+await startUntilInterrupted(
+  () => example.start(),
+  () => example.stop(),
+);
 
 const staff = Object.keys(EXAMPLES[name].staff);
 if (staff.length) console.log(`The staff work at ${example.server.page}/ as ${staff.join(" and ")}, with the password "${DEMO_PASSWORD}".`);

@@ -29,7 +29,14 @@ async function openRelease(mara: Person): Promise<void> {
 /** Waits for the picture, and leaves nothing highlighted. */
 async function settle(mara: Person): Promise<void> {
   const { page } = mara;
-  await until(() => mara.stored("start screen").locator("img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture");
+  await until(
+    () =>
+      mara
+        .stored("start screen")
+        .locator("img")
+        .evaluate((one) => (one as HTMLImageElement).naturalWidth > 0),
+    "the picture",
+  );
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement as HTMLElement).blur());
 }

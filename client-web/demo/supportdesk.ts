@@ -40,7 +40,10 @@ async function workOnTickets(desk: Example, mara: Person): Promise<void> {
   }
   await page.setViewportSize({ width: 1360, height: 800 });
   const shop = await askQuestion(desk, mara);
-  await page.getByRole("navigation").getByRole("link", { name: /Ada Okafor/ }).click();
+  await page
+    .getByRole("navigation")
+    .getByRole("link", { name: /Ada Okafor/ })
+    .click();
   await mara.say("I'm sorry about that, Ada. A new pole leaves our warehouse today, and reaches you on Thursday.");
   await mara.hears("A new pole", shop);
   await write(shop, "Perfect, thank you!");

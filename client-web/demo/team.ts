@@ -33,7 +33,8 @@ async function show(author: Rookery, room: Id, text: string, picture: Blob): Pro
   return { room, seq: (await author.rest.room(room)).last!.seq };
 }
 
-const answer = (author: Rookery, { room, seq }: Said, text: string) => author.rest.post(room, { kind: "reply", target: seq, body: inThread({ text }, false) });
+const answer = (author: Rookery, { room, seq }: Said, text: string) =>
+  author.rest.post(room, { kind: "reply", target: seq, body: inThread({ text }, false) });
 
 async function react({ room, seq }: Said, emoji: string, ...people: Rookery[]): Promise<void> {
   for (const one of people) await one.rest.post(room, { kind: "reaction", target: seq, body: { emoji } });
@@ -51,7 +52,13 @@ async function register(server: string, setupToken: string): Promise<Team> {
   const clients: [string, Rookery][] = [];
   for (const [name, { display_name, colour }] of Object.entries(PEOPLE)) {
     const client = new Rookery({ server, deviceLabel: "Demo" });
-    await client.register({ name, display_name, password: DEMO_PASSWORD, join_default_rooms: true, ...(!clients.length && { setup_token: setupToken }) });
+    await client.register({
+      name,
+      display_name,
+      password: DEMO_PASSWORD,
+      join_default_rooms: true,
+      ...(!clients.length && { setup_token: setupToken }),
+    });
     await client.rest.changeMe({ colour });
     await client.start();
     clients.push([name, client]);
@@ -62,7 +69,11 @@ async function register(server: string, setupToken: string): Promise<Team> {
 async function greet({ mara, tomas, priya, kenji, amara }: Team): Promise<void> {
   const general = mara.rooms.find(({ name }) => name === "general")!.id;
   await mara.rest.changeRoom(general, { topic: "News for everybody" });
-  const welcome = await say(mara, general, "Welcome to our new chat! 👋 Have a look at the rooms on the left, and try **threads**, reactions and search.");
+  const welcome = await say(
+    mara,
+    general,
+    "Welcome to our new chat! 👋 Have a look at the rooms on the left, and try **threads**, reactions and search.",
+  );
   await react(welcome, "🎉", tomas, priya, kenji, amara);
   await mara.rest.pin(general, welcome.seq);
   const hike = await say(amara, general, "Team hike on Friday: 12 km, one lake, and cake at the hut. Who is in?");
@@ -92,12 +103,23 @@ async function release(team: Team): Promise<void> {
   await answer(kenji, bug, "Exactly. It is a small fix, give me ten minutes.");
   await answer(mara, bug, "Thank you! Then Thursday still holds.");
   await react(bug, "👀", kenji, mara);
-  const code = ["async function tile(key: TileKey): Promise<Tile> {", "  // Ask the network last.", "  return (await cache.get(key)) ?? download(key);", "}"];
+  const code = [
+    "async function tile(key: TileKey): Promise<Tile> {",
+    "  // Ask the network last.",
+    "  return (await cache.get(key)) ?? download(key);",
+    "}",
+  ];
   const fix = await say(kenji, room, ["Fixed: the cache comes first now.", "```ts", ...code, "```"].join("\n"));
   await react(fix, "🚀", mara, tomas, amara);
   await react(fix, "👍", priya);
-  const fields = [{ title: "Branch", value: "offline-maps", short: true }, { title: "Tests", value: "1,284 passed", short: true }];
-  const posted = await fetch(hook.url, { method: "POST", body: JSON.stringify({ attachments: [{ color: "good", title: "Build 412 is ready for testers", fields }] }) });
+  const fields = [
+    { title: "Branch", value: "offline-maps", short: true },
+    { title: "Tests", value: "1,284 passed", short: true },
+  ];
+  const posted = await fetch(hook.url, {
+    method: "POST",
+    body: JSON.stringify({ attachments: [{ color: "good", title: "Build 412 is ready for testers", fields }] }),
+  });
   if (!posted.ok) throw new Error(`the webhook responded with ${posted.status}`);
   await say(tomas, room, "@mara it works on the summit, with no signal at all. Ready when you are!", { mentions: { users: [mara.me] } });
 }

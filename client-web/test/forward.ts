@@ -13,10 +13,13 @@ export function forward(asked: IncomingMessage, { hostname, port }: URL, path = 
   return new Promise((resolve, reject) => {
     const onward = request({ hostname, port, path, method: asked.method, headers }, (answer) => {
       const parts: Buffer[] = [];
-      answer.on("data", (part: Buffer) => parts.push(part)).on("error", reject).on("end", () => {
-        const { "transfer-encoding": _, connection: __, ...kept } = answer.headers as Record<string, string | string[]>;
-        resolve({ status: answer.statusCode!, headers: kept, body: Buffer.concat(parts) });
-      });
+      answer
+        .on("data", (part: Buffer) => parts.push(part))
+        .on("error", reject)
+        .on("end", () => {
+          const { "transfer-encoding": _, connection: __, ...kept } = answer.headers as Record<string, string | string[]>;
+          resolve({ status: answer.statusCode!, headers: kept, body: Buffer.concat(parts) });
+        });
     });
     onward.on("error", reject);
     asked.pipe(onward);
@@ -24,9 +27,18 @@ export function forward(asked: IncomingMessage, { hostname, port }: URL, path = 
 }
 
 /** The same for a WebSocket, with what has been read of it already. */
-export function forwardSocket(asked: IncomingMessage, socket: Socket, head: Buffer, { hostname, port }: URL, path = asked.url!, headers: IncomingHttpHeaders = asked.headers): void {
+export function forwardSocket(
+  asked: IncomingMessage,
+  socket: Socket,
+  head: Buffer,
+  { hostname, port }: URL,
+  path = asked.url!,
+  headers: IncomingHttpHeaders = asked.headers,
+): void {
   const onward = connect(Number(port), hostname, () => {
-    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`).join("");
+    const lines = Object.entries(headers)
+      .map(([name, value]) => `${name}: ${String(value)}\r\n`)
+      .join("");
     onward.write(`GET ${path} HTTP/1.1\r\n${lines}\r\n`);
     onward.write(head);
     socket.pipe(onward).pipe(socket);

@@ -12,8 +12,14 @@ import { forward, forwardSocket, type Answer } from "./forward.js";
 
 const DIST = fileURLToPath(new URL("../dist", import.meta.url));
 const TYPES: Record<string, string> = {
-  ".html": "text/html; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
-  ".png": "image/png", ".wasm": "application/wasm", ".json": "application/json", ".webmanifest": "application/manifest+json",
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".css": "text/css; charset=utf-8",
+  ".svg": "image/svg+xml",
+  ".png": "image/png",
+  ".wasm": "application/wasm",
+  ".json": "application/json",
+  ".webmanifest": "application/manifest+json",
 };
 const KEPT = ["content-security-policy", "x-content-type-options", "referrer-policy", "cross-origin-opener-policy", "permissions-policy"];
 
@@ -27,16 +33,24 @@ export class Front {
   url = "";
 
   /** `path`: under which the server is reached, such as `/chat`. */
-  constructor(private readonly target: () => URL, private readonly path = "") {
-    this.#http = createServer((asked, answer) => void this.#answer(asked).then(
-      ({ status, headers, body }) => answer.writeHead(status, headers).end(body),
-      () => answer.destroy(),
-    ));
+  constructor(
+    private readonly target: () => URL,
+    private readonly path = "",
+  ) {
+    this.#http = createServer(
+      (asked, answer) =>
+        void this.#answer(asked).then(
+          ({ status, headers, body }) => answer.writeHead(status, headers).end(body),
+          () => answer.destroy(),
+        ),
+    );
     this.#http.on("connection", (socket) => {
       this.#sockets.add(socket);
       socket.on("close", () => this.#sockets.delete(socket)).on("error", () => {});
     });
-    this.#http.on("upgrade", (asked, socket: Socket, head: Buffer) => forwardSocket(asked, socket, head, this.target(), asked.url, this.#own(asked)));
+    this.#http.on("upgrade", (asked, socket: Socket, head: Buffer) =>
+      forwardSocket(asked, socket, head, this.target(), asked.url, this.#own(asked)),
+    );
   }
 
   async listen(): Promise<this> {
@@ -65,13 +79,17 @@ export class Front {
     const { pathname } = new URL(asked.url!, "http://localhost");
     const path = pathname.startsWith(`${this.path}/`) ? pathname.slice(this.path.length) : pathname;
     const isMoved = pathname === this.path;
-    if (isMoved || path.startsWith("/v1/") || path.startsWith("/.well-known/")) return forward(asked, this.target(), asked.url, this.#own(asked));
+    if (isMoved || path.startsWith("/v1/") || path.startsWith("/.well-known/"))
+      return forward(asked, this.target(), asked.url, this.#own(asked));
     const file = join(DIST, normalize(path === "/" ? "/index.html" : path));
     const body = await readFile(file).catch(() => null);
     const cache = path.startsWith("/assets/") ? "public, max-age=31536000, immutable" : "no-cache";
     if (!body) return { status: 404, headers: {}, body: Buffer.alloc(0) };
     const headers = {
-      ...this.#headers, "content-type": TYPES[extname(file)] ?? "application/octet-stream", "cache-control": cache, vary: "accept-encoding",
+      ...this.#headers,
+      "content-type": TYPES[extname(file)] ?? "application/octet-stream",
+      "cache-control": cache,
+      vary: "accept-encoding",
       ...(path.startsWith("/embed/") && { "access-control-allow-origin": "*" }),
     };
     if (!String(asked.headers["accept-encoding"]).includes("gzip")) return { status: 200, headers, body };

@@ -10,7 +10,9 @@ const SECRET = "test-secret";
 const ADMINISTRATOR = "admin";
 /** The mapper "Group Membership", with "Full group path" off. */
 const GROUPS_MAPPER = {
-  name: "groups", protocol: "openid-connect", protocolMapper: "oidc-group-membership-mapper",
+  name: "groups",
+  protocol: "openid-connect",
+  protocolMapper: "oidc-group-membership-mapper",
   config: { "claim.name": "groups", "full.path": "false", "id.token.claim": "true", "userinfo.token.claim": "true" },
 };
 
@@ -26,14 +28,25 @@ export class Keycloak {
 
   async start(): Promise<this> {
     const script = fileURLToPath(new URL("../../scripts/keycloak", import.meta.url));
-    const [java, folder] = execFileSync(script, { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).trim().split("\n") as [string, string];
+    const [java, folder] = execFileSync(script, { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] })
+      .trim()
+      .split("\n") as [string, string];
     // With a local cache, Keycloak opens no port for a cluster.
-    const options = ["--optimized", "--cache=local", "--http-enabled=true", "--http-host=127.0.0.1", "--http-port=0", "--hostname-strict=false"];
+    const options = [
+      "--optimized",
+      "--cache=local",
+      "--http-enabled=true",
+      "--http-host=127.0.0.1",
+      "--http-port=0",
+      "--hostname-strict=false",
+    ];
     const env = {
-      PATH: process.env["PATH"] ?? "", JAVA: java,
+      PATH: process.env["PATH"] ?? "",
+      JAVA: java,
       // The optimising compiler only delays such a short run.
       JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1",
-      KC_BOOTSTRAP_ADMIN_USERNAME: ADMINISTRATOR, KC_BOOTSTRAP_ADMIN_PASSWORD: PASSWORD,
+      KC_BOOTSTRAP_ADMIN_USERNAME: ADMINISTRATOR,
+      KC_BOOTSTRAP_ADMIN_PASSWORD: PASSWORD,
     };
     const child = spawn(join(folder, "bin/kc.sh"), ["start", ...options], { env, stdio: ["ignore", "pipe", "inherit"] });
     this.#child = child;
@@ -54,9 +67,18 @@ export class Keycloak {
   async addClient(publicUrl: string, name: string): Promise<Record<string, string>> {
     const base = `${publicUrl}/v1/sso/${name}`;
     await this.#create("client", "clients", {
-      clientId: "rookery", secret: SECRET, publicClient: false, standardFlowEnabled: true, directAccessGrantsEnabled: false, frontchannelLogout: false,
+      clientId: "rookery",
+      secret: SECRET,
+      publicClient: false,
+      standardFlowEnabled: true,
+      directAccessGrantsEnabled: false,
+      frontchannelLogout: false,
       redirectUris: [`${base}/callback`],
-      attributes: { "pkce.code.challenge.method": "S256", "backchannel.logout.url": `${base}/logout`, "backchannel.logout.session.required": "true" },
+      attributes: {
+        "pkce.code.challenge.method": "S256",
+        "backchannel.logout.url": `${base}/logout`,
+        "backchannel.logout.session.required": "true",
+      },
       protocolMappers: [GROUPS_MAPPER],
     });
     const section = `ROOKERY__SSO__${name.toUpperCase()}`;
@@ -82,7 +104,12 @@ export class Keycloak {
   /** Keycloak asks for a missing name or e-mail address at the first sign-in, so the user has both. */
   async addUser(username: string, firstName: string, lastName: string): Promise<void> {
     await this.#create(username, "users", {
-      username, firstName, lastName, email: `${username}@example.com`, emailVerified: true, enabled: true,
+      username,
+      firstName,
+      lastName,
+      email: `${username}@example.com`,
+      emailVerified: true,
+      enabled: true,
       credentials: [{ type: "password", value: PASSWORD }],
     });
   }
@@ -102,7 +129,12 @@ export class Keycloak {
 
   /** Adds a signing key with a higher priority than the first key. */
   async rotateKeys(): Promise<void> {
-    await this.#create("key", "components", { name: "next", providerId: "rsa-generated", providerType: "org.keycloak.keys.KeyProvider", config: { priority: ["200"] } });
+    await this.#create("key", "components", {
+      name: "next",
+      providerId: "rsa-generated",
+      providerType: "org.keycloak.keys.KeyProvider",
+      config: { priority: ["200"] },
+    });
   }
 
   /** The id of the key that signs ID tokens. */

@@ -17,7 +17,12 @@ export const keyFolder = (server: Server): string => join(server.folder, "keys")
 
 /** Not signed in yet. The caller closes it. */
 export async function newDevice(server: Server, options: RookeryOptions = {}): Promise<KeyDevice> {
-  const rookery = new Rookery({ server: server.url, encryption: () => import("../sdk/src/encryption/node.js"), keys: keyFolder(server), ...options });
+  const rookery = new Rookery({
+    server: server.url,
+    encryption: () => import("../sdk/src/encryption/node.js"),
+    keys: keyFolder(server),
+    ...options,
+  });
   return { rookery, keys: await rookery.encryption() };
 }
 

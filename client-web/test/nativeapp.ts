@@ -5,10 +5,20 @@ import { buildSync } from "esbuild";
 import type * as Main from "@rookery/sdk";
 import type * as Native from "@rookery/sdk/native";
 
-const bundle = new Script(`${buildSync({
-  stdin: { contents: 'export * from "./native/index.ts"; export { Rookery } from "./index.ts";', resolveDir: fileURLToPath(new URL("../sdk/src", import.meta.url)) },
-  bundle: true, write: false, globalName: "sdk", target: "es2022",
-}).outputFiles[0]!.text}; sdk`);
+const bundle = new Script(
+  `${
+    buildSync({
+      stdin: {
+        contents: 'export * from "./native/index.ts"; export { Rookery } from "./index.ts";',
+        resolveDir: fileURLToPath(new URL("../sdk/src", import.meta.url)),
+      },
+      bundle: true,
+      write: false,
+      globalName: "sdk",
+      target: "es2022",
+    }).outputFiles[0]!.text
+  }; sdk`,
+);
 
 /** It has no `arrayBuffer`, and can't be made from bytes. */
 class NativeBlob {
@@ -17,11 +27,13 @@ class NativeBlob {
 
   constructor(parts: unknown[] = [], { type = "" } = {}) {
     this.type = type;
-    this.bytes = Buffer.concat(parts.map((part) => {
-      if (part instanceof NativeBlob) return part.bytes;
-      if (typeof part === "string") return Buffer.from(part);
-      throw new Error("a blob can't be made from bytes");
-    }));
+    this.bytes = Buffer.concat(
+      parts.map((part) => {
+        if (part instanceof NativeBlob) return part.bytes;
+        if (typeof part === "string") return Buffer.from(part);
+        throw new Error("a blob can't be made from bytes");
+      }),
+    );
   }
 
   static of(bytes: Buffer, type = ""): NativeBlob {
@@ -82,15 +94,34 @@ export class NativeApp {
   #networks = new Set<(state: { isConnected: boolean }) => void>();
 
   /** `globals` replaces some of them. */
-  constructor(readonly stored: Map<string, string> = new Map(), private isOnline = true, globals: object = {}) {
+  constructor(
+    readonly stored: Map<string, string> = new Map(),
+    private isOnline = true,
+    globals: object = {},
+  ) {
     const app = this;
     this.sdk = bundle.runInNewContext({
-      console, queueMicrotask, performance, URL, URLSearchParams, TextEncoder, AbortController, atob, btoa, clearTimeout,
-      Blob: NativeBlob, FileReader: NativeReader, Response: NativeResponse,
-      Date: class extends Date { static override now = (): number => Date.now() + app.aheadMs; },
+      console,
+      queueMicrotask,
+      performance,
+      URL,
+      URLSearchParams,
+      TextEncoder,
+      AbortController,
+      atob,
+      btoa,
+      clearTimeout,
+      Blob: NativeBlob,
+      FileReader: NativeReader,
+      Response: NativeResponse,
+      Date: class extends Date {
+        static override now = (): number => Date.now() + app.aheadMs;
+      },
       setTimeout: (run: () => void, ms: number) => setTimeout(() => this.#isKilled || run(), ms).unref(),
       fetch: (url: string, init: RequestInit) => this.#fetch(url, init),
-      WebSocket: function (url: string, protocols: string[]) { return app.#socket(url, protocols); },
+      WebSocket: function (url: string, protocols: string[]) {
+        return app.#socket(url, protocols);
+      },
       ...globals,
     }) as this["sdk"];
   }

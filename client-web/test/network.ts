@@ -12,7 +12,11 @@ export class SlowNetwork {
   #free = 0;
   url = "";
 
-  constructor(target: URL, private readonly latencyMs: number, private readonly bitsPerSecond: number) {
+  constructor(
+    target: URL,
+    private readonly latencyMs: number,
+    private readonly bitsPerSecond: number,
+  ) {
     this.#server = createServer((socket) => {
       const onward = connect(Number(target.port), target.hostname);
       for (const one of [socket, onward]) {
@@ -45,12 +49,13 @@ export class SlowNetwork {
       last = Math.max(last, this.#free + delayMs);
       if (queue.push({ at: last, part }) === 1) wait();
     };
-    const wait = () => setTimeout(() => {
-      const { part } = queue.shift()!;
-      if (part) to.write(part);
-      else to.end();
-      if (queue.length) wait();
-    }, queue[0]!.at - performance.now());
+    const wait = () =>
+      setTimeout(() => {
+        const { part } = queue.shift()!;
+        if (part) to.write(part);
+        else to.end();
+        if (queue.length) wait();
+      }, queue[0]!.at - performance.now());
     from.on("data", (data: Buffer) => {
       for (let at = 0; at < data.length; at += PART) push(data.subarray(at, at + PART));
     });

@@ -20,7 +20,10 @@ export class PathProxy {
   constructor(private readonly places: Place[]) {
     this.#http = createServer((asked, answer) => {
       const { target, path } = this.#place(asked);
-      forward(asked, target, path).then(({ status, headers, body }) => answer.writeHead(status, headers).end(body), () => answer.destroy());
+      forward(asked, target, path).then(
+        ({ status, headers, body }) => answer.writeHead(status, headers).end(body),
+        () => answer.destroy(),
+      );
     });
     this.#http.on("connection", (socket) => {
       this.#sockets.add(socket);

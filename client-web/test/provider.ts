@@ -38,7 +38,9 @@ export class Provider {
   #child: ChildProcess | null = null;
 
   async start(): Promise<this> {
-    const child = spawn(process.execPath, [fileURLToPath(new URL("provider.mjs", import.meta.url))], { stdio: ["pipe", "pipe", "inherit"] });
+    const child = spawn(process.execPath, [fileURLToPath(new URL("provider.mjs", import.meta.url))], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     this.#child = child;
     this.issuer = await new Promise<string>((resolve, reject) => {
       createInterface(child.stdout).once("line", resolve);

@@ -6,4 +6,5 @@ import { root } from "./readmes.js";
 let tools: string | undefined;
 
 /** The path of its program. The first call may install it. */
-export const python = (): string => join((tools ??= execFileSync(join(root, "scripts/python-tools"), { encoding: "utf8" }).trim()), "bin/python");
+export const python = (): string =>
+  join((tools ??= execFileSync(join(root, "scripts/python-tools"), { encoding: "utf8" }).trim()), "bin/python");

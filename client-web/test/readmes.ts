@@ -34,8 +34,11 @@ function readmes(folder: string): string[] {
 
 /** The fenced blocks of a text, also those in lists. */
 export function blocksOf(readme: string, text: string): Block[] {
-  return [...text.matchAll(/^( *)(`{3,}|~{3,})(\w*).*\n([^]*?)^ *\2$/gm)].map(([, indent, , language, code]) =>
-    ({ readme, language: language!, code: code!.replace(new RegExp(`^${indent}`, "gm"), "") }));
+  return [...text.matchAll(/^( *)(`{3,}|~{3,})(\w*).*\n([^]*?)^ *\2$/gm)].map(([, indent, , language, code]) => ({
+    readme,
+    language: language!,
+    code: code!.replace(new RegExp(`^${indent}`, "gm"), ""),
+  }));
 }
 
 export const blocks = (): Block[] => readmes(root).flatMap((path) => blocksOf(relative(root, path), readFileSync(path, "utf8")));
@@ -51,7 +54,9 @@ export function examples(server: string): Example[] {
     if (block !== first && !LAST_LINE.test(first.code)) throw new Error(`the first example of ${block.readme} can't be continued`);
     const whole = block === first ? first.code : first.code.replace(LAST_LINE, (last) => block.code + (isForPage ? "" : last));
     return {
-      name: `${block.readme}: ${/^(?!\/\/).{1,60}/m.exec(block.code)![0]}`, program: whole.replaceAll(ADDRESS, server), isForPage,
+      name: `${block.readme}: ${/^(?!\/\/).{1,60}/m.exec(block.code)![0]}`,
+      program: whole.replaceAll(ADDRESS, server),
+      isForPage,
       prints: [...whole.matchAll(/\/\/ prints: (.*)/g)].map(([, line]) => line!),
     };
   });

@@ -25,5 +25,7 @@ export function leaked(server: Server, traffic: readonly Buffer[], secrets: Reco
   const places = [...dataFiles(server).values(), Buffer.from(server.output), ...traffic];
   // Base64 has three forms of the same bytes, depending on where they begin.
   const forms = (secret: Buffer) => [secret, ...[0, 1, 2].map((skipped) => secret.subarray(skipped).toString("base64").slice(0, -4))];
-  return Object.entries(secrets).filter(([, secret]) => forms(Buffer.from(secret)).some((form) => places.some((place) => place.includes(form)))).map(([name]) => name);
+  return Object.entries(secrets)
+    .filter(([, secret]) => forms(Buffer.from(secret)).some((form) => places.some((place) => place.includes(form))))
+    .map(([name]) => name);
 }

@@ -19,7 +19,8 @@ const START_MS = 30_000;
 /** Settings of a server that takes messages and requests as fast as it can. */
 export const WITHOUT_LIMITS = Object.fromEntries(
   ["USER_SENDS", "FRAMES", "REQUESTS_PER_USER", "REQUESTS_PER_ADDRESS"].flatMap((name) =>
-    [`${name}_PER_SECOND`, `${name}_BURST`].map((key) => [`ROOKERY__LIMITS__${key}`, "100000"])),
+    [`${name}_PER_SECOND`, `${name}_BURST`].map((key) => [`ROOKERY__LIMITS__${key}`, "100000"]),
+  ),
 );
 
 const database = process.env["ROOKERY_TEST_CASSANDRA"];
@@ -45,7 +46,10 @@ export class Server {
   readonly #store = store();
 
   /** `port`: where it listens. Needed with a public URL, because the server says only that; otherwise any free one. */
-  constructor(private readonly more: Record<string, string> = {}, private readonly port = 0) {
+  constructor(
+    private readonly more: Record<string, string> = {},
+    private readonly port = 0,
+  ) {
     if (!existsSync(binary)) throw new Error(`no server at ${binary}: build it, or set ROOKERY_BIN`);
   }
 
@@ -96,7 +100,11 @@ export class Server {
   admin(command: string[], input = ""): Record<string, unknown>[] {
     const env = { ROOKERY__STORE__FOLDER: join(this.folder, "data") };
     const printed = execFileSync(binary, ["admin", ...command], { env, input, encoding: "utf8" });
-    return printed.trim().split("\n").filter(Boolean).map((line) => JSON.parse(line) as Record<string, unknown>);
+    return printed
+      .trim()
+      .split("\n")
+      .filter(Boolean)
+      .map((line) => JSON.parse(line) as Record<string, unknown>);
   }
 
   /** Ends it as a loss of power would. */

@@ -10,10 +10,10 @@ await chat.putRoom("order-1", { name: "Your order", members: ["ada"] });
 await chat.send("order-1", "Thank you for your order.", { id: "greeting" });
 
 const server = createServer(async (request, response) => {
-  if (request.method !== "POST" || request.url !== "/chat-token") return void response.writeHead(404).end();
-  // This stands for your own sign-in: here, every caller is Ada.
-  const token = await chat.token("ada", { name: "Ada" }).catch((error: unknown) => console.error(error));
-  // Only the app's web version needs this header.
-  response.writeHead(token ? 200 : 502, { "access-control-allow-origin": APP_ORIGIN }).end(token ?? "");
+    if (request.method !== "POST" || request.url !== "/chat-token") return void response.writeHead(404).end();
+    // This stands for your own sign-in: here, every caller is Ada.
+    const token = await chat.token("ada", { name: "Ada" }).catch((error: unknown) => console.error(error));
+    // Only the app's web version needs this header.
+    response.writeHead(token ? 200 : 502, { "access-control-allow-origin": APP_ORIGIN }).end(token ?? "");
 });
 server.listen(Number(PORT), "127.0.0.1", () => console.log(`Listening on http://127.0.0.1:${(server.address() as AddressInfo).port}`));

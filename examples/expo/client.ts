@@ -17,7 +17,13 @@ async function token(): Promise<string | null> {
 }
 
 export const rookery: NativeRookery = new NativeRookery({
-  server: SERVER, token, storage, appState: AppState, onNetwork: addNetworkStateListener, getRandomValues, hideBlocked: true,
+  server: SERVER,
+  token,
+  storage,
+  appState: AppState,
+  onNetwork: addNetworkStateListener,
+  getRandomValues,
+  hideBlocked: true,
 });
 
 // Without a network, each attempt to get a token is a fault.

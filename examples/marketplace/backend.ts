@@ -42,7 +42,8 @@ async function respond(request: IncomingMessage): Promise<unknown> {
   const { user = "", room = "", price = "", seq } = Object.fromEntries(searchParams);
   if (pathname === "/token") return { token: users.some(({ id }) => id === user) ? await chat.token(user) : null };
   const isParty = deals.some(({ id, buyer, seller }) => id === room && [buyer, seller].includes(user));
-  if (request.method !== "POST" || !isParty || (await chat.getRoom(room)).trusted?.["sold"]) throw new Error("this is no open deal of this user");
+  if (request.method !== "POST" || !isParty || (await chat.getRoom(room)).trusted?.["sold"])
+    throw new Error("this is no open deal of this user");
   if (pathname === "/accept") return accept(room, Number(seq), user);
   if (pathname !== "/offer" || !/^[1-9]\d{0,4}$/.test(price)) throw new Error("this is no valid offer");
   return chat.send(room, `Offer: €${price}`, { from: user, trusted: { offer: Number(price) } });
@@ -51,5 +52,10 @@ async function respond(request: IncomingMessage): Promise<unknown> {
 createServer((request, response) => {
   if (/^\/($|\?)/.test(request.url!)) return void response.writeHead(200, { "content-type": "text/html" }).end(page);
   response.setHeader("content-type", "application/json").setHeader("cache-control", "no-store");
-  respond(request).then((result) => response.end(JSON.stringify(result)), (error: Error) => response.writeHead(400).end(JSON.stringify(error.message)));
-}).listen(Number(PORT), "127.0.0.1", () => console.log(`Open ${origin}/?user=sam (a seller) and ${origin}/?user=ada (a buyer) side by side.`));
+  respond(request).then(
+    (result) => response.end(JSON.stringify(result)),
+    (error: Error) => response.writeHead(400).end(JSON.stringify(error.message)),
+  );
+}).listen(Number(PORT), "127.0.0.1", () =>
+  console.log(`Open ${origin}/?user=sam (a seller) and ${origin}/?user=ada (a buyer) side by side.`),
+);

@@ -16,7 +16,10 @@ const order = { order: "R-2041", item: "Two-person tent", paid: true, tracking: 
 async function openTicket(ticket: string): Promise<string> {
   await chat.putUser(customer.id, { name: customer.name, trusted: customer.facts });
   await chat.putRoom(`${customer.id}-${ticket}`, {
-    name: `${customer.name}, ticket ${ticket}`, topic: `Order ${order.order}`, members: [customer.id, assistant.id], trusted: order,
+    name: `${customer.name}, ticket ${ticket}`,
+    topic: `Order ${order.order}`,
+    members: [customer.id, assistant.id],
+    trusted: order,
   });
   return chat.token(customer.id);
 }
@@ -26,7 +29,10 @@ async function handOver({ room, id }: BackendEvent): Promise<void> {
   const staff = await chat.staff();
   const agent = staff.find(({ name }) => name === customer.agent) ?? staff[0];
   if (!agent) throw new Error("an administrator has to name this backend's staff");
-  const fields = [{ title: "Item", value: order.item, short: true }, { title: "Status", value: "Shipped", short: true }];
+  const fields = [
+    { title: "Item", value: order.item, short: true },
+    { title: "Status", value: "Shipped", short: true },
+  ];
   const cards = [{ title: { text: `Order ${order.order}`, url: order.tracking }, fields }];
   await chat.send(room, `Thank you. ${agent.display_name} will be with you shortly.`, { id: `greeting-${id}`, cards });
   await chat.putStaff(room, agent.user_id, { unread: true, role: "admin" });
@@ -50,8 +56,12 @@ createServer(async (request, response) => {
   }
 }).listen(Number(PORT), "127.0.0.1", () => console.log(`The customer's page is at http://127.0.0.1:${PORT}/`));
 
-await Promise.all([chat.assist(assistant.id, reply), chat.listen(async (event) => {
-  if (event.type === "unattended") await handOver(event);
-  if (event.type === "room" && event.body?.["archived"]) console.log(`${event.from_staff ?? "An administrator"} has closed ${event.room}.`);
-  if (event.type === "unread") console.log(`Now you would mail ${event.user} that a reply is waiting in ${event.room}.`);
-})]);
+await Promise.all([
+  chat.assist(assistant.id, reply),
+  chat.listen(async (event) => {
+    if (event.type === "unattended") await handOver(event);
+    if (event.type === "room" && event.body?.["archived"])
+      console.log(`${event.from_staff ?? "An administrator"} has closed ${event.room}.`);
+    if (event.type === "unread") console.log(`Now you would mail ${event.user} that a reply is waiting in ${event.room}.`);
+  }),
+]);

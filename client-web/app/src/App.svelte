@@ -52,7 +52,11 @@
   let isSetupHeld = $state(false);
   const needsFactor = $derived(session.phase === "ready" && (session.permissions.needs_second_factor || isSetupHeld));
   const isLinking = $derived(session.phase === "ready" ? !!linking.provider : !!linking.token);
-  const isAboutSignIn = $derived(["sso", "sign-in", "claim"].includes(route.page) ? session.phase !== "starting" : needsFactor || isLinking || (route.page === "device" && session.phase === "ready"));
+  const isAboutSignIn = $derived(
+    ["sso", "sign-in", "claim"].includes(route.page)
+      ? session.phase !== "starting"
+      : needsFactor || isLinking || (route.page === "device" && session.phase === "ready"),
+  );
 </script>
 
 {#snippet starting(error?: string)}
@@ -60,14 +64,22 @@
     <Logo size={56} />
     {#if error}
       <p role="alert">{error}</p>
-      <button class="button primary" type="button" onclick={() => (session.startError && session.content ? session.again() : location.reload())}>{t.tryAgain}</button>
+      <button
+        class="button primary"
+        type="button"
+        onclick={() => (session.startError && session.content ? session.again() : location.reload())}
+      >
+        {t.tryAgain}
+      </button>
     {:else}<p role="status" class="soft">{t.moment}</p>{/if}
   </main>
 {/snippet}
 
 {#if isPopup}<Entrance title={t.closeWindow}><p class="soft">{t.continueInOpener}</p></Entrance>
 {:else if isMailLink(route)}
-  {#await loadSignIn()}{@render starting()}{:then { MailLink }}{#key route}<MailLink {route} />{/key}{:catch}{@render starting(t.reasons["unreachable"])}{/await}
+  {#await loadSignIn()}{@render starting()}{:then { MailLink }}{#key route}<MailLink {route} />{/key}{:catch}{@render starting(
+      t.reasons["unreachable"],
+    )}{/await}
 {:else if isAboutSignIn}
   {#await loadSignIn()}{@render starting()}
   {:then { ClaimAccount, DeviceApproval, LinkProvider, ProviderReturn, RequiredProvider, RequiredSetup, SignInLink }}
@@ -80,13 +92,23 @@
     {:else if route.page === "device"}{#key route}<DeviceApproval given={route.code} />{/key}{/if}
   {:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if route.page === "setup" && (route.token ? session.phase !== "starting" : session.me)}
-  {#await loadSetup()}{@render starting()}{:then { default: Setup }}<Setup token={route.token} />{:catch}{@render starting(t.reasons["unreachable"])}{/await}
+  {#await loadSetup()}{@render starting()}{:then { default: Setup }}<Setup token={route.token} />{:catch}{@render starting(
+      t.reasons["unreachable"],
+    )}{/await}
 {:else if session.phase === "ready"}
   {#await loadShell()}{@render starting()}{:then { default: Shell }}<Shell />{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if session.phase === "signed_out"}<SignIn />
 {:else}{@render starting(!session.startError ? "" : session.content ? reason(session.startError) : t.reasons["unreachable"])}{/if}
 
 <style>
-  main { display: grid; place-content: center; justify-items: center; gap: var(--s4); height: 100%; }
-  p { text-align: center; }
+  main {
+    display: grid;
+    place-content: center;
+    justify-items: center;
+    gap: var(--s4);
+    height: 100%;
+  }
+  p {
+    text-align: center;
+  }
 </style>

@@ -20,7 +20,17 @@
   {:else}
     <div class="field">
       <label for="forgotten">{t.nameOrEmail}</label>
-      <input class="input" id="forgotten" bind:value={name} required maxlength="254" autocomplete="username" autocapitalize="none" spellcheck="false" aria-describedby="forgotten-help" />
+      <input
+        class="input"
+        id="forgotten"
+        bind:value={name}
+        required
+        maxlength="254"
+        autocomplete="username"
+        autocapitalize="none"
+        spellcheck="false"
+        aria-describedby="forgotten-help"
+      />
       <small id="forgotten-help">{t.resetHelp}</small>
     </div>
     <Failure error={attempt.failure} />

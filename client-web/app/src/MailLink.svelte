@@ -14,11 +14,13 @@
   /** The page behind a link in a mail, or from an administrator. A button uses the link: programs that check mails open links, too. */
   let { route }: { route: MailLinkRoute } = $props();
   const isReset = $derived(route.page === "reset-password");
-  const words = $derived({
-    "confirm-email": { title: linkTexts.confirmEmail, done: linkTexts.emailConfirmed },
-    "reset-password": { title: linkTexts.chooseNewPassword, done: linkTexts.newPasswordSet },
-    "end-digest": { title: linkTexts.endDigest, done: linkTexts.digestEnded },
-  }[route.page]);
+  const words = $derived(
+    {
+      "confirm-email": { title: linkTexts.confirmEmail, done: linkTexts.emailConfirmed },
+      "reset-password": { title: linkTexts.chooseNewPassword, done: linkTexts.newPasswordSet },
+      "end-digest": { title: linkTexts.endDigest, done: linkTexts.digestEnded },
+    }[route.page],
+  );
   let password = $state("");
   let done = $state(false);
   /** The user has encryption keys, and was told what becomes of them. */
@@ -65,16 +67,30 @@
       {#if isReset}
         <div class="field">
           <label for="new-password">{t.newPassword}</label>
-          <input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={password} aria-describedby="new-password-help" />
+          <input
+            class="input"
+            id="new-password"
+            type="password"
+            autocomplete="new-password"
+            required
+            minlength="8"
+            maxlength="256"
+            bind:value={password}
+            aria-describedby="new-password-help"
+          />
           <small id="new-password-help" class:error={fields.length}>{fields[0]?.message ?? t.passwordHelp}</small>
         </div>
       {/if}
       <Failure error={!fields.length && attempt.failure} {why} />
-      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? linkTexts.resetAnyway : isReset ? t.save : t.confirm}</button>
+      <button class="button primary" disabled={attempt.busy}>
+        {attempt.busy ? t.moment : isWarned ? linkTexts.resetAnyway : isReset ? t.save : t.confirm}
+      </button>
     </form>
   {/if}
 </Entrance>
 
 <style>
-  p { text-align: center; }
+  p {
+    text-align: center;
+  }
 </style>

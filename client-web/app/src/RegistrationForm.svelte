@@ -9,7 +9,11 @@
   import PasswordField from "./parts/PasswordField.svelte";
 
   /** `link`: what the page was opened with. `hasEmail`: it gives the account an e-mail address. `ondead`: the server no longer accepts that link. */
-  let { link, hasEmail = false, ondead }: { link: Pick<Registration, "invite" | "setup_token">; hasEmail?: boolean; ondead: () => void } = $props();
+  let {
+    link,
+    hasEmail = false,
+    ondead,
+  }: { link: Pick<Registration, "invite" | "setup_token">; hasEmail?: boolean; ondead: () => void } = $props();
 
   const drawNumber = () => 100 + Math.floor(Math.random() * 900);
   const number = drawNumber();
@@ -48,13 +52,35 @@
 <form class="form" onsubmit={submit}>
   <div class="field">
     <label for="real-name">{t.realName}</label>
-    <input class="input" id="real-name" bind:value={realName} required pattern=".*\S.*" maxlength="64" autocomplete="name" dir="auto" aria-describedby="real-name-help" />
+    <input
+      class="input"
+      id="real-name"
+      bind:value={realName}
+      required
+      pattern=".*\S.*"
+      maxlength="64"
+      autocomplete="name"
+      dir="auto"
+      aria-describedby="real-name-help"
+    />
     <small id="real-name-help" class:error={about("display_name")}>{about("display_name") ?? t.realNameHelp}</small>
   </div>
   <div class="field">
     <label for="name">{t.userName}</label>
-    <input class="input" id="name" bind:this={nameField} bind:value={() => name, (text) => (typed = text)} onblur={() => (typed ||= null)} required minlength="3" maxlength="32"
-      autocomplete="username" autocapitalize="none" spellcheck="false" aria-describedby="name-help" />
+    <input
+      class="input"
+      id="name"
+      bind:this={nameField}
+      bind:value={() => name, (text) => (typed = text)}
+      onblur={() => (typed ||= null)}
+      required
+      minlength="3"
+      maxlength="32"
+      autocomplete="username"
+      autocapitalize="none"
+      spellcheck="false"
+      aria-describedby="name-help"
+    />
     <small id="name-help" class:error={offered || about("name")} aria-live="polite">
       {#if offered}{t.reasons["taken"]} <button class="link" type="button" onclick={accept}>{t.useName(offered)}</button>
       {:else}{about("name") ?? t.userNameHelp}{/if}

@@ -105,7 +105,10 @@
 
   function remove(filter: string) {
     searchPanel.filters = searchPanel.filters.filter((one) => one !== filter);
-    searchPanel.text = text.split(" ").filter((word) => word !== filter).join(" ");
+    searchPanel.text = text
+      .split(" ")
+      .filter((word) => word !== filter)
+      .join(" ");
     field.focus();
   }
 
@@ -143,7 +146,8 @@
     else if (chosen && event.key === "Escape") dismissed = text;
     else if (event.target === field && event.key === "Enter" && onDevice?.isForEnter) onDevice.askServer();
     // Holding the key to clear the field must not widen the search.
-    else if (event.target === field && event.key === "Backspace" && !text && !event.repeat) searchPanel.filters = searchPanel.filters.slice(0, -1);
+    else if (event.target === field && event.key === "Backspace" && !text && !event.repeat)
+      searchPanel.filters = searchPanel.filters.slice(0, -1);
     else if (event.key === "Escape") onclose();
     else if (by) {
       const all = [...box.querySelectorAll<HTMLElement>("li .item")];
@@ -169,14 +173,30 @@
 <aside class="search" aria-label={t.searchMessages} {onkeydown}>
   <header>
     <Icon name="search" />
-    <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength={Math.max(0, 500 - prefix.length)} enterkeyhint="search" autocomplete="off" autocapitalize="none" spellcheck="false" {oninput}
-      aria-autocomplete="list" aria-controls={choices.all.length ? id : undefined} aria-activedescendant={choices.all.length ? `${id}-${choices.at}` : undefined} />
+    <input
+      type="search"
+      aria-label={t.searchMessages}
+      placeholder={t.searchMessages}
+      bind:this={field}
+      bind:value={searchPanel.text}
+      maxlength={Math.max(0, 500 - prefix.length)}
+      enterkeyhint="search"
+      autocomplete="off"
+      autocapitalize="none"
+      spellcheck="false"
+      {oninput}
+      aria-autocomplete="list"
+      aria-controls={choices.all.length ? id : undefined}
+      aria-activedescendant={choices.all.length ? `${id}-${choices.at}` : undefined}
+    />
     <button class="icon-button" type="button" aria-label={t.closeSearch} title={t.close} onclick={onclose}><Icon name="close" /></button>
     <NewsCount />
   </header>
   <div class="filters">
     {#each searchPanel.filters.filter((filter) => !(filter in words.filters)) as filter (filter)}
-      <button class="button small chosen" type="button" aria-label={words.removeFilter(worded(filter))} onclick={() => remove(filter)}><span class="cut">{worded(filter)}</span><Icon name="close" size={14} /></button>
+      <button class="button small chosen" type="button" aria-label={words.removeFilter(worded(filter))} onclick={() => remove(filter)}>
+        <span class="cut">{worded(filter)}</span><Icon name="close" size={14} />
+      </button>
     {/each}
     {#each Object.entries(words.filters) as [filter, label] (filter)}
       {@const isOn = filter.endsWith(":") ? undefined : (prefix + text).split(" ").includes(filter)}
@@ -189,11 +209,27 @@
     </select>
   </div>
   {#if choices.all.length}
-    <div class="choices" {id} role="listbox" aria-label={filter?.name === "from" ? t.people : filter?.name === "in" ? t.rooms : t.filterValues}>
+    <div
+      class="choices"
+      {id}
+      role="listbox"
+      aria-label={filter?.name === "from" ? t.people : filter?.name === "in" ? t.rooms : t.filterValues}
+    >
       {#each choices.all as choice, at (at)}
         {@const { label, more, person, room } = choice}
-        <button class="item" id="{id}-{at}" type="button" role="option" tabindex="-1" aria-selected={at === choices.at} onpointermove={() => (choices.at = at)} onclick={() => choose(choice)}>
-          {#if person}<Avatar size="small" name={label} colour={person.colour} avatar={person.avatar} />{:else if room}<RoomSign {room} />{/if}
+        <button
+          class="item"
+          id="{id}-{at}"
+          type="button"
+          role="option"
+          tabindex="-1"
+          aria-selected={at === choices.at}
+          onpointermove={() => (choices.at = at)}
+          onclick={() => choose(choice)}
+        >
+          {#if person}<Avatar size="small" name={label} colour={person.colour} avatar={person.avatar} />{:else if room}<RoomSign
+              {room}
+            />{/if}
           <span class="cut" dir="auto">{label}</span>
           {#if more}<span class="soft tiny">{more}</span>{/if}
         </button>
@@ -204,7 +240,9 @@
   <div class="found" bind:this={box}>
     {#if onDevice}{@render chat.encryption?.searchPlaces(onDevice)}{/if}
     {#if !search.complete}<p class="note">{t.stillIndexing}</p>{/if}
-    <p class="unseen" aria-live="polite">{#if isAnswered && hits.length}{#key search.found}<span>{words.hitCount(hits.length, hasMore)}</span>{/key}{/if}</p>
+    <p class="unseen" aria-live="polite">
+      {#if isAnswered && hits.length}{#key search.found}<span>{words.hitCount(hits.length, hasMore)}</span>{/key}{/if}
+    </p>
     <ul aria-label={t.foundMessages}>
       {#each hits as found (`${found.room} ${found.seq}`)}
         {@const author = chat.profile(found.from)}
@@ -212,42 +250,167 @@
           <button class="item" type="button" onclick={() => open(found)}>
             <Avatar name={chat.name(found.from)} colour={chat.colour(found.from)} avatar={author?.avatar} />
             <span class="grow">
-              <span class="head"><strong class="cut" dir="auto">{chat.author(found.from)}</strong> <time class="soft tiny" datetime={new Date(found.at).toISOString()} title={wholeMoment(found.at)}>{shortMoment(found.at)}</time></span>
-              <span class="soft tiny cut">{(found.thread ? words.inThreadOf : words.inRoom)(isolated(titleOf(found.room)))}{#if isUnjoined(found.room)}{` · ${words.notJoined}`}{/if}</span>
-              {#if found.text.length}<span class="text" dir={isRightToLeft(found.text.map(({ text }) => text).join("")) ? "rtl" : "auto"}>{@render parts(partsWithEmoji(found.text, (text) => shortcodes.replace(text)))}</span>{/if}
-              {#each found.files as name, at (at)}<span class="file"><Icon name="attach" size={14} /><span class="cut" dir="auto">{@render parts(name)}</span></span>{/each}
+              <span class="head">
+                <strong class="cut" dir="auto">{chat.author(found.from)}</strong>
+                <time class="soft tiny" datetime={new Date(found.at).toISOString()} title={wholeMoment(found.at)}>
+                  {shortMoment(found.at)}
+                </time>
+              </span>
+              <span class="soft tiny cut">
+                {(found.thread ? words.inThreadOf : words.inRoom)(
+                  isolated(titleOf(found.room)),
+                )}{#if isUnjoined(found.room)}{` · ${words.notJoined}`}{/if}
+              </span>
+              {#if found.text.length}<span class="text" dir={isRightToLeft(found.text.map(({ text }) => text).join("")) ? "rtl" : "auto"}>
+                  {@render parts(partsWithEmoji(found.text, (text) => shortcodes.replace(text)))}
+                </span>{/if}
+              {#each found.files as name, at (at)}<span class="file">
+                  <Icon name="attach" size={14} /><span class="cut" dir="auto">{@render parts(name)}</span>
+                </span>{/each}
             </span>
           </button>
         </li>
       {/each}
     </ul>
     {#if failure}<p class="note danger" role="alert">{problem(failure)}</p>
-    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.isForEnter && !asked ? words.pressEnter : onDevice?.coverage ? words.nothingSoFar : t.nothingFound}{#if unknown}<br />{words.unknownFilter(unknown)}{/if}</p>{/if}
+    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">
+        {onDevice?.isForEnter && !asked ? words.pressEnter : onDevice?.coverage ? words.nothingSoFar : t.nothingFound}{#if unknown}<br
+          />{words.unknownFilter(unknown)}{/if}
+      </p>{/if}
     {#if hasMore}<button class="button small" type="button" onclick={more}>{t.showMore}</button>{/if}
   </div>
 </aside>
 
 <style>
-  .search { display: flex; flex-direction: column; min-width: 0; height: 100dvh; border-inline-start: 1px solid var(--line); background: var(--page); }
-  header { display: flex; align-items: center; gap: var(--s2); height: var(--head); flex: none; padding: 0 var(--s2) 0 var(--s4); border-bottom: 1px solid var(--line); }
-  input { flex: 1; min-width: 0; padding: 0; border: 0; background: none; font-size: var(--text-l); appearance: none; }
-  input::-webkit-search-cancel-button { display: none; }
-  .filters { display: flex; flex-wrap: wrap; gap: var(--s1); padding: var(--s2) var(--s3); }
-  .filters .button, select { min-height: 1.75rem; border: 1px solid var(--line); border-radius: 1rem; font-size: var(--text-m); font-weight: 450; }
-  .filters .chosen { max-width: 100%; gap: var(--s1); padding-inline-end: var(--s2); }
-  .filters .chosen, .filters [aria-pressed="true"] { border-color: var(--accent); background: var(--accent-wash); }
-  select { padding: 0 var(--s2); background: var(--raised); }
-  .choices { flex: none; padding: 0 var(--s2) var(--s2); border-bottom: 1px solid var(--line); }
-  .choices .item[aria-selected="false"] { background: none; }
-  .found { flex: 1; min-height: 0; padding: 0 var(--s2) var(--s4); overflow-y: auto; overscroll-behavior: contain; }
-  li .item { align-items: flex-start; padding: var(--s2); font-size: var(--text-l); }
-  .head { display: flex; align-items: baseline; gap: var(--s2); line-height: 1.25; }
-  .head strong { font-weight: 650; }
-  time { flex: none; }
-  .file { display: flex; align-items: center; gap: var(--s1); width: fit-content; max-width: 100%; margin-top: var(--s1); padding: 2px var(--s2); border: 1px solid var(--line); border-radius: var(--radius); font-size: var(--text-m); }
-  .item .text { text-align: start; }
-  .text { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
-  mark { border-radius: 3px; background: var(--found); color: inherit; font-weight: 650; }
-  .none { padding: var(--s5); text-align: center; }
-  @media (max-width: 62.5em) { .search { position: fixed; inset: 0 0 0 auto; z-index: 6; width: min(420px, 100vw); box-shadow: var(--shadow); } }
+  .search {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    height: 100dvh;
+    border-inline-start: 1px solid var(--line);
+    background: var(--page);
+  }
+  header {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    height: var(--head);
+    flex: none;
+    padding: 0 var(--s2) 0 var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  input {
+    flex: 1;
+    min-width: 0;
+    padding: 0;
+    border: 0;
+    background: none;
+    font-size: var(--text-l);
+    appearance: none;
+  }
+  input::-webkit-search-cancel-button {
+    display: none;
+  }
+  .filters {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s1);
+    padding: var(--s2) var(--s3);
+  }
+  .filters .button,
+  select {
+    min-height: 1.75rem;
+    border: 1px solid var(--line);
+    border-radius: 1rem;
+    font-size: var(--text-m);
+    font-weight: 450;
+  }
+  .filters .chosen {
+    max-width: 100%;
+    gap: var(--s1);
+    padding-inline-end: var(--s2);
+  }
+  .filters .chosen,
+  .filters [aria-pressed="true"] {
+    border-color: var(--accent);
+    background: var(--accent-wash);
+  }
+  select {
+    padding: 0 var(--s2);
+    background: var(--raised);
+  }
+  .choices {
+    flex: none;
+    padding: 0 var(--s2) var(--s2);
+    border-bottom: 1px solid var(--line);
+  }
+  .choices .item[aria-selected="false"] {
+    background: none;
+  }
+  .found {
+    flex: 1;
+    min-height: 0;
+    padding: 0 var(--s2) var(--s4);
+    overflow-y: auto;
+    overscroll-behavior: contain;
+  }
+  li .item {
+    align-items: flex-start;
+    padding: var(--s2);
+    font-size: var(--text-l);
+  }
+  .head {
+    display: flex;
+    align-items: baseline;
+    gap: var(--s2);
+    line-height: 1.25;
+  }
+  .head strong {
+    font-weight: 650;
+  }
+  time {
+    flex: none;
+  }
+  .file {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    width: fit-content;
+    max-width: 100%;
+    margin-top: var(--s1);
+    padding: 2px var(--s2);
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    font-size: var(--text-m);
+  }
+  .item .text {
+    text-align: start;
+  }
+  .text {
+    display: -webkit-box;
+    overflow: hidden;
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 4;
+    line-clamp: 4;
+  }
+  mark {
+    border-radius: 3px;
+    background: var(--found);
+    color: inherit;
+    font-weight: 650;
+  }
+  .none {
+    padding: var(--s5);
+    text-align: center;
+  }
+  @media (max-width: 62.5em) {
+    .search {
+      position: fixed;
+      inset: 0 0 0 auto;
+      z-index: 6;
+      width: min(420px, 100vw);
+      box-shadow: var(--shadow);
+    }
+  }
 </style>

@@ -7,10 +7,11 @@
   keepItemsOnSend();
 
   /** From here, so that the components that both use stay in one file. Browsers repeat a failed import only after a reload. */
-  export const loadEncryption = () => import("./encryption/encryption.js").catch((error: unknown) => {
-    update.ready = true;
-    throw error;
-  });
+  export const loadEncryption = () =>
+    import("./encryption/encryption.js").catch((error: unknown) => {
+      update.ready = true;
+      throw error;
+    });
   /** From here for the same reason. */
   export const loadSetup = () => import("./setup/Setup.svelte");
   export const loadSignIn = () => import("./signin/signin.js");
@@ -93,15 +94,17 @@
 
   let sidebar = $state<RoomList>();
 
-  const loadInvitation = () => import("./welcome/TeamLinkDialog.svelte").catch(() => {
-    close();
-    chat.tell(t.reasons["unreachable"]!);
-  });
+  const loadInvitation = () =>
+    import("./welcome/TeamLinkDialog.svelte").catch(() => {
+      close();
+      chat.tell(t.reasons["unreachable"]!);
+    });
 
-  const loadDrafts = () => import("./drafts/DraftsView.svelte").catch(() => {
-    views.close();
-    chat.tell(t.reasons["unreachable"]!);
-  });
+  const loadDrafts = () =>
+    import("./drafts/DraftsView.svelte").catch(() => {
+      views.close();
+      chat.tell(t.reasons["unreachable"]!);
+    });
 
   const loadAdmin = () => import("./admin/AdminPage.svelte");
   const isAdministering = $derived(route.page === "admin" && !!chat.permissions.administration);
@@ -124,16 +127,21 @@
     const open = route.page === "room" ? chat.room(route.room) : undefined;
     const inOpen = (open?.peer ? [open.peer] : (open?.people ?? [])).map(({ id }) => id);
     const peers = chat.rooms.flatMap((room) => room.peer?.id ?? []);
-    return [...new Set([...inOpen, ...peers, ...chat.rooms.flatMap((room) => room.people?.map(({ id }) => id) ?? [])])].slice(0, WATCHED_AHEAD);
+    return [...new Set([...inOpen, ...peers, ...chat.rooms.flatMap((room) => room.people?.map(({ id }) => id) ?? [])])].slice(
+      0,
+      WATCHED_AHEAD,
+    );
   });
 
   const commands = $derived<Command[]>([
     ...(chat.permissions.create_rooms ? [{ name: t.createRoom, icon: "plus", run: () => (dialog = "new") } satisfies Command] : []),
     ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
-    ...(chat.isRestricted ? [] : [
-      { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
-      { name: directoryTexts.directory, icon: "people", run: () => (dialog = "people") },
-    ] satisfies Command[]),
+    ...(chat.isRestricted
+      ? []
+      : ([
+          { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
+          { name: directoryTexts.directory, icon: "people", run: () => (dialog = "people") },
+        ] satisfies Command[])),
     { name: directoryTexts.notes, icon: "edit", run: () => chat.writeTo(chat.me!).catch(chat.tellError) },
     ...(chat.isRestricted ? [] : [{ name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") } satisfies Command]),
     { name: attention.inbox, icon: "inbox", run: () => views.open("inbox") },
@@ -144,8 +152,14 @@
     { name: words.markAllRead, icon: "check", run: markAllRead },
     { name: words.keys, icon: "keys", run: () => (dialog = "keys") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
-    ...(chat.permissions.administration ? [{ name: t.administration, icon: "admin", run: () => router.go(adminHref()) } satisfies Command] : []),
-    ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
+    ...(chat.permissions.administration
+      ? [{ name: t.administration, icon: "admin", run: () => router.go(adminHref()) } satisfies Command]
+      : []),
+    ...Object.entries(t.themes).map(([theme, name]): Command => ({
+      name: `${t.theme}: ${name}`,
+      icon: "theme",
+      run: () => settings.change({ theme }),
+    })),
     { name: t.signOut, icon: "leave", run: () => chat.signOut().catch(chat.tellError) },
   ]);
 
@@ -164,7 +178,8 @@
     else if (isShortcut(event, "j")) toggleInbox();
     // Many layouts have the slash only with Shift.
     else if (isShortcut(event, "/") || (key === "/" && (ctrlKey || metaKey) && !altKey)) toggle("keys");
-    else if (isFree && !event.defaultPrevented && altKey && (key === "ArrowDown" || key === "ArrowUp")) (views.list ?? sidebar)?.step(key === "ArrowDown" ? 1 : -1, shiftKey);
+    else if (isFree && !event.defaultPrevented && altKey && (key === "ArrowDown" || key === "ArrowUp"))
+      (views.list ?? sidebar)?.step(key === "ArrowDown" ? 1 : -1, shiftKey);
     else if (isFree && shiftKey && key === "Escape") markAllRead();
     else return;
     event.preventDefault();
@@ -199,46 +214,76 @@
     </main>
   {/await}
 {:else}
-<div class="shell" class:inside={route.page !== "rooms"} class:viewing={!!views.current} class:listing={route.page === "view"} class:searching={searchPanel.text !== null}>
-  <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
-  {#if views.current === "inbox"}<Inbox title={attention.inbox} />{/if}
-  {#if views.current === "threads"}<Inbox title={t.threads} only="thread" />{/if}
-  {#if views.current === "later"}<LaterView />{/if}
-  {#if views.current === "drafts"}{#await loadDrafts() then loaded}{#if loaded}<loaded.default />{/if}{/await}{/if}
-  {#if route.page === "room"}
-    {#key route.room}<RoomView room={route.room} thread={route.thread ?? null} target={route.seq} />{/key}
-  {:else if route.page === "invite"}
-    {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
-  {:else if route.page === "view"}
-    <main class="nothing soft">
-      <Icon name="message" size={40} />
-      <p>{attention.chooseItem}</p>
-      <p class="tiny"><kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {words.does.openItem}</p>
-    </main>
-  {:else}
-    <main class="nothing">
-      <WelcomeSlot />
-      <Logo size={56} />
-      <h1>{chat.rooms.length ? t.chooseRoom : t.noConversations}</h1>
-      <p class="soft">{chat.rooms.length ? t.conversationsLeft : chat.isRestricted ? t.beginAsGuest : chat.permissions.create_rooms ? t.beginHere : t.beginWithoutCreating}</p>
-      {#if !chat.isRestricted}
-        <div class="line">
-          <button class="button primary" type="button" onclick={() => (dialog = "browse")}><Icon name="browse" size={16} />{t.browseRooms}</button>
-          {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>{/if}
-          <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
-        </div>
-      {/if}
-      <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep} · <kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>/</kbd> {words.keys}</p>
-    </main>
-  {/if}
-  {#if searchPanel.text !== null}<SearchPanel />{/if}
-</div>
+  <div
+    class="shell"
+    class:inside={route.page !== "rooms"}
+    class:viewing={!!views.current}
+    class:listing={route.page === "view"}
+    class:searching={searchPanel.text !== null}
+  >
+    <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
+    {#if views.current === "inbox"}<Inbox title={attention.inbox} />{/if}
+    {#if views.current === "threads"}<Inbox title={t.threads} only="thread" />{/if}
+    {#if views.current === "later"}<LaterView />{/if}
+    {#if views.current === "drafts"}{#await loadDrafts() then loaded}{#if loaded}<loaded.default />{/if}{/await}{/if}
+    {#if route.page === "room"}
+      {#key route.room}<RoomView room={route.room} thread={route.thread ?? null} target={route.seq} />{/key}
+    {:else if route.page === "invite"}
+      {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
+    {:else if route.page === "view"}
+      <main class="nothing soft">
+        <Icon name="message" size={40} />
+        <p>{attention.chooseItem}</p>
+        <p class="tiny"><kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {words.does.openItem}</p>
+      </main>
+    {:else}
+      <main class="nothing">
+        <WelcomeSlot />
+        <Logo size={56} />
+        <h1>{chat.rooms.length ? t.chooseRoom : t.noConversations}</h1>
+        <p class="soft">
+          {chat.rooms.length
+            ? t.conversationsLeft
+            : chat.isRestricted
+              ? t.beginAsGuest
+              : chat.permissions.create_rooms
+                ? t.beginHere
+                : t.beginWithoutCreating}
+        </p>
+        {#if !chat.isRestricted}
+          <div class="line">
+            <button class="button primary" type="button" onclick={() => (dialog = "browse")}>
+              <Icon name="browse" size={16} />{t.browseRooms}
+            </button>
+            {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}>
+                <Icon name="plus" size={16} />{t.createRoom}
+              </button>{/if}
+            <button class="button" type="button" onclick={() => (dialog = "direct")}>
+              <Icon name="message" size={16} />{t.newMessage}
+            </button>
+          </div>
+        {/if}
+        <p class="soft tiny keys">
+          <kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd>
+          {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd>
+          {t.keyStep} · <kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>/</kbd>
+          {words.keys}
+        </p>
+      </main>
+    {/if}
+    {#if searchPanel.text !== null}<SearchPanel />{/if}
+  </div>
 {/if}
 
 <Announcer />
 <div class="notice" role="status" aria-live="polite">
-  {#if chat.notice}<p>{chat.notice}{#if chat.undo}{" "}<button class="link" type="button" onclick={undo}>{words.undo}</button>{/if}</p>{/if}
-  {#if update.ready}<p class="offer">{t.newVersion} <button class="link" type="button" onclick={() => location.reload()}>{t.reload}</button> <button class="link" type="button" onclick={() => (update.ready = false)}>{t.notNow}</button></p>{/if}
+  {#if chat.notice}<p>
+      {chat.notice}{#if chat.undo}{" "}<button class="link" type="button" onclick={undo}>{words.undo}</button>{/if}
+    </p>{/if}
+  {#if update.ready}<p class="offer">
+      {t.newVersion} <button class="link" type="button" onclick={() => location.reload()}>{t.reload}</button>
+      <button class="link" type="button" onclick={() => (update.ready = false)}>{t.notNow}</button>
+    </p>{/if}
 </div>
 
 {#if viewer.current}{#await import("./files/Viewer.svelte") then { default: Viewer }}<Viewer item={viewer.current} />{/await}{/if}
@@ -253,34 +298,116 @@
 {#if dialog === "invite"}{#await loadInvitation() then loaded}{#if loaded}<loaded.default onclose={close} />{/if}{/await}{/if}
 
 <style>
-  .shell { --lists: min(17rem, 34vw); display: grid; grid-template-columns: var(--lists) minmax(0, 1fr); height: 100dvh; }
-  .viewing { --lists: min(17rem, 34vw) min(25rem, 30vw); }
-  .shell.searching { grid-template-columns: var(--lists) minmax(0, 1fr) minmax(300px, 26%); }
-  .nothing { display: flex; flex-direction: column; align-items: center; justify-content: center; gap: var(--s3); padding: var(--s4); text-align: center; }
-  .whole { height: 100dvh; }
-  .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
-  .keys { margin-top: var(--s5); }
-  .notice { position: fixed; inset: calc(var(--head) + var(--s2)) 0 auto; display: grid; gap: var(--s2); justify-items: center; pointer-events: none; z-index: 10; }
-  .notice p { max-width: min(480px, calc(100vw - 32px)); padding: var(--s2) var(--s4); border: 1px solid transparent; border-radius: var(--radius-l); background: var(--ink); color: var(--page); box-shadow: var(--shadow); font-size: var(--text-m); overflow-wrap: anywhere; animation: appear 160ms ease-out; }
-  .offer, .notice .link { pointer-events: auto; }
-  .notice .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
-  @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
+  .shell {
+    --lists: min(17rem, 34vw);
+    display: grid;
+    grid-template-columns: var(--lists) minmax(0, 1fr);
+    height: 100dvh;
+  }
+  .viewing {
+    --lists: min(17rem, 34vw) min(25rem, 30vw);
+  }
+  .shell.searching {
+    grid-template-columns: var(--lists) minmax(0, 1fr) minmax(300px, 26%);
+  }
+  .nothing {
+    display: flex;
+    flex-direction: column;
+    align-items: center;
+    justify-content: center;
+    gap: var(--s3);
+    padding: var(--s4);
+    text-align: center;
+  }
+  .whole {
+    height: 100dvh;
+  }
+  .nothing .line {
+    margin-top: var(--s2);
+    flex-wrap: wrap;
+    justify-content: center;
+  }
+  .keys {
+    margin-top: var(--s5);
+  }
+  .notice {
+    position: fixed;
+    inset: calc(var(--head) + var(--s2)) 0 auto;
+    display: grid;
+    gap: var(--s2);
+    justify-items: center;
+    pointer-events: none;
+    z-index: 10;
+  }
+  .notice p {
+    max-width: min(480px, calc(100vw - 32px));
+    padding: var(--s2) var(--s4);
+    border: 1px solid transparent;
+    border-radius: var(--radius-l);
+    background: var(--ink);
+    color: var(--page);
+    box-shadow: var(--shadow);
+    font-size: var(--text-m);
+    overflow-wrap: anywhere;
+    animation: appear 160ms ease-out;
+  }
+  .offer,
+  .notice .link {
+    pointer-events: auto;
+  }
+  .notice .link {
+    margin-inline-start: var(--s2);
+    color: inherit;
+    font-weight: 600;
+  }
+  @keyframes appear {
+    from {
+      opacity: 0;
+      transform: translateY(-8px);
+    }
+  }
   /* Where the conversation would become too narrow, a view takes the place of the sidebar. */
   @media (max-width: 100em) {
-    .viewing.searching { --lists: min(25rem, 34vw); }
-    .viewing.searching :global(.sidebar) { display: none; }
+    .viewing.searching {
+      --lists: min(25rem, 34vw);
+    }
+    .viewing.searching :global(.sidebar) {
+      display: none;
+    }
   }
   @media (max-width: 70em) {
-    .viewing { --lists: min(25rem, 42vw); }
-    .viewing :global(.sidebar) { display: none; }
+    .viewing {
+      --lists: min(25rem, 42vw);
+    }
+    .viewing :global(.sidebar) {
+      display: none;
+    }
   }
-  @media (max-width: 62.5em) { .shell.searching { grid-template-columns: var(--lists) minmax(0, 1fr); } }
+  @media (max-width: 62.5em) {
+    .shell.searching {
+      grid-template-columns: var(--lists) minmax(0, 1fr);
+    }
+  }
   @media (max-width: 45em) {
-    .shell, .shell.searching { grid-template-columns: minmax(0, 1fr); }
-    .shell:not(.inside) :global(main), .listing main { display: none; }
+    .shell,
+    .shell.searching {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .shell:not(.inside) :global(main),
+    .listing main {
+      display: none;
+    }
     /* It keeps its layout, and with that its scroll position. */
-    .shell:not(.listing) :global(.list-view) { position: fixed; inset: 0; visibility: hidden; }
-    .shell.inside :global(.sidebar) { display: none; }
-    .keys { display: none; }
+    .shell:not(.listing) :global(.list-view) {
+      position: fixed;
+      inset: 0;
+      visibility: hidden;
+    }
+    .shell.inside :global(.sidebar) {
+      display: none;
+    }
+    .keys {
+      display: none;
+    }
   }
 </style>

@@ -41,16 +41,22 @@
   const needsProvider = $derived(hasProviders && !!options?.sign_in?.require_sso && !details.guest);
   const mayRegister = $derived(!needsProvider && (policy === "open" || (policy === "invited" && !!invite)));
   // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
-  const mode = $derived(mayRegister ? (chosen ?? ((session.isKnown && !isServerLink) || linking.provider || route.page === "device" ? "in" : "new")) : "in");
+  const mode = $derived(
+    mayRegister ? (chosen ?? ((session.isKnown && !isServerLink) || linking.provider || route.page === "device" ? "in" : "new")) : "in",
+  );
 
   // Without an answer, the form is shown: the server decides anyway.
-  session.accountOptions().then((told) => (options = told), () => (options = { registration: "open", mail: false }));
+  session.accountOptions().then(
+    (told) => (options = told),
+    () => (options = { registration: "open", mail: false }),
+  );
 
   $effect(() => {
     const asked = link;
     if (!asked) return void (checked = {});
     [checked, chosen] = ["checking", undefined];
-    void rookery.auth.checkInvite(asked.room, asked.secret)
+    void rookery.auth
+      .checkInvite(asked.room, asked.secret)
       .catch((error: unknown) => (error instanceof Refusal && ["invite_invalid", "invalid"].includes(error.code) ? ("dead" as const) : {}))
       .then((told) => link === asked && (checked = told));
   });
@@ -95,48 +101,93 @@
   }
 </script>
 
-{#if step}<step.Page name={name.trim()} {password} needed={step.needed} options={options?.sign_in} onclose={() => ([step, password] = [undefined, ""])} />
+{#if step}<step.Page
+    name={name.trim()}
+    {password}
+    needed={step.needed}
+    options={options?.sign_in}
+    onclose={() => ([step, password] = [undefined, ""])}
+  />
 {:else}
-<!-- Until the server has said who may register, nobody knows which form is the right one. -->
-<Entrance {title} {lead} waiting={!policy || checked === "checking"}>
-  {#if checked === "dead" && policy !== "closed"}<p class="note danger" role="alert">{policy === "open" ? t.deadLinkButOpen : t.deadLink}</p>{/if}
-  {#if session.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
-  {:else if session.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
-  {#if details.email || details.guest}<p class="note invited">{details.email ? t.invitationFor(isolated(details.email)) : ""} {details.guest ? t.invitedAsGuest : ""}</p>{/if}
-  <StorageNote />
-  {#if options?.sign_in}<SignInButtons options={options.sign_in} />{/if}
-  {#if mayRegister}
-    <div class="modes" role="group" aria-label={t.signInOrCreate}>
-      <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>
-      <button type="button" aria-pressed={mode === "in"} onclick={() => change("in")}>{t.signIn}</button>
-    </div>
-  {/if}
-  {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} hasEmail={!!details.email} ondead={() => (checked = "dead")} />
-  {:else if ForgotPassword}<ForgotPassword typed={name} hasMail={!!options?.mail} onclose={() => (ForgotPassword = undefined)} />
-  {:else if hasPasswords}
-    <form class="form" onsubmit={submit}>
-      {#if needsProvider}<p class="soft tiny">{t.passwordsOnlyFor}</p>{/if}
-      <div class="field">
-        <label for="name">{options?.mail ? t.nameOrEmail : t.userName}</label>
-        <input class="input" id="name" bind:value={name} required maxlength="254" autocomplete="username" autocapitalize="none" spellcheck="false" />
-        {#if about("name")}<small class="error" role="alert">{about("name")}</small>{/if}
+  <!-- Until the server has said who may register, nobody knows which form is the right one. -->
+  <Entrance {title} {lead} waiting={!policy || checked === "checking"}>
+    {#if checked === "dead" && policy !== "closed"}<p class="note danger" role="alert">
+        {policy === "open" ? t.deadLinkButOpen : t.deadLink}
+      </p>{/if}
+    {#if session.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
+    {:else if session.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
+    {#if details.email || details.guest}<p class="note invited">
+        {details.email ? t.invitationFor(isolated(details.email)) : ""}
+        {details.guest ? t.invitedAsGuest : ""}
+      </p>{/if}
+    <StorageNote />
+    {#if options?.sign_in}<SignInButtons options={options.sign_in} />{/if}
+    {#if mayRegister}
+      <div class="modes" role="group" aria-label={t.signInOrCreate}>
+        <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>
+        <button type="button" aria-pressed={mode === "in"} onclick={() => change("in")}>{t.signIn}</button>
       </div>
-      <PasswordField bind:value={password} error={about("password")} />
-      <Failure error={!fields.length && attempt.failure} {why} />
-      <button class="button" class:primary={!needsProvider} disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
-      <button class="link" type="button" onclick={forget}>{t.forgotPassword}</button>
-    </form>
-  {/if}
-  {#if policy === "invited" && !link && !hasProviders}<p class="soft tiny hint">{t.needsInvitation}</p>
-  {:else if policy === "closed" && isServerLink && !hasProviders}<p class="note" role="status">{t.registrationClosed}</p>{/if}
-</Entrance>
+    {/if}
+    {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} hasEmail={!!details.email} ondead={() => (checked = "dead")} />
+    {:else if ForgotPassword}<ForgotPassword typed={name} hasMail={!!options?.mail} onclose={() => (ForgotPassword = undefined)} />
+    {:else if hasPasswords}
+      <form class="form" onsubmit={submit}>
+        {#if needsProvider}<p class="soft tiny">{t.passwordsOnlyFor}</p>{/if}
+        <div class="field">
+          <label for="name">{options?.mail ? t.nameOrEmail : t.userName}</label>
+          <input
+            class="input"
+            id="name"
+            bind:value={name}
+            required
+            maxlength="254"
+            autocomplete="username"
+            autocapitalize="none"
+            spellcheck="false"
+          />
+          {#if about("name")}<small class="error" role="alert">{about("name")}</small>{/if}
+        </div>
+        <PasswordField bind:value={password} error={about("password")} />
+        <Failure error={!fields.length && attempt.failure} {why} />
+        <button class="button" class:primary={!needsProvider} disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
+        <button class="link" type="button" onclick={forget}>{t.forgotPassword}</button>
+      </form>
+    {/if}
+    {#if policy === "invited" && !link && !hasProviders}<p class="soft tiny hint">{t.needsInvitation}</p>
+    {:else if policy === "closed" && isServerLink && !hasProviders}<p class="note" role="status">{t.registrationClosed}</p>{/if}
+  </Entrance>
 {/if}
 
 <style>
-  .modes { display: grid; grid-template-columns: 1fr 1fr; gap: 3px; padding: 3px; border-radius: var(--radius-l); background: var(--side); }
-  .modes button { min-height: 34px; border: 0; border-radius: 9px; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
-  .modes button[aria-pressed="true"] { background: var(--raised); color: var(--ink); box-shadow: 0 1px 3px rgb(0 0 0 / 14%); }
-  .link { font-size: var(--text-m); }
-  .invited { overflow-wrap: anywhere; }
-  .hint { text-align: center; }
+  .modes {
+    display: grid;
+    grid-template-columns: 1fr 1fr;
+    gap: 3px;
+    padding: 3px;
+    border-radius: var(--radius-l);
+    background: var(--side);
+  }
+  .modes button {
+    min-height: 34px;
+    border: 0;
+    border-radius: 9px;
+    background: none;
+    color: var(--soft);
+    font-size: var(--text-m);
+    font-weight: 550;
+  }
+  .modes button[aria-pressed="true"] {
+    background: var(--raised);
+    color: var(--ink);
+    box-shadow: 0 1px 3px rgb(0 0 0 / 14%);
+  }
+  .link {
+    font-size: var(--text-m);
+  }
+  .invited {
+    overflow-wrap: anywhere;
+  }
+  .hint {
+    text-align: center;
+  }
 </style>

@@ -13,23 +13,33 @@
   const attempt = new Attempt();
   let why = $state.raw<(error: unknown) => string>(() => t.reasons["unreachable"]!);
 
-  const withProvider = (name: string) => attempt.run(async () => {
-    const { signInWithProvider, providerReason } = await loadSignIn();
-    why = providerReason;
-    await signInWithProvider(name, options.return_url);
-  });
+  const withProvider = (name: string) =>
+    attempt.run(async () => {
+      const { signInWithProvider, providerReason } = await loadSignIn();
+      why = providerReason;
+      await signInWithProvider(name, options.return_url);
+    });
 
-  const withPasskey = () => attempt.run(async () => {
-    const { signInWithPasskey, passkeyReason } = await loadSignIn();
-    why = passkeyReason;
-    await signInWithPasskey();
-  });
+  const withPasskey = () =>
+    attempt.run(async () => {
+      const { signInWithPasskey, passkeyReason } = await loadSignIn();
+      why = passkeyReason;
+      await signInWithPasskey();
+    });
 </script>
 
 <!-- Recursive, because the code of an each block would add 1.5 kB to the first page. -->
 {#snippet buttons([first, ...others]: Provider[])}
   {#if first}
-    <button class="button" class:primary={!options.passwords || options.require_sso} type="button" disabled={attempt.busy} onclick={() => withProvider(first.name)}>{t.signInWith(isolated(first.label))}</button>
+    <button
+      class="button"
+      class:primary={!options.passwords || options.require_sso}
+      type="button"
+      disabled={attempt.busy}
+      onclick={() => withProvider(first.name)}
+    >
+      {t.signInWith(isolated(first.label))}
+    </button>
     {@render buttons(others)}
   {/if}
 {/snippet}
@@ -44,8 +54,25 @@
 {:else if !options.passwords}<p class="note" role="status">{t.noWayIn}</p>{/if}
 
 <style>
-  .ways { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); }
-  .button { white-space: normal; overflow-wrap: anywhere; }
-  .or { display: flex; align-items: center; gap: var(--s3); margin-block: var(--s2) calc(-1 * var(--s2)); }
-  .or::before, .or::after { content: ""; flex: 1; border-top: 1px solid var(--line); }
+  .ways {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+  }
+  .button {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  .or {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    margin-block: var(--s2) calc(-1 * var(--s2));
+  }
+  .or::before,
+  .or::after {
+    content: "";
+    flex: 1;
+    border-top: 1px solid var(--line);
+  }
 </style>

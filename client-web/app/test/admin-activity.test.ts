@@ -11,7 +11,9 @@ const BY_ADA = { actor: ADA, actor_name: "Ada", address: "127.0.0.1" };
 
 /** Names are in brackets. */
 const said = (entry: Partial<ActivityEntry>): string =>
-  sentenceOf({ at: 0, action: "", subject: "", detail: "", ...entry }, en).map(({ text, isName }) => (isName ? `[${text}]` : text)).join("");
+  sentenceOf({ at: 0, action: "", subject: "", detail: "", ...entry }, en)
+    .map(({ text, isName }) => (isName ? `[${text}]` : text))
+    .join("");
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -23,19 +25,29 @@ test("every action of the server has a sentence", () => {
 });
 
 test("German has the same sentences with the same placeholders", () => {
-  const placeholders = (actions: Record<string, string>) => Object.entries(actions).map(([action, text]) => [action, text.match(/\{\w+\}/g)?.sort()]);
+  const placeholders = (actions: Record<string, string>) =>
+    Object.entries(actions).map(([action, text]) => [action, text.match(/\{\w+\}/g)?.sort()]);
   expect(placeholders(de.actions)).toEqual(placeholders(en.actions));
 });
 
 test.each<[Partial<ActivityEntry>, string]>([
-  [{ ...BY_ADA, action: "member.role", subject: BOB, detail: `admin in ${ROOM}`, user_name: "Bob", room_name: "ops" }, "[Ada] made [Bob] an admin of [ops]."],
+  [
+    { ...BY_ADA, action: "member.role", subject: BOB, detail: `admin in ${ROOM}`, user_name: "Bob", room_name: "ops" },
+    "[Ada] made [Bob] an admin of [ops].",
+  ],
   [{ ...BY_ADA, action: "member.added", subject: ADA, detail: ROOM, room_name: "ops" }, "[Ada] added themselves to [ops]."],
-  [{ ...BY_ADA, action: "outgoing_hook.created", detail: `${ROOM} ci.example` }, "[Ada] created an outgoing webhook from a room to [ci.example]."],
+  [
+    { ...BY_ADA, action: "outgoing_hook.created", detail: `${ROOM} ci.example` },
+    "[Ada] created an outgoing webhook from a room to [ci.example].",
+  ],
   [{ ...BY_ADA, action: "report.dismissed", room_name: "" }, "[Ada] dismissed a report in a conversation."],
   [{ ...BY_ADA, action: "settings.changed", subject: "inviters later" }, "[Ada] changed the server's settings: who can invite, later."],
   [{ ...BY_ADA, action: "account.renamed", detail: "bob", user_name: "{actor}" }, "[Ada] renamed [{actor}], whose user name was [bob]."],
   [{ action: "account.renamed", detail: "by the operator", user_name: "Bob" }, "The operator changed the display name of [Bob]."],
-  [{ ...BY_ADA, action: "account.second_factor_added", subject: ADA, detail: "totp" }, "[Ada] added an authenticator app as a second factor."],
+  [
+    { ...BY_ADA, action: "account.second_factor_added", subject: ADA, detail: "totp" },
+    "[Ada] added an authenticator app as a second factor.",
+  ],
   [{ action: "session.refused", subject: "bob", address: "127.0.0.1" }, "A visitor failed to sign in as [bob]."],
   [{ ...BY_ADA, action: "room.painted", subject: "ops" }, "[Ada] performed the action [room.painted] on [ops]."],
 ])("an entry is a sentence: %#", (entry, sentence) => {

@@ -4,9 +4,15 @@ import type { AccountCount } from "../src/admin/resources.js";
 
 test("the counts of all pages are added up, without the users of backends unless they are chosen", async () => {
   const pages: AccountCount[][] = [
-    [{ kind: "member", state: "active", count: 5 }, { kind: "backend_user", state: "active", count: 100 }],
+    [
+      { kind: "member", state: "active", count: 5 },
+      { kind: "backend_user", state: "active", count: 100 },
+    ],
     [],
-    [{ kind: "member", state: "active", count: 2 }, { kind: "guest", state: "suspended", count: 1 }],
+    [
+      { kind: "member", state: "active", count: 2 },
+      { kind: "guest", state: "suspended", count: 1 },
+    ],
   ];
   const counts = await loadCounts(async () => ({ items: pages.shift()!, next: pages.length ? "more" : null }));
   expect(countOf(counts, { kind: "", state: "" })).toBe(8);

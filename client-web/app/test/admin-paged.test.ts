@@ -6,15 +6,22 @@ import { Paged, type Cursor } from "../src/admin/paged.js";
 const newList = () => new Paged<string>((item) => item);
 const settled = (list: Paged<string>) => vi.waitFor(() => expect(list.state.busy).toBe(false));
 /** A source whose cursors are the numbers of its pages. */
-const pages = (...all: string[][]) => vi.fn(async (cursor: Cursor): Promise<List<string>> => {
-  const at = Number(cursor);
-  return { items: all[at]!, next: at + 1 < all.length ? String(at + 1) : null };
-});
+const pages = (...all: string[][]) =>
+  vi.fn(async (cursor: Cursor): Promise<List<string>> => {
+    const at = Number(cursor);
+    return { items: all[at]!, next: at + 1 < all.length ? String(at + 1) : null };
+  });
 
 function delayed() {
   let respond!: (page: List<string>) => void;
   const response = new Promise<List<string>>((resolve) => (respond = resolve));
-  return { source: vi.fn(() => response), respond: (page: List<string>) => { respond(page); return response; } };
+  return {
+    source: vi.fn(() => response),
+    respond: (page: List<string>) => {
+      respond(page);
+      return response;
+    },
+  };
 }
 
 test("empty pages are skipped, and an item on two pages is listed once", async () => {

@@ -8,7 +8,15 @@ test("calls that Safari 16 lacks are found, unless they are optional or the code
   const code = `
     URL.canParse(text); Object.groupBy(all, key); menu.showPopover(); new CloseWatcher(); /[\\w--a]/v;
     new URL(text); all.findLast(isNew); menu.hidePopover?.(); class Sets { union() {} } sets.union();`;
-  expect(tooNew(parseAst(code))).toEqual(["URL.canParse", ".canParse", "Object.groupBy", ".groupBy", ".showPopover", "CloseWatcher", "RegExp.unicodeSets"]);
+  expect(tooNew(parseAst(code))).toEqual([
+    "URL.canParse",
+    ".canParse",
+    "Object.groupBy",
+    ".groupBy",
+    ".showPopover",
+    "CloseWatcher",
+    "RegExp.unicodeSets",
+  ]);
 });
 
 test("the README names the oldest browsers", () => {

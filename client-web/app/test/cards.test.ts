@@ -11,17 +11,36 @@ const card = (given: unknown) => cardsOf({ cards: [given] })[0];
 
 test("a card has the parts that its body names", () => {
   const given = {
-    pretext: "above", colour: "#A30200", author: { text: "Fern" }, title: { text: "Oven", url: "http://alerts.example:9093/#/alerts?a=1&b=2" }, text: "**hot**",
-    fields: [{ title: "Severity", value: "critical", short: true }, { value: "no title" }], picture: { text: "graph", url: "https://grafana.example/a b.png" },
-    buttons: [{ text: "Runbook", url: "https://wiki.example/oven" }], footer: "Grafana", at: 1_000,
+    pretext: "above",
+    colour: "#A30200",
+    author: { text: "Fern" },
+    title: { text: "Oven", url: "http://alerts.example:9093/#/alerts?a=1&b=2" },
+    text: "**hot**",
+    fields: [{ title: "Severity", value: "critical", short: true }, { value: "no title" }],
+    picture: { text: "graph", url: "https://grafana.example/a b.png" },
+    buttons: [{ text: "Runbook", url: "https://wiki.example/oven" }],
+    footer: "Grafana",
+    at: 1_000,
   };
   expect(card(given)).toEqual({
-    pretext: "above", colour: "#A30200", author: { text: "Fern", href: null }, title: { text: "Oven", href: given.title.url }, text: "**hot**",
-    fields: [{ title: "Severity", value: "critical", isShort: true }, { title: "", value: "no title", isShort: false }],
+    pretext: "above",
+    colour: "#A30200",
+    author: { text: "Fern", href: null },
+    title: { text: "Oven", href: given.title.url },
+    text: "**hot**",
+    fields: [
+      { title: "Severity", value: "critical", isShort: true },
+      { title: "", value: "no title", isShort: false },
+    ],
     picture: { text: "graph", href: "https://grafana.example/a%20b.png", source: given.picture.url },
-    buttons: [{ text: "Runbook", href: "https://wiki.example/oven" }], footer: "Grafana", at: 1_000,
+    buttons: [{ text: "Runbook", href: "https://wiki.example/oven" }],
+    footer: "Grafana",
+    at: 1_000,
   });
-  expect(foreignPictures(senderOf({ sender: { picture: "https://a.example/me.png" } }), [card(given)!])).toEqual(["https://a.example/me.png", given.picture.url]);
+  expect(foreignPictures(senderOf({ sender: { picture: "https://a.example/me.png" } }), [card(given)!])).toEqual([
+    "https://a.example/me.png",
+    given.picture.url,
+  ]);
 });
 
 test.each([null, 7, true, " ", [], [null], [[{}]], {}, { text: {} }].map((junk) => [junk]))("%j is left out wherever it stands", (junk) => {
@@ -38,7 +57,11 @@ test("colours, times and links that could do harm are dropped", () => {
   expect(card({ text: "x", colour: "url(https://a.example/)", at: 1e18 })).toMatchObject({ colour: null, at: null });
   for (const url of ["javascript:alert(1)", "data:text/html,x", "//a.example", "/v1/me", "https://bank.example@evil.example", "https://"]) {
     expect(linkOf(url), url).toBeNull();
-    expect(card({ title: { text: "x", url }, buttons: [{ text: "x", url }], picture: { text: "x", url } })).toMatchObject({ title: { href: null }, buttons: [], picture: null });
+    expect(card({ title: { text: "x", url }, buttons: [{ text: "x", url }], picture: { text: "x", url } })).toMatchObject({
+      title: { href: null },
+      buttons: [],
+      picture: null,
+    });
   }
   expect(linkOf("mailto:fern@bakery.example")).toBe("mailto:fern@bakery.example");
   expect(card({ title: { text: "bank.example", url: "https://evil.example/" } })!.title!.text).toBe("bank.example (evil.example)");
@@ -60,10 +83,25 @@ test("messages of one account share a heading only if they have the same sender"
 
 test("previews take pictures only from this server, and unknown kinds are left out", () => {
   const page = (url: string) => ({ type: "page", url: "https://a.example/x", title: "A", picture: { url } });
-  const message = { type: "message", url: `https://chat.example/#/room/${room}/4`, room, room_name: "Kitchen", seq: 4, from: bot, at: 1_000, text: "hot" };
+  const message = {
+    type: "message",
+    url: `https://chat.example/#/room/${room}/4`,
+    room,
+    room_name: "Kitchen",
+    seq: 4,
+    from: bot,
+    at: 1_000,
+    text: "hot",
+  };
   const foreign = ["https://a.example/p.png", "//a.example/p.png", "/\\a.example/p.png"];
   const { previews, pictures } = unfurledOf({
-    previews: [page("/v1/pictures/a"), ...foreign.map(page), { type: "video", url: "https://a.example/" }, message, { ...message, room: "../x" }],
+    previews: [
+      page("/v1/pictures/a"),
+      ...foreign.map(page),
+      { type: "video", url: "https://a.example/" },
+      message,
+      { ...message, room: "../x" },
+    ],
     pictures: { good: "/v1/pictures/b", ...Object.fromEntries(foreign.map((url) => [url, url])) },
   });
   expect(previews.map((one) => (one.type === "page" ? one.picture : one.roomName))).toEqual(["/v1/pictures/a", "", "", "", "Kitchen"]);
@@ -89,6 +127,10 @@ test("an edit repeats a poll and user groups, and a call while its link is in th
 
 test("a forward has the previews of its other links, but not of the message that it quotes", () => {
   const link = (seq: number) => `https://chat.example.org/#/room/${room}/${seq}`;
-  const { previews } = unfurledOf({ previews: [1, 12].map((seq) => ({ type: "message", url: link(seq), room, seq, from: bot, at: 1_700_000_000_000 })) });
-  expect(unquoted(previews, `See ${link(1)}\n\n**Ada** · [Original message](${link(12)})\n> Hello`).map(({ url }) => url)).toEqual([link(1)]);
+  const { previews } = unfurledOf({
+    previews: [1, 12].map((seq) => ({ type: "message", url: link(seq), room, seq, from: bot, at: 1_700_000_000_000 })),
+  });
+  expect(unquoted(previews, `See ${link(1)}\n\n**Ada** · [Original message](${link(12)})\n> Hello`).map(({ url }) => url)).toEqual([
+    link(1),
+  ]);
 });

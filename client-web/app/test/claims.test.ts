@@ -6,7 +6,8 @@ const body = { text: "x", cards: [{ text: "card" }], sender: { name: "Ada" }, co
 const bot = { display_name: "Helper", bot: true as const };
 
 test("a person, or an author whose profile is not loaded, has no cards, other name or command", () => {
-  for (const author of [{ display_name: "Eve" }, undefined]) expect(claimsOf(author, body, body)).toEqual({ cards: [], sender: null, account: "", command: null });
+  for (const author of [{ display_name: "Eve" }, undefined])
+    expect(claimsOf(author, body, body)).toEqual({ cards: [], sender: null, account: "", command: null });
 });
 
 test("only the bot of a room says who has used a command", () => {
@@ -20,5 +21,8 @@ test("a name that a bot has chosen comes with that of its account", () => {
 });
 
 test("an edit changes the cards, but not the sender", () => {
-  expect(claimsOf(bot, body, { cards: [{ text: "edited" }], sender: { name: "Bob" } })).toMatchObject({ cards: [{ text: "edited" }], sender: { name: "Ada" } });
+  expect(claimsOf(bot, body, { cards: [{ text: "edited" }], sender: { name: "Bob" } })).toMatchObject({
+    cards: [{ text: "edited" }],
+    sender: { name: "Ada" },
+  });
 });

@@ -17,18 +17,36 @@ test.each([
 });
 
 test.each([
-  "/etc/hosts is broken", "/usr/", "/* a comment */\nint x;", "// a comment\nlet x;", "/// Documentation.", "/^a+$/", "/", "/ 2", " /deploy", "see /deploy", "```\n/deploy\n```",
+  "/etc/hosts is broken",
+  "/usr/",
+  "/* a comment */\nint x;",
+  "// a comment\nlet x;",
+  "/// Documentation.",
+  "/^a+$/",
+  "/",
+  "/ 2",
+  " /deploy",
+  "see /deploy",
+  "```\n/deploy\n```",
 ])("%j is sent as it is", (text) => {
   expect(readTyped(text)).toEqual({ type: "message", text });
 });
 
-test.each([["//deploy now", "/deploy now"], ["//etc/hosts", "/etc/hosts"], ["///server/share", "//server/share"], ["//", "/"]])("%j is sent as %j", (written, text) => {
+test.each([
+  ["//deploy now", "/deploy now"],
+  ["//etc/hosts", "/etc/hosts"],
+  ["///server/share", "//server/share"],
+  ["//", "/"],
+])("%j is sent as %j", (written, text) => {
   expect(readTyped(written)).toEqual({ type: "message", text });
 });
 
-test.each(["/leave", "//server/share", "//", "// a comment", "/etc/hosts", "plain", ""])("%j is the same message when it is written again", (text) => {
-  expect(readTyped(escaped(text))).toEqual({ type: "message", text });
-});
+test.each(["/leave", "//server/share", "//", "// a comment", "/etc/hosts", "plain", ""])(
+  "%j is the same message when it is written again",
+  (text) => {
+    expect(readTyped(escaped(text))).toEqual({ type: "message", text });
+  },
+);
 
 test("only the first word is completed", () => {
   expect(["/", "/de", "/deploy ", "//", "/etc/", "a /de", "\n/de"].map(commandToComplete)).toEqual(["/", "/de", "", "", "", "", ""]);

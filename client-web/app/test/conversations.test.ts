@@ -13,7 +13,12 @@ test("a group conversation is named after its people until somebody names it", (
 });
 
 test("direct rooms and group conversations are conversations, private rooms are not", () => {
-  const places = [{ visibility: "direct" }, { visibility: "private", people }, { visibility: "private" }, { visibility: "public" }] as const;
+  const places = [
+    { visibility: "direct" },
+    { visibility: "private", people },
+    { visibility: "private" },
+    { visibility: "public" },
+  ] as const;
   expect(places.map(isConversation)).toEqual([true, true, false, false]);
   expect(places.map(iconOf)).toEqual(["message", "people", "door", "hash"]);
 });

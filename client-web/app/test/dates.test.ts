@@ -39,7 +39,10 @@ test("a time among the loaded entries needs no request", async () => {
 });
 
 test("a time before the readable entries finds the first one, and a time after them nothing", async () => {
-  const log = logOf(times(500, (index) => index * 10), 200);
+  const log = logOf(
+    times(500, (index) => index * 10),
+    200,
+  );
   expect(await firstSince(0, [], log.read)).toBe(200);
   expect(await firstSince(5_000, [], log.read)).toBeNull();
   expect(await firstSince(0, [], logOf([]).read)).toBeNull();

@@ -2,10 +2,18 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { drafts } from "../src/lib/composer/drafts.svelte.js";
 
-const { values, listeners } = vi.hoisted(() => ({ values: new Map<string, unknown>(), listeners: [] as ((name: string, value: unknown) => void)[] }));
+const { values, listeners } = vi.hoisted(() => ({
+  values: new Map<string, unknown>(),
+  listeners: [] as ((name: string, value: unknown) => void)[],
+}));
 vi.mock("../src/lib/storage/account.js", () => ({
   DRAFTS: "",
-  account: { get: (name: string) => values.get(name), set: values.set.bind(values), onenter() {}, onchange: listeners.push.bind(listeners) },
+  account: {
+    get: (name: string) => values.get(name),
+    set: values.set.bind(values),
+    onenter() {},
+    onchange: listeners.push.bind(listeners),
+  },
 }));
 
 const synced = { base: { text: "older", version: "1", incarnation: 1 } };

@@ -34,9 +34,10 @@ class Device {
   /** The next request has its effect, but no response. */
   losesResponse = false;
   readonly requests: Rest["drafts"] = {
-    list: (room) => this.#request("GET", () => {
-      return { items: [...stored.values()].filter((draft) => draft.room === (room ?? draft.room)), incarnation };
-    }),
+    list: (room) =>
+      this.#request("GET", () => {
+        return { items: [...stored.values()].filter((draft) => draft.room === (room ?? draft.room)), incarnation };
+      }),
     save: (room, { thread, base, body }) => this.#request("PUT", () => change(room, thread, base, body)),
     delete: (room, base, thread) => this.#request("DELETE", () => void change(room, thread, base)),
   };
@@ -44,9 +45,14 @@ class Device {
 
   #open(): DraftSync {
     return new DraftSync({
-      requests: this.requests, places: () => [...this.drafts.keys()], get: (place) => this.drafts.get(place) ?? BLANK, onmerge: this.onmerge,
-      put: (place, change) => this.drafts.set(place, { ...(this.drafts.get(place) ?? BLANK), ...change }), mayStore: async () => !isEncrypted,
-      head: () => messages.length, wasSent: async (_, { text, after }) => messages.slice(after).includes(text),
+      requests: this.requests,
+      places: () => [...this.drafts.keys()],
+      get: (place) => this.drafts.get(place) ?? BLANK,
+      onmerge: this.onmerge,
+      put: (place, change) => this.drafts.set(place, { ...(this.drafts.get(place) ?? BLANK), ...change }),
+      mayStore: async () => !isEncrypted,
+      head: () => messages.length,
+      wasSent: async (_, { text, after }) => messages.slice(after).includes(text),
     });
   }
 
@@ -227,7 +233,11 @@ test("a text that continues the other one replaces it, and a body of another app
   const reply = { seq: 3, from: "ada" };
   expect(merged({ text: "Good" }, { text: "Good morning", reply }, BLANK)).toEqual({ text: "Good morning", reply });
   expect(merged({ text: "Good morning" }, { text: "Good" }, BLANK).text).toBe("Good morning");
-  expect([{ text: 7 }, { text: "a", reply: "b" }, { text: "a", reply }].map(contentOf)).toEqual([BLANK, { text: "a" }, { text: "a", reply }]);
+  expect([{ text: 7 }, { text: "a", reply: "b" }, { text: "a", reply }].map(contentOf)).toEqual([
+    BLANK,
+    { text: "a" },
+    { text: "a", reply },
+  ]);
 });
 
 test.each([

@@ -12,7 +12,9 @@ const RELEASED = here("../../../tests/surface/released/element.txt");
 function elementSurface(): Set<string> {
   const folder = here("../src/embed");
   const read = (name: string) => readFileSync(`${folder}/${name}`, "utf8");
-  const statements = ["element.ts", "contract.ts"].flatMap((name) => ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest, true).statements);
+  const statements = ["element.ts", "contract.ts"].flatMap(
+    (name) => ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest, true).statements,
+  );
   const matches = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map((match) => match[1]!);
 
   const member = (node: ts.ClassElement): string[] => {
@@ -33,12 +35,14 @@ function elementSurface(): Set<string> {
   };
   /** One line per field, and per member of a union. */
   const fields = (path: string, node: ts.InterfaceDeclaration | ts.TypeLiteralNode): string[] =>
-    membersOf(node).filter(ts.isPropertySignature).flatMap((field) => {
-      const [name, type] = [`${path} ${field.name.getText()}${field.questionToken ? "?" : ""}`, field.type!];
-      const object = ts.isTypeLiteralNode(type) ? type : declared(type.getText());
-      if (object) return fields(name, object);
-      return ts.isUnionTypeNode(type) ? type.types.map((one) => `${name} can be ${one.getText()}`) : [`${name}: ${type.getText()}`];
-    });
+    membersOf(node)
+      .filter(ts.isPropertySignature)
+      .flatMap((field) => {
+        const [name, type] = [`${path} ${field.name.getText()}${field.questionToken ? "?" : ""}`, field.type!];
+        const object = ts.isTypeLiteralNode(type) ? type : declared(type.getText());
+        if (object) return fields(name, object);
+        return ts.isUnionTypeNode(type) ? type.types.map((one) => `${name} can be ${one.getText()}`) : [`${name}: ${type.getText()}`];
+      });
 
   const sources = readdirSync(folder).map(read).join("\n");
   const patterns = { tag: /customElements\.define\("(.+?)"/g, part: /\bpart="(.+?)"/g, variable: /var\((--rookery-[\w-]+)/g };

@@ -10,7 +10,13 @@ import { userGroups } from "../src/team/groups.js";
 
 vi.hoisted(() => {
   const addEventListener = () => {};
-  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 
@@ -18,8 +24,17 @@ const person = (name: string): Profile => ({ id: name, name, display_name: name,
 const crowd = Array.from({ length: 55 }, (_, at) => `user${at}`);
 /** The room is large: none of them is on the first page. */
 const members = ["bob", "eve", "zoe", ...crowd];
-const groups = [{ name: "design", members: ["ada", "bob", "eve"] }, { name: "crowd", members: crowd }, { name: "ada", members: ["eve"] }];
-const named = (names: string) => ({ items: names.split(",").filter((name) => members.includes(name)).map((name) => ({ user: person(name) })) });
+const groups = [
+  { name: "design", members: ["ada", "bob", "eve"] },
+  { name: "crowd", members: crowd },
+  { name: "ada", members: ["eve"] },
+];
+const named = (names: string) => ({
+  items: names
+    .split(",")
+    .filter((name) => members.includes(name))
+    .map((name) => ({ user: person(name) })),
+});
 
 let shop: Shop;
 let room: FakeRoom;

@@ -7,7 +7,12 @@ const picture = (width: number, height: number) => ({ id: `${width}x${height}`, 
 describe("files", () => {
   test("are pictures only if their size is known, because browsers can't show every format", () => {
     expect(kindOf(picture(10, 10))).toBe("picture");
-    expect(["image/heic", "video/mp4", "audio/ogg", "application/pdf"].map((type) => kindOf({ type }))).toEqual(["other", "video", "sound", "other"]);
+    expect(["image/heic", "video/mp4", "audio/ogg", "application/pdf"].map((type) => kindOf({ type }))).toEqual([
+      "other",
+      "video",
+      "sound",
+      "other",
+    ]);
     // A drawing can be a program.
     expect(kindOf({ type: "image/svg+xml", width: 10 })).toBe("other");
   });
@@ -16,7 +21,10 @@ describe("files", () => {
     expect(fit(picture(4000, 3000))).toEqual({ width: 320, height: 240 });
     expect(fit(picture(100, 50))).toEqual({ width: 100, height: 64 });
     expect(fit(picture(1, 60_000))).toEqual({ width: 64, height: 320 });
-    expect([{}, { width: 64, height: 128 }].map((size) => fit({ type: "video/mp4", ...size }))).toEqual([{ width: 320, height: 180 }, { width: 160, height: 320 }]);
+    expect([{}, { width: 64, height: 128 }].map((size) => fit({ type: "video/mp4", ...size }))).toEqual([
+      { width: 320, height: 180 },
+      { width: 160, height: 320 },
+    ]);
     expect(heightOf([], 700)).toBe(0);
     expect(heightOf([picture(4000, 3000)], 700)).toBe(244);
     expect([1, 2, 3, 4, 5].map(columnsOf)).toEqual([3, 2, 3, 2, 3]);
@@ -24,9 +32,22 @@ describe("files", () => {
   });
 
   test("have sizes and durations that people read", () => {
-    expect([0, 1, 999, 1500, 2_400_000, 12_400_000].map((bytes) => sizeName(bytes, "en"))).toEqual(["0 bytes", "1 byte", "999 bytes", "1.5 kB", "2.4 MB", "12 MB"]);
+    expect([0, 1, 999, 1500, 2_400_000, 12_400_000].map((bytes) => sizeName(bytes, "en"))).toEqual([
+      "0 bytes",
+      "1 byte",
+      "999 bytes",
+      "1.5 kB",
+      "2.4 MB",
+      "12 MB",
+    ]);
     expect(sizeName(2_400_000, "de")).toBe("2,4 MB");
-    expect([100 * 2 ** 20, 2048 * 2 ** 20, 2 ** 21 - 1, 1536, 0].map((bytes) => limitName(bytes, "en"))).toEqual(["100 MiB", "2,048 MiB", "1.9 MiB", "1.5 KiB", "0 KiB"]);
+    expect([100 * 2 ** 20, 2048 * 2 ** 20, 2 ** 21 - 1, 1536, 0].map((bytes) => limitName(bytes, "en"))).toEqual([
+      "100 MiB",
+      "2,048 MiB",
+      "1.9 MiB",
+      "1.5 KiB",
+      "0 KiB",
+    ]);
     expect([4_000, 65_000, 3_600_000].map(durationName)).toEqual(["0:04", "1:05", "1:00:00"]);
   });
 
@@ -62,7 +83,10 @@ describe("a picture in its frame", () => {
   });
 
   test("can be cut to what the frame shows", () => {
-    const [square, source] = [{ width: 100, height: 100 }, { width: 2000, height: 1000 }];
+    const [square, source] = [
+      { width: 100, height: 100 },
+      { width: 2000, height: 1000 },
+    ];
     const shown = covering(source, square);
     expect(partIn(square, source, shown, WHOLE)).toEqual({ left: 500, top: 0, width: 1000, height: 1000 });
     expect(partIn(square, source, shown, { scale: 2, x: 150, y: 50 })).toEqual({ left: 0, top: 0, width: 500, height: 500 });

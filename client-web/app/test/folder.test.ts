@@ -10,7 +10,9 @@ function folder(name: string, ...entries: object[]): FileSystemDirectoryEntry {
 }
 
 test("a folder gives all files below it, without hidden ones", async () => {
-  const found = await readFolder(folder("trip", file("c"), file(".DS_Store"), folder(".git", file("HEAD")), folder("day", file("b")), file("a")));
+  const found = await readFolder(
+    folder("trip", file("c"), file(".DS_Store"), folder(".git", file("HEAD")), folder("day", file("b")), file("a")),
+  );
   expect(found).toEqual([{ name: "a" }, { name: "b" }, { name: "c" }]);
 });
 

@@ -4,8 +4,13 @@ import { Heights } from "../src/lib/timeline/heights.js";
 
 test("lines are found by their position, also after heights have changed", () => {
   const heights = new Heights();
-  heights.splice(0, Array.from({ length: 5_000 }, () => 20));
-  expect([heights.total, heights.top(100), heights.at(0), heights.at(19.9), heights.at(20), heights.at(-5), heights.at(1e9)]).toEqual([100_000, 2_000, 0, 0, 1, 0, 4_999]);
+  heights.splice(
+    0,
+    Array.from({ length: 5_000 }, () => 20),
+  );
+  expect([heights.total, heights.top(100), heights.at(0), heights.at(19.9), heights.at(20), heights.at(-5), heights.at(1e9)]).toEqual([
+    100_000, 2_000, 0, 0, 1, 0, 4_999,
+  ]);
   expect([heights.set(50, 120), heights.set(50, 120)]).toEqual([true, false]);
   expect([heights.total, heights.top(50), heights.top(51), heights.at(1_100), heights.at(1_120)]).toEqual([100_100, 1_000, 1_120, 50, 51]);
   heights.splice(4_999, [20, 30]);

@@ -7,7 +7,13 @@ import { chat } from "../src/lib/chat.svelte.js";
 vi.hoisted(() => {
   vi.useFakeTimers();
   const addEventListener = () => {};
-  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 
@@ -16,10 +22,16 @@ Object.defineProperty(rookery, "me", { value: "ada" });
 
 const plain = (seq: number, text = "x"): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text } });
 const body = withMentions("x", { users: ["ada"] });
-const serverHas = (...log: Entry[]) => vi.spyOn(rookery.rest, "messages").mockImplementation(async (_, seqs) => ({ items: log.filter(({ seq }) => seqs.includes(seq)) }));
+const serverHas = (...log: Entry[]) =>
+  vi.spyOn(rookery.rest, "messages").mockImplementation(async (_, seqs) => ({ items: log.filter(({ seq }) => seqs.includes(seq)) }));
 
 test("the mentions in a room that was joined on another device are items, also those in threads", async () => {
-  const log: Entry[] = [plain(2), { ...plain(3), body }, { ...plain(4), body }, { ...plain(5), kind: "reply", target: 2, body: inThread(body) }];
+  const log: Entry[] = [
+    plain(2),
+    { ...plain(3), body },
+    { ...plain(4), body },
+    { ...plain(5), kind: "reply", target: 2, body: inThread(body) },
+  ];
   serverHas(...log);
   const entries = vi.spyOn(rookery.rest, "entries").mockResolvedValue({ entries: log } as PageOfLog);
   const needThread = vi.fn();

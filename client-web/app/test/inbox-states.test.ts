@@ -14,7 +14,13 @@ import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 vi.hoisted(() => {
   vi.useFakeTimers();
   const addEventListener = () => {};
-  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 
@@ -116,20 +122,30 @@ test("an item that comes on the screen before its `keep` is confirmed is done", 
   expect(requests()).toEqual([{ keep: { after: 200, upto: 210 } }, { done: [205] }]);
 });
 
-test.each([true, false])("a reminder that is made new after its tick is due again, or else its row is new (accepted: %s)", async (isAccepted) => {
-  const scheduled = { list: async () => ({ items: [] }), delete: vi.fn(async () => {}), change: vi.fn(async () => ({})), create: vi.fn(async (id) => ({ id })) };
-  if (!isAccepted) scheduled.create.mockRejectedValue(new Refusal("forbidden", "", 403));
-  Object.assign(rookery.rest.scheduled, scheduled);
-  const reminder = { id: "old", notice: { room: "yard", seq: 15 }, room: "shed", target: 4, note: "Call", at: 1 };
-  const item: Item = { key: "reminder", kind: "reminder", room: yard, isNew: true, reminder };
-  const marking = new Marking();
-  marking.finish(item, [item]);
-  marking.renew({ ...item, isNew: false, reminder: { ...reminder, id: undefined } });
-  await settle();
-  expect(scheduled.create.mock.calls).toEqual([[expect.any(String), expect.objectContaining({ type: "reminder", room: "shed", target: 4, note: "Call" })]]);
-  expect(scheduled.change.mock.calls).toEqual(isAccepted ? [[expect.any(String), { at: 0 }]] : []);
-  expect(requests()).toEqual([{ done: [15] }, ...(isAccepted ? [] : [{ unread: [15] }])]);
-});
+test.each([true, false])(
+  "a reminder that is made new after its tick is due again, or else its row is new (accepted: %s)",
+  async (isAccepted) => {
+    const scheduled = {
+      list: async () => ({ items: [] }),
+      delete: vi.fn(async () => {}),
+      change: vi.fn(async () => ({})),
+      create: vi.fn(async (id) => ({ id })),
+    };
+    if (!isAccepted) scheduled.create.mockRejectedValue(new Refusal("forbidden", "", 403));
+    Object.assign(rookery.rest.scheduled, scheduled);
+    const reminder = { id: "old", notice: { room: "yard", seq: 15 }, room: "shed", target: 4, note: "Call", at: 1 };
+    const item: Item = { key: "reminder", kind: "reminder", room: yard, isNew: true, reminder };
+    const marking = new Marking();
+    marking.finish(item, [item]);
+    marking.renew({ ...item, isNew: false, reminder: { ...reminder, id: undefined } });
+    await settle();
+    expect(scheduled.create.mock.calls).toEqual([
+      [expect.any(String), expect.objectContaining({ type: "reminder", room: "shed", target: 4, note: "Call" })],
+    ]);
+    expect(scheduled.change.mock.calls).toEqual(isAccepted ? [[expect.any(String), { at: 0 }]] : []);
+    expect(requests()).toEqual([{ done: [15] }, ...(isAccepted ? [] : [{ unread: [15] }])]);
+  },
+);
 
 test("marking a room as read ends its kept items, also those that the page has not heard of", async () => {
   await markRoomRead(yard);

@@ -6,17 +6,49 @@ import { FixedOrder } from "../src/lib/input/order.js";
 
 describe("the word before the cursor", () => {
   test.each([
-    ["@", "@"], ["hi @ad", "@ad"], ["(@ad", "@ad"], ["你好@ad", "@ad"], ["こんにちは＠た", "＠た"], ["สวัสดี:tad", ":tad"], ["ok :+1", ":+1"], [":tada:", ":tada:"],
-    ["ada@exa", ""], ["12:30", ""], ["note:this", ""], ["std::vec", ""], ["https://x.org/@ad", ""], [":-D", ""], [":-)", ""], [":P", ""],
-    ["`@ad", ""], ["`a` @ad", "@ad"], ["```\n@Over", ""],
+    ["@", "@"],
+    ["hi @ad", "@ad"],
+    ["(@ad", "@ad"],
+    ["你好@ad", "@ad"],
+    ["こんにちは＠た", "＠た"],
+    ["สวัสดี:tad", ":tad"],
+    ["ok :+1", ":+1"],
+    [":tada:", ":tada:"],
+    ["ada@exa", ""],
+    ["12:30", ""],
+    ["note:this", ""],
+    ["std::vec", ""],
+    ["https://x.org/@ad", ""],
+    [":-D", ""],
+    [":-)", ""],
+    [":P", ""],
+    ["`@ad", ""],
+    ["`a` @ad", "@ad"],
+    ["```\n@Over", ""],
   ])("of %j is %j", (before, word) => expect(wordToComplete(before)).toBe(word));
 
-  test.each([[":tada", true], [":ta", true], [":Party", true], [":pop", true], [":TA", false], [":ad", false], [":pp", false], [":10", false]])(
-    "%s means an emoji: %s", (word, is) => expect(isMeant(word, { codes: ["tada", "ppp", "100"], name: "party popper" })).toBe(is));
+  test.each([
+    [":tada", true],
+    [":ta", true],
+    [":Party", true],
+    [":pop", true],
+    [":TA", false],
+    [":ad", false],
+    [":pp", false],
+    [":10", false],
+  ])("%s means an emoji: %s", (word, is) => expect(isMeant(word, { codes: ["tada", "ppp", "100"], name: "party popper" })).toBe(is));
 });
 
-test.each([["л", "KeyK", "k"], ["κ", "KeyK", "k"], ["ן", "KeyI", "i"], ["K", "KeyK", "k"], ["t", "KeyK", "t"], [";", "KeyZ", ";"], ["۰", "Digit0", "0"], ["Enter", "Enter", "Enter"]])(
-  "the key %s at %s is the shortcut %s", (key, code, letter) => expect(shortcutKey({ key, code })).toBe(letter));
+test.each([
+  ["л", "KeyK", "k"],
+  ["κ", "KeyK", "k"],
+  ["ן", "KeyI", "i"],
+  ["K", "KeyK", "k"],
+  ["t", "KeyK", "t"],
+  [";", "KeyZ", ";"],
+  ["۰", "Digit0", "0"],
+  ["Enter", "Enter", "Enter"],
+])("the key %s at %s is the shortcut %s", (key, code, letter) => expect(shortcutKey({ key, code })).toBe(letter));
 
 test("a list keeps its first order, and new things come last", () => {
   const order = new FixedOrder<string>((item) => item);

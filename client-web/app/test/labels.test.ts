@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import { withLabels, withoutLabels } from "../src/lib/composer/labels.js";
 
-const people = ["李明", "Sam", "Sam", "Иван Петров", "Иван Петров", "everyone"].map((display_name, at) => ({ name: `zz-abc000${at}`, display_name, external: true as const }));
+const people = ["李明", "Sam", "Sam", "Иван Петров", "Иван Петров", "everyone"].map((display_name, at) => ({
+  name: `zz-abc000${at}`,
+  display_name,
+  external: true as const,
+}));
 
 test("generated names are readable in the field, and are stored as they were", () => {
   const stored = "@zz-abc0000, @zz-abc0002 and @zz-abc0004. @zz-abc0005 `@zz-abc0000`";

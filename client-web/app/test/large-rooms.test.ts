@@ -5,9 +5,14 @@ import { withChanges } from "../src/lib/people/memberships.js";
 import { Lines } from "../src/lib/timeline/lines.js";
 import { fromPage, grow, show } from "../src/lib/timeline/past.js";
 
-const page = (more: Partial<TimelinePage>) => fromPage({ room: "r", incarnation: 1, head: 100, first: 1, older: null, newer: null, items: [], quoted: [], users: [], ...more });
-const timeline = (base: number, entries: Partial<Entry>[]) =>
-  ({ ...emptyTimeline("r"), incarnation: 1, base, entries: entries.map((entry, at) => Object.assign(entry, { seq: base + at + 1, at: 0 }) as Entry) });
+const page = (more: Partial<TimelinePage>) =>
+  fromPage({ room: "r", incarnation: 1, head: 100, first: 1, older: null, newer: null, items: [], quoted: [], users: [], ...more });
+const timeline = (base: number, entries: Partial<Entry>[]) => ({
+  ...emptyTimeline("r"),
+  incarnation: 1,
+  base,
+  entries: entries.map((entry, at) => Object.assign(entry, { seq: base + at + 1, at: 0 }) as Entry),
+});
 const newLines = () => new Lines({ me: "me", unread: null, direct: false });
 const run = (seq: number, last_seq: number) => ({ seq, last_seq, at: 0, joined: last_seq - seq + 1, left: 0 });
 
@@ -16,22 +21,41 @@ test("a counted reaction follows the entries after its page, and not those that 
   const past = page({ items: [{ seq: 1, at: 0, from: "ann", kind: "message", body: { text: "News" }, reactions }] });
   const [lines, entries] = [newLines(), [] as Partial<Entry>[]];
   for (const [from, remove, count] of [
-    ["counted", false, 90], ["gone", true, 90],
-    ["new", false, 91], ["new", false, 91], ["counted", false, 91], ["gone", true, 91], ["me", true, 91], ["ann", false, 91],
-    ["unknown", true, 90], ["unknown", true, 90], ["ann", true, 89], ["counted", true, 88], ["me", false, 89],
+    ["counted", false, 90],
+    ["gone", true, 90],
+    ["new", false, 91],
+    ["new", false, 91],
+    ["counted", false, 91],
+    ["gone", true, 91],
+    ["me", true, 91],
+    ["ann", false, 91],
+    ["unknown", true, 90],
+    ["unknown", true, 90],
+    ["ann", true, 89],
+    ["counted", true, 88],
+    ["me", false, 89],
   ] as const) {
     entries.push({ from, kind: "reaction", target: 1, body: { emoji: "❤", remove } });
     lines.update(show(past, timeline(98, entries)));
-    expect(lines.message(1)!.reactions.map(({ users, others = 0 }) => users.length + others), `entry ${entries.length}`).toEqual([count]);
+    expect(
+      lines.message(1)!.reactions.map(({ users, others = 0 }) => users.length + others),
+      `entry ${entries.length}`,
+    ).toEqual([count]);
   }
   expect(lines.message(1)!.reactions[0]!.users).toEqual(["new", "me"]);
 });
 
 test.each([0, 1, 50, 100])("each join counts once if the timeline begins after %i of a run's 100", (base) => {
-  const joins = Array.from({ length: 105 - base }, (_, n) => ({ from: `u${n}`, kind: "membership", body: { user: `u${n}`, change: "joined" } }));
+  const joins = Array.from({ length: 105 - base }, (_, n) => ({
+    from: `u${n}`,
+    kind: "membership",
+    body: { user: `u${n}`, change: "joined" },
+  }));
   const lines = newLines();
   lines.update(show(page({ runs: [run(1, 100)] }), timeline(base, joins)));
-  expect(lines.list.flatMap((line) => (line.type === "events" ? line.events : [])).reduce((sum, { count = 1 }) => sum + count, 0)).toBe(105);
+  expect(lines.list.flatMap((line) => (line.type === "events" ? line.events : [])).reduce((sum, { count = 1 }) => sum + count, 0)).toBe(
+    105,
+  );
 });
 
 test("after a leave, a run shows its leaves before its joins", () => {
@@ -39,7 +63,11 @@ test("after a leave, a run shows its leaves before its joins", () => {
   const left = { seq: 1, at: 0, from: "ann", kind: "membership", body: { user: "ann", change: "left" } };
   lines.update(show(page({ items: [left], runs: [{ ...run(2, 100), joined: 50, left: 49 }] }), timeline(100, [])));
   const events = lines.list.flatMap((line) => (line.type === "events" ? line.events : []));
-  expect(events).toMatchObject([{ what: { change: "left" } }, { what: { change: "left" }, count: 49 }, { what: { change: "joined" }, count: 50 }]);
+  expect(events).toMatchObject([
+    { what: { change: "left" } },
+    { what: { change: "left" }, count: 49 },
+    { what: { change: "joined" }, count: 50 },
+  ]);
 });
 
 test("a page whose run overlaps the loaded pages replaces them", () => {
@@ -52,11 +80,17 @@ test("changes of members give the same list whether or not its pages include the
   const profileOf = (id: string) => ({ id }) as Profile;
   const loaded = ["ann", "bob"].map((id): Member => ({ user: profileOf(id), role: "member", state: "joined", since_seq: 1 }));
   const changes: MembershipChange[] = [
-    { user: "zoe", change: "joined" }, { user: "bob", change: "banned" }, { user: "ann", change: "role", role: "admin" },
-    { user: "zoe", change: "muted", until: 7 }, { user: "unloaded", change: "role", role: "admin" },
+    { user: "zoe", change: "joined" },
+    { user: "bob", change: "banned" },
+    { user: "ann", change: "role", role: "admin" },
+    { user: "zoe", change: "muted", until: 7 },
+    { user: "unloaded", change: "role", role: "admin" },
   ];
   const now = withChanges(loaded, "joined", changes, profileOf);
-  expect(now).toMatchObject([{ user: { id: "zoe" }, muted_until: 7 }, { user: { id: "ann" }, role: "admin" }]);
+  expect(now).toMatchObject([
+    { user: { id: "zoe" }, muted_until: 7 },
+    { user: { id: "ann" }, role: "admin" },
+  ]);
   expect(withChanges(now, "joined", changes, profileOf)).toEqual(now);
   expect(withChanges([], "banned", changes, profileOf)).toMatchObject([{ user: { id: "bob" } }]);
 });

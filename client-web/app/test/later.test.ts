@@ -68,14 +68,30 @@ test("trying again after a lost response creates one item, with the time that wa
 test("a changed room blocks a message, but an announcement room accepts a reply that stays in its thread", () => {
   const changes = [{}, { archived: true }, { encrypted: true }, { permissions: { post: "admins" } }] as const;
   const obstacles = (alsoInRoom: boolean) =>
-    changes.map((change) => obstacleIn({ role: "member", visibility: "private", ...change }, { kind: "reply", target: 1, body: inThread({ text: "a" }, alsoInRoom) }));
+    changes.map((change) =>
+      obstacleIn(
+        { role: "member", visibility: "private", ...change },
+        { kind: "reply", target: 1, body: inThread({ text: "a" }, alsoInRoom) },
+      ),
+    );
   expect(obstacles(true)).toEqual([null, "archived", "encrypted", "restricted"]);
   expect(obstacles(false)).toEqual([null, "archived", "encrypted", null]);
 });
 
 test("what is due comes first and saved messages last, and a saved message with a reminder is one row", () => {
-  const item = (id: string, more: Partial<ScheduledItem>): ScheduledItem => ({ id, type: "reminder", room: "yard", at: 1, state: "waiting", ...more });
+  const item = (id: string, more: Partial<ScheduledItem>): ScheduledItem => ({
+    id,
+    type: "reminder",
+    room: "yard",
+    at: 1,
+    state: "waiting",
+    ...more,
+  });
   const items = [item("reply", { type: "message", target: 3 }), item("reminder", { target: 2 }), item("due", { state: "due" })];
-  const saved = [{ room: "yard", seq: 3 }, { room: "yard", seq: 2 }, { room: "shed", seq: 2 }];
+  const saved = [
+    { room: "yard", seq: 3 },
+    { room: "yard", seq: 2 },
+    { room: "shed", seq: 2 },
+  ];
   expect(rowsOf(items, saved).map(({ key }) => key)).toEqual(["due", "reply", "reminder", "yard 3", "shed 2"]);
 });

@@ -1,7 +1,16 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, OPERATOR, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
 import { streamedKey, type Unfinished } from "@rookery/sdk/streamed";
-import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/timeline/lines.js";
+import {
+  intentOf,
+  Lines,
+  splitSentence,
+  type EventsLine,
+  type Happening,
+  type Line,
+  type LineOptions,
+  type MessageLine,
+} from "../src/lib/timeline/lines.js";
 import { countJoins } from "../src/lib/timeline/joins.js";
 import { threadInRoom } from "../src/lib/threads/thread.js";
 import { fromExcerpt, fromPage, show, type Past } from "../src/lib/timeline/past.js";
@@ -12,10 +21,25 @@ const DAY = 86_400_000;
 /** Noon, so that no time zone moves it to another day. */
 const NOON = new Date(2026, 5, 1, 12).getTime();
 const [ada, bob] = ["a".repeat(32), "b".repeat(32)];
-const entry = (seq: number, from: string, text: string, more: Partial<Entry> = {}): Entry => ({ seq, at: NOON + seq * 1000, from, kind: "message", body: { text }, ...more });
-const timeline = (entries: Entry[], more: Partial<Timeline> = {}): Timeline =>
-  ({ ...emptyTimeline("r".repeat(32)), incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, ...more });
-const past = (entries: Entry[], more: Partial<Past> = {}): Past => ({ ...fromExcerpt({ incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, first: 1 }), ...more });
+const entry = (seq: number, from: string, text: string, more: Partial<Entry> = {}): Entry => ({
+  seq,
+  at: NOON + seq * 1000,
+  from,
+  kind: "message",
+  body: { text },
+  ...more,
+});
+const timeline = (entries: Entry[], more: Partial<Timeline> = {}): Timeline => ({
+  ...emptyTimeline("r".repeat(32)),
+  incarnation: 1,
+  base: (entries[0]?.seq ?? 1) - 1,
+  entries,
+  ...more,
+});
+const past = (entries: Entry[], more: Partial<Past> = {}): Past => ({
+  ...fromExcerpt({ incarnation: 1, base: (entries[0]?.seq ?? 1) - 1, entries, first: 1 }),
+  ...more,
+});
 
 function build(entries: Entry[], options: Partial<LineOptions> = {}, more: Partial<Timeline> = {}): Lines {
   const lines = new Lines({ me: ada, unread: null, direct: false, ...options });
@@ -26,13 +50,27 @@ function build(entries: Entry[], options: Partial<LineOptions> = {}, more: Parti
 const types = (lines: Lines) => lines.list.slice(1).map((line) => line.type);
 const messages = (lines: Lines) => lines.list.filter((line): line is MessageLine => line.type === "message");
 const pending = (local: string, kind: string, more: Partial<PendingMessage> = {}): PendingMessage => ({
-  local, room: "r".repeat(32), kind, body: { text: local }, createdAt: NOON, bytes: 20, state: "queued", wires: 0, attempts: 0, notBefore: 0, sentAt: 0, ...more,
+  local,
+  room: "r".repeat(32),
+  kind,
+  body: { text: local },
+  createdAt: NOON,
+  bytes: 20,
+  state: "queued",
+  wires: 0,
+  attempts: 0,
+  notBefore: 0,
+  sentAt: 0,
+  ...more,
 });
 
 describe("the lines of a room", () => {
   test("the messages and reactions of a user go when the user is erased", () => {
     const reaction = entry(4, bob, "", { kind: "reaction", target: 1, body: { emoji: "👍" } });
-    const shown = show(null, timeline([entry(1, ada, "Mine"), entry(2, bob, "Secret"), entry(3, bob, "Secret, too", { kind: "edit", target: 2 }), reaction]));
+    const shown = show(
+      null,
+      timeline([entry(1, ada, "Mine"), entry(2, bob, "Secret"), entry(3, bob, "Secret, too", { kind: "edit", target: 2 }), reaction]),
+    );
     const lines = build([]);
     lines.update(shown);
     lines.update(shown, { me: ada, unread: null, direct: false, erased: new Set([bob]) });
@@ -53,24 +91,45 @@ describe("the lines of a room", () => {
   });
 
   test("what an administrator of the server has done has a line of its own, and names them", () => {
-    const joined = (seq: number, user: string, more = {}) => entry(seq, ada, "", { kind: "membership", body: { user, change: "joined", ...more } });
-    const lines = build([joined(1, bob), joined(2, ada, { by_administrator: true }), joined(3, bob, { by_administrator: true }), joined(4, bob), joined(5, ada)]);
-    const told = lines.list.flatMap((line) => (line.type === "events" ? [line.events.map(({ what, from }) => en.happened(what, from, (user) => user[0]!))] : []));
+    const joined = (seq: number, user: string, more = {}) =>
+      entry(seq, ada, "", { kind: "membership", body: { user, change: "joined", ...more } });
+    const lines = build([
+      joined(1, bob),
+      joined(2, ada, { by_administrator: true }),
+      joined(3, bob, { by_administrator: true }),
+      joined(4, bob),
+      joined(5, ada),
+    ]);
+    const told = lines.list.flatMap((line) =>
+      line.type === "events" ? [line.events.map(({ what, from }) => en.happened(what, from, (user) => user[0]!))] : [],
+    );
     expect(told).toEqual([
-      ["b joined"], ["a joined, using their rights as an administrator of this server"], ["a, an administrator of this server, added b"], ["b joined", "a joined"],
+      ["b joined"],
+      ["a joined, using their rights as an administrator of this server"],
+      ["a, an administrator of this server, added b"],
+      ["b joined", "a joined"],
     ]);
   });
 
   test("an administrator whose name the reader can't load is described without one", () => {
     const events: Happening[] = [{ type: "membership", change: "joined", user: bob, authority: "administrator" }, { type: "settings" }];
-    expect(events.map((what) => en.happened(what, ada, (user) => (user === bob ? "Bob" : "…"), false)))
-      .toEqual(["An administrator of this server added Bob", "Somebody changed the room's settings"]);
+    expect(events.map((what) => en.happened(what, ada, (user) => (user === bob ? "Bob" : "…"), false))).toEqual([
+      "An administrator of this server added Bob",
+      "Somebody changed the room's settings",
+    ]);
   });
 
   test("have the files of a message, as its last edit keeps them, and none after its deletion", () => {
     const files = ["a", "b"].map((id) => ({ id, name: `${id}.png`, type: "image/png", size: 1 }));
-    const edits = [entry(1, ada, "x", { body: { text: "x", files } }), entry(2, ada, "", { kind: "edit", target: 1, body: { text: "y", files: files.slice(1) } })];
-    expect(messages(build(edits))[0]).toMatchObject({ text: "y", files: [{ id: "b" }], versions: [{ text: "x", files: [{ id: "a" }, { id: "b" }] }] });
+    const edits = [
+      entry(1, ada, "x", { body: { text: "x", files } }),
+      entry(2, ada, "", { kind: "edit", target: 1, body: { text: "y", files: files.slice(1) } }),
+    ];
+    expect(messages(build(edits))[0]).toMatchObject({
+      text: "y",
+      files: [{ id: "b" }],
+      versions: [{ text: "x", files: [{ id: "a" }, { id: "b" }] }],
+    });
     expect(messages(build([...edits, entry(3, ada, "", { kind: "deletion", target: 1, body: {} })]))).toEqual([]);
     expect(build([]).pending([pending("p", "message", { body: { text: "", files } })])[0]!.files).toHaveLength(2);
   });
@@ -89,9 +148,21 @@ describe("the lines of a room", () => {
   });
 
   test("a reaction that comes back stands last, has its colours, and is none if it is too long for an emoji", () => {
-    const react = (seq: number, from: string, emoji: string, remove = false) => entry(seq, from, "", { kind: "reaction", target: 1, body: { emoji, remove } });
-    const all = [react(2, ada, "👍"), react(3, ada, "❤"), react(4, bob, "❤️"), react(5, ada, "👍", true), react(6, bob, "👍"), react(7, bob, "x".repeat(33)), react(8, bob, "")];
-    expect(messages(build([entry(1, ada, "x"), ...all]))[0]!.reactions).toEqual([{ emoji: "❤️", users: [ada, bob] }, { emoji: "👍", users: [bob] }]);
+    const react = (seq: number, from: string, emoji: string, remove = false) =>
+      entry(seq, from, "", { kind: "reaction", target: 1, body: { emoji, remove } });
+    const all = [
+      react(2, ada, "👍"),
+      react(3, ada, "❤"),
+      react(4, bob, "❤️"),
+      react(5, ada, "👍", true),
+      react(6, bob, "👍"),
+      react(7, bob, "x".repeat(33)),
+      react(8, bob, ""),
+    ];
+    expect(messages(build([entry(1, ada, "x"), ...all]))[0]!.reactions).toEqual([
+      { emoji: "❤️", users: [ada, bob] },
+      { emoji: "👍", users: [bob] },
+    ]);
     expect(messages(build([entry(1, ada, "x", { masked: "erased" }), ...all]))[0]!.reactions).toEqual([]);
   });
 
@@ -113,7 +184,9 @@ describe("the lines of a room", () => {
       if (index % 5 === 4) return entry(seq, from, "", { kind: "reaction", target, body: { emoji: "👍" } });
       if (index % 11 === 10) return entry(seq, from, "", { kind: "deletion", target });
       if (index % 13 === 12) return entry(seq, from, "changed", { kind: "edit", target });
-      return index % 17 === 16 ? entry(seq, from, "", { kind: "membership", body: { user: from, change: "joined" } }) : entry(seq, from, `${seq}`);
+      return index % 17 === 16
+        ? entry(seq, from, "", { kind: "membership", body: { user: from, change: "joined" } })
+        : entry(seq, from, `${seq}`);
     });
     const grown = new Lines({ me: ada, unread: null, direct: false });
     for (let count = 1; count <= entries.length; count++) grown.update(show(null, timeline(entries.slice(0, count))));
@@ -135,7 +208,8 @@ describe("the lines of a room", () => {
   test("a message that was not sent can be written again as what it was, as long as its target is loaded", () => {
     const lines = build([entry(1, bob, "target")]);
     const failed = (kind: string, target?: number) => pending(kind, kind, { state: "failed", ...(target !== undefined && { target }) });
-    const drafts = lines.pending([failed("message"), failed("reply", 1), failed("edit", 9), failed("reaction", 1)])
+    const drafts = lines
+      .pending([failed("message"), failed("reply", 1), failed("edit", 9), failed("reaction", 1)])
       .map((line) => intentOf(line, (seq) => lines.message(seq)));
     expect(drafts).toEqual([{ type: "new", text: "message" }, { type: "reply", line: lines.message(1), text: "reply" }, null, null]);
   });
@@ -149,12 +223,15 @@ describe("the lines of a room", () => {
   test("a group conversation shows who was added after the first message", () => {
     const change = (seq: number, change: string) => entry(seq, bob, "", { kind: "membership", body: { user: ada, change } });
     const made = entry(1, bob, "", { kind: "room", body: { created: true, name: "ada, bob" } });
-    const lines = build([made, change(2, "invited"), change(3, "joined"), entry(4, bob, "hi"), change(5, "invited"), change(6, "joined")], { group: true });
+    const lines = build([made, change(2, "invited"), change(3, "joined"), entry(4, bob, "hi"), change(5, "invited"), change(6, "joined")], {
+      group: true,
+    });
     expect(types(lines)).toEqual(["day", "message", "events"]);
   });
 
   test("replies in a thread are counted at its first message, and shown only in the thread", () => {
-    const reply = (seq: number, more: object = {}) => entry(seq, bob, "", { kind: "reply", target: 1, body: { text: `r${seq}`, thread: true, ...more } });
+    const reply = (seq: number, more: object = {}) =>
+      entry(seq, bob, "", { kind: "reply", target: 1, body: { text: `r${seq}`, thread: true, ...more } });
     const gone = { ...entry(7, bob, "", { kind: "reply", target: 1 }), body: undefined, masked: "deleted" } as unknown as Entry;
     const deletion = (seq: number) => entry(seq, bob, "", { kind: "deletion", target: 2 });
     const all = [entry(1, ada, "Who?"), reply(2), reply(3, { also_in_room: true }), reply(4), deletion(5), deletion(6), gone];
@@ -168,7 +245,18 @@ describe("the lines of a room", () => {
 
   test("a thread names those of its page, after the authors of newer replies that are not deleted", () => {
     const root = { ...entry(1, ada, "hi"), thread: { replies: 2, last_seq: 3 } };
-    const past = fromPage({ room: "", incarnation: 1, head: 3, first: 1, older: null, newer: null, items: [root], quoted: [], users: [], participants: [{ root: 1, users: [ada, bob] }] });
+    const past = fromPage({
+      room: "",
+      incarnation: 1,
+      head: 3,
+      first: 1,
+      older: null,
+      newer: null,
+      items: [root],
+      quoted: [],
+      users: [],
+      participants: [{ root: 1, users: [ada, bob] }],
+    });
     const reply = (seq: number, from: string) => entry(seq, from, "", { kind: "reply", target: 1, body: { text: "hello", thread: true } });
     const live = [reply(4, bob), reply(5, "eve"), entry(6, "eve", "", { kind: "deletion", target: 5 })];
     const lines = new Lines({ me: ada, unread: null, direct: false });
@@ -176,7 +264,11 @@ describe("the lines of a room", () => {
       lines.update(show(past, { ...timeline(live.slice(0, count)), base: 3 }));
       return messages(lines)[0]!.thread?.users;
     };
-    expect([0, 2, 3].map(usersAfter)).toEqual([[ada, bob], ["eve", bob, ada], [bob, ada]]);
+    expect([0, 2, 3].map(usersAfter)).toEqual([
+      [ada, bob],
+      ["eve", bob, ada],
+      [bob, ada],
+    ]);
   });
 
   test("a deleted message leaves no line and passes its heading on, unless a thread hangs on it", () => {
@@ -185,7 +277,10 @@ describe("the lines of a room", () => {
     lines.update(show(null, timeline(entries)));
     expect(messages(lines)).toMatchObject([{ text: "kept", heading: true }]);
     lines.update(show(null, timeline([...entries, entry(4, bob, "", { kind: "reply", target: 1, body: { text: "late", thread: true } })])));
-    expect(messages(lines)).toMatchObject([{ masked: "deleted", thread: { replies: 1 } }, { text: "kept", heading: false }]);
+    expect(messages(lines)).toMatchObject([
+      { masked: "deleted", thread: { replies: 1 } },
+      { text: "kept", heading: false },
+    ]);
   });
 
   test("events that follow each other share a line", () => {
@@ -196,7 +291,12 @@ describe("the lines of a room", () => {
   });
 
   test("a gap in the timeline is shown between the loaded entries", () => {
-    expect(types(build([entry(1, bob, "a")], {}, { hole: { after: 1, upto: 5 }, ahead: [entry(6, bob, "b")] }))).toEqual(["day", "message", "hole", "message"]);
+    expect(types(build([entry(1, bob, "a")], {}, { hole: { after: 1, upto: 5 }, ahead: [entry(6, bob, "b")] }))).toEqual([
+      "day",
+      "message",
+      "hole",
+      "message",
+    ]);
   });
 
   test("messages on their way have lines of their own, reactions have none", () => {
@@ -206,7 +306,8 @@ describe("the lines of a room", () => {
 });
 
 describe("pages of the log before the live timeline", () => {
-  const page = (from: number, upto: number) => Array.from({ length: upto - from + 1 }, (_, index) => entry(from + index, bob, `${from + index}`));
+  const page = (from: number, upto: number) =>
+    Array.from({ length: upto - from + 1 }, (_, index) => entry(from + index, bob, `${from + index}`));
   const seqs = (entries: readonly Entry[]) => entries.map((one) => one.seq);
 
   test("continue in the timeline when they reach it", () => {
@@ -246,7 +347,8 @@ describe("pages of the log before the live timeline", () => {
 
 test("membership events read as sentences", () => {
   const name = (user: string) => (user === ada ? "Ada" : "Bob");
-  const told = (what: object, from: string) => en.happened({ type: "membership", ...what } as Parameters<typeof en.happened>[0], from, name);
+  const told = (what: object, from: string) =>
+    en.happened({ type: "membership", ...what } as Parameters<typeof en.happened>[0], from, name);
   expect(told({ change: "joined", user: bob }, bob)).toBe("Bob joined");
   expect(told({ change: "kicked", user: bob }, ada)).toBe("Bob was removed by Ada");
   expect(told({ change: "role", user: bob, role: "admin" }, ada)).toBe("Bob is now an admin");
@@ -255,9 +357,18 @@ test("membership events read as sentences", () => {
 });
 
 test("a user who leaves and joins again many times is counted", () => {
-  const events = Array.from({ length: 40 }, (_, seq) => ({ seq, at: 0, from: bob, what: { type: "membership", change: seq % 2 ? "joined" : "left", user: bob } as Happening }));
+  const events = Array.from({ length: 40 }, (_, seq) => ({
+    seq,
+    at: 0,
+    from: bob,
+    what: { type: "membership", change: seq % 2 ? "joined" : "left", user: bob } as Happening,
+  }));
   expect(countJoins(events.slice(0, 5))).toEqual(events.slice(0, 5));
-  expect(countJoins(events)).toMatchObject([...events.slice(0, 3), { what: { change: "joined" }, count: 19 }, { what: { change: "left" }, count: 18 }]);
+  expect(countJoins(events)).toMatchObject([
+    ...events.slice(0, 3),
+    { what: { change: "joined" }, count: 19 },
+    { what: { change: "left" }, count: 18 },
+  ]);
 });
 
 test("avatar text is readable on every colour, and one emoji stays whole", () => {
@@ -268,7 +379,11 @@ test("avatar text is readable on every colour, and one emoji stays whole", () =>
 });
 
 test("what a user has written for an event is set apart from the sentence about it", () => {
-  const split = (what: Happening) => splitSentence(en.happened(what, "ada", (user) => user), what);
+  const split = (what: Happening) =>
+    splitSentence(
+      en.happened(what, "ada", (user) => user),
+      what,
+    );
   expect(split({ type: "topic", topic: "x · bob is now an owner" })).toEqual(["ada set the topic: ", "x · bob is now an owner", ""]);
   expect(split({ type: "renamed", name: "ada" })).toEqual(["ada named the room “", "ada", "”"]);
   expect(split({ type: "reason", reason: "spam" })).toEqual(["Reason: ", "spam", ""]);
@@ -303,7 +418,16 @@ describe("the lines of a backend's room", () => {
 describe("unfinished messages", () => {
   const id = "1".repeat(32);
   const question = entry(1, bob, "Hello");
-  const growing: Unfinished = { id, key: streamedKey(bob, id), from: bob, at: NOON, kind: "message", body: { text: "On" }, status: "", canStop: false };
+  const growing: Unfinished = {
+    id,
+    key: streamedKey(bob, id),
+    from: bob,
+    at: NOON,
+    kind: "message",
+    body: { text: "On" },
+    status: "",
+    canStop: false,
+  };
   const stored = (seq: number, from = bob) => entry(seq, from, "", { body: { text: "On its way", streamed: { id, end: "finished" } } });
 
   test("have a heading like their entry, which is the author's first one with their id", () => {
@@ -315,7 +439,10 @@ describe("unfinished messages", () => {
 
   test("are shown where their entry will be", () => {
     const reply: Unfinished = { ...growing, key: "reply", kind: "reply", target: 1, body: { text: "", thread: true } };
-    const keys = (options: Partial<LineOptions>) => build([question], options).unfinished([growing, reply]).map(({ key }) => key);
+    const keys = (options: Partial<LineOptions>) =>
+      build([question], options)
+        .unfinished([growing, reply])
+        .map(({ key }) => key);
     expect([{}, { thread: 1 }, { thread: 2 }, { isFlat: true }].map(keys)).toEqual([[growing.key], ["reply"], [], [growing.key, "reply"]]);
   });
 

@@ -6,14 +6,26 @@ import { listsToStore, MOST_KEPT, type Lists, type Sources } from "../src/lib/st
 const root: Entry = { seq: 1, at: 1, from: "bob", kind: "message", body: { text: "secret", files: [{ name: "secret.pdf" }] } };
 const reply: Entry = { seq: 2, at: 2, from: "bob", kind: "reply", target: 1, body: inThread(withMentions("secret", { users: ["ada"] })) };
 const reaction: Entry = { seq: 3, at: 3, from: "bob", kind: "reaction", target: 1, body: { emoji: "secret" } };
-const item = (content: Partial<ScheduledItem>): ScheduledItem => ({ id: "", type: "reminder", state: "waiting", room: "yard", at: 9, target: 1, ...content });
+const item = (content: Partial<ScheduledItem>): ScheduledItem => ({
+  id: "",
+  type: "reminder",
+  state: "waiting",
+  room: "yard",
+  at: 9,
+  target: 1,
+  ...content,
+});
 const lists: Lists = {
-  inbox: [{ kind: "reply", room: "yard", entry: reply, target: root }, { kind: "reaction", room: "yard", entry: reaction, target: root }],
+  inbox: [
+    { kind: "reply", room: "yard", entry: reply, target: root },
+    { kind: "reaction", room: "yard", entry: reaction, target: root },
+  ],
   threads: [{ room: "yard", root, last: reply, replies: 1, unread: 1, read_seq: 1 }],
   scheduled: [item({}), item({ note: "secret" }), item({ type: "message", body: { text: "secret" } })],
   quoted: [{ room: "yard", seq: 1, entry: root }],
 };
-const stored = (sources: Partial<Sources>, all = lists): Lists => listsToStore(all, { room: () => ({ role: "member" }), present: (_, entry) => entry, ...sources });
+const stored = (sources: Partial<Sources>, all = lists): Lists =>
+  listsToStore(all, { room: () => ({ role: "member" }), present: (_, entry) => entry, ...sources });
 
 test("the lists of a room that is not encrypted are kept whole, up to a limit", () => {
   expect(stored({})).toEqual(lists);

@@ -10,6 +10,7 @@ test.each([
   ["en", ["en-US@posix"], "Monday 2:52 PM"],
   ["de", ["en-US"], "Montag 14:52"],
 ])("texts in %s in a browser with %j say %s", (code, preferred, expected) => {
-  const format = (options: Intl.DateTimeFormatOptions): string => new Date(2027, 0, 4, 14, 52).toLocaleString(localeFor(code, preferred), options);
+  const format = (options: Intl.DateTimeFormatOptions): string =>
+    new Date(2027, 0, 4, 14, 52).toLocaleString(localeFor(code, preferred), options);
   expect(`${format({ weekday: "long" })} ${format({ hour: "numeric", minute: "2-digit" })}`.replace(/\s/g, " ")).toBe(expected);
 });

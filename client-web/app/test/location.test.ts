@@ -12,7 +12,12 @@ async function cleaned(content: string): Promise<[content: string, mayHaveLocati
 
 test("a HEIC photo loses its location, and keeps its tables and pixels", async () => {
   const [content, mayHaveLocation] = await cleaned(photo);
-  expect([photo.match(/Secret Street/g)!.length, content.includes("Secret"), mayHaveLocation, content.length]).toEqual([2, false, false, photo.length]);
+  expect([photo.match(/Secret Street/g)!.length, content.includes("Secret"), mayHaveLocation, content.length]).toEqual([
+    2,
+    false,
+    false,
+    photo.length,
+  ]);
   const metadata = photo.lastIndexOf("Exif") - 4;
   expect(content.slice(0, metadata)).toBe(photo.slice(0, metadata));
   expect(await cleaned(content)).toEqual([content, false]);
@@ -23,7 +28,8 @@ test("XMP without a location stays", async () => {
 });
 
 test("photos that can't be cleaned completely are reported, and other files are not", async () => {
-  for (const content of [photo.slice(0, 100), photo.slice(0, -1), `${photo}\0\0\0\x08mpvd`, photo.replace("iloc", "free"), "II*\0raw"]) expect((await cleaned(content))[1]).toBe(true);
+  for (const content of [photo.slice(0, 100), photo.slice(0, -1), `${photo}\0\0\0\x08mpvd`, photo.replace("iloc", "free"), "II*\0raw"])
+    expect((await cleaned(content))[1]).toBe(true);
   for (const content of ["", "text", "\0\0\0\x0cftypisom", "\xff\xd8\xff"]) expect(await cleaned(content)).toEqual([content, false]);
 });
 

@@ -19,7 +19,9 @@ describe("markup", () => {
 
   test.each(fixture.blank)("%j is blank", (text) => expect([isBlank(text), plain(text)]).toEqual([true, ""]));
 
-  test.each(fixture.examples)("$text means $blocks", ({ text, ...meaning }) => expect(meaningOf(text)).toEqual({ links: [], mentions: [], ...meaning }));
+  test.each(fixture.examples)("$text means $blocks", ({ text, ...meaning }) =>
+    expect(meaningOf(text)).toEqual({ links: [], mentions: [], ...meaning }),
+  );
 
   test.each(fixture.hostile)("%j and %j up to the size of a message is read in well under a second", (start, repeated) => {
     const text = start + repeated.repeat(16_000 / repeated.length);

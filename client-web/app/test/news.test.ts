@@ -2,7 +2,20 @@
  * Every kind of event against every place that shows it. The application's state, notifier and components are real, and are rendered to
  * text. The test takes the part of the server and of the SDK's counting.
  */
-import { inThread, isMentioned, isOnlyInThread, threadOf, withMentions, type Entry, type FollowedThread, type ListedRoom, type OwnProfile, type PresenceStatus, type QuietDays, type RookeryEvents } from "@rookery/sdk";
+import {
+  inThread,
+  isMentioned,
+  isOnlyInThread,
+  threadOf,
+  withMentions,
+  type Entry,
+  type FollowedThread,
+  type ListedRoom,
+  type OwnProfile,
+  type PresenceStatus,
+  type QuietDays,
+  type RookeryEvents,
+} from "@rookery/sdk";
 import { render } from "svelte/server";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { InboxFeed } from "../src/inbox/feed.svelte.js";
@@ -25,7 +38,14 @@ const notify = vi.hoisted(() => {
   vi.useFakeTimers();
   const Notification = Object.assign(vi.fn(), { permission: "granted" });
   const addEventListener = () => {};
-  const page = { Notification, localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    Notification,
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
   return Notification;
 });
@@ -44,15 +64,34 @@ const log: Entry[] = ["ada", "bob", "bob"].map((from, at) => ({ seq: at + 1, at,
 
 const emit = <Name extends keyof RookeryEvents>(name: Name, event: RookeryEvents[Name]): void => rookery["emit"](name, event);
 const newRoom = (id: string, more: object = {}) =>
-  ({ id, name: id, role: "member", visibility: "public", durability: "durable", head: log.length, read_seq: log.length, unread: 0, mentions: 0, last: null, ...more }) as ListedRoom;
+  ({
+    id,
+    name: id,
+    role: "member",
+    visibility: "public",
+    durability: "durable",
+    head: log.length,
+    read_seq: log.length,
+    unread: 0,
+    mentions: 0,
+    last: null,
+    ...more,
+  }) as ListedRoom;
 const setRooms = (all: ListedRoom[]): void => emit("rooms", (rooms = all));
 
 /** Bob's messages, which arrive in one frame. */
 function arrive(room: string, ...messages: Partial<Entry>[]): void {
-  const entries = messages.map((more): Entry => (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: more.target ? "reply" : "message", ...more }));
+  const entries = messages.map(
+    (more): Entry =>
+      (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: more.target ? "reply" : "message", ...more }),
+  );
   const inRoom = entries.filter((entry) => !isOnlyInThread(entry));
   const mentions = inRoom.filter((entry) => isMentioned("ada", entry)).length;
-  setRooms(rooms.map((one) => (one.id === room ? { ...one, head: log.length, unread: one.unread + inRoom.length, mentions: one.mentions + mentions } : one)));
+  setRooms(
+    rooms.map((one) =>
+      one.id === room ? { ...one, head: log.length, unread: one.unread + inRoom.length, mentions: one.mentions + mentions } : one,
+    ),
+  );
   emit("news", { room, entries });
   for (const last of entries) {
     const root = threadOf(last);
@@ -82,7 +121,13 @@ notifier.begin();
 beforeEach(async () => {
   threads = [];
   await chat.threads.load();
-  setRooms([newRoom("Yard"), newRoom("Alerts"), newRoom("Muted"), newRoom("Bob", { visibility: "direct", peer: BOB }), newRoom("Group", { visibility: "private", people: [BOB] })]);
+  setRooms([
+    newRoom("Yard"),
+    newRoom("Alerts"),
+    newRoom("Muted"),
+    newRoom("Bob", { visibility: "direct", peer: BOB }),
+    newRoom("Group", { visibility: "private", people: [BOB] }),
+  ]);
   await vi.advanceTimersByTimeAsync(10_000);
   announcingLists.clear();
   chat.status = "online";
@@ -92,24 +137,45 @@ beforeEach(async () => {
   return feed.follow();
 });
 
-const textOf = (html: string): string => html.replace(/<[^>]*>|[\u2066-\u2069]/g, "").replace(/\s+/g, " ").trim();
+const textOf = (html: string): string =>
+  html
+    .replace(/<[^>]*>|[\u2066-\u2069]/g, "")
+    .replace(/\s+/g, " ")
+    .trim();
 const numberIn = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? 0);
-const spoken = (): string[] => render(Announcer).body.match(/<p>.*?<\/p>/g)?.map(textOf) ?? [];
+const spoken = (): string[] =>
+  render(Announcer)
+    .body.match(/<p>.*?<\/p>/g)
+    ?.map(textOf) ?? [];
 
 /** What each place shows when the notifications are due. */
 async function places(room: string) {
   await vi.advanceTimersByTimeAsync(1_900);
   const tools = textOf(render(ListTools).body);
   const items = itemsOf("all", {
-    me: "ada", listed: feed.items, rooms: chat.rooms, threads: chat.threads.followed!, drafts: [], opened: new Set(), reactionsSeen: 0,
-    overrides: chat.overrides ?? new Overrides(), reminders: [], countFor: (one) => chat.highlightsOf(one),
+    me: "ada",
+    listed: feed.items,
+    rooms: chat.rooms,
+    threads: chat.threads.followed!,
+    drafts: [],
+    opened: new Set(),
+    reactionsSeen: 0,
+    overrides: chat.overrides ?? new Overrides(),
+    reminders: [],
+    countFor: (one) => chat.highlightsOf(one),
   });
   return {
-    row: textOf(render(RoomRow, { props: { room: chat.room(room)!, isCurrent: false, hasMenu: false, onmenu() {}, onkeydown() {} } }).body).split(room).at(-1)!.trim(),
+    row: textOf(render(RoomRow, { props: { room: chat.room(room)!, isCurrent: false, hasMenu: false, onmenu() {}, onkeydown() {} } }).body)
+      .split(room)
+      .at(-1)!
+      .trim(),
     inboxCount: numberIn(tools, /Inbox (\d+)/),
     threadsCount: numberIn(tools, /Threads (\d+)/),
     phone: numberIn(render(BackLink).body, /(\d+) new for you/),
-    inbox: items.filter(({ isNew }) => isNew).map(({ kind }) => kind).sort(),
+    inbox: items
+      .filter(({ isNew }) => isNew)
+      .map(({ kind }) => kind)
+      .sort(),
     spoken: spoken(),
     sounds: vi.mocked(playSound).mock.calls.length,
     notified: [...new Set(notify.mock.calls.map(([, { tag }]) => tag as string))].sort(),
@@ -122,7 +188,15 @@ const replyTo = (target: number, { body }: Pick<Entry, "body"> = PLAIN): Partial
 const IN_THREAD = "Unread replies in a thread";
 
 /** `row`: N stands for the number of messages. `counts`: how they add to the total. */
-const TABLE: [event: string, room: string, message: Partial<Entry>, row: string, counts: "each" | "thread" | "not", inbox: string, words: string][] = [
+const TABLE: [
+  event: string,
+  room: string,
+  message: Partial<Entry>,
+  row: string,
+  counts: "each" | "thread" | "not",
+  inbox: string,
+  words: string,
+][] = [
   ["a direct message", "Bob", PLAIN, "N unread", "each", "room", "Bob: Hi"],
   ["a message in a group", "Group", PLAIN, "N unread", "each", "room", "Bob in Group: Hi"],
   ["a message in a room with all notifications", "Alerts", PLAIN, "N unread", "each", "room", "Bob in Alerts: Hi"],
@@ -144,12 +218,22 @@ describe.each(TABLE)("%s", (_, room, message, row, counts, inbox, words) => {
   function expected(times: number) {
     const total = { each: times, thread: 1, not: 0 }[counts];
     return {
-      row: row.replace(/\bN\b/, String(times)), inboxCount: total, threadsCount: Number(counts === "thread"), phone: total,
-      inbox: repeated(inbox, inbox === "room" || inbox === "thread" ? 1 : times), spoken: repeated(words, times), sounds: Math.sign(total), notified: total ? [room] : [],
+      row: row.replace(/\bN\b/, String(times)),
+      inboxCount: total,
+      threadsCount: Number(counts === "thread"),
+      phone: total,
+      inbox: repeated(inbox, inbox === "room" || inbox === "thread" ? 1 : times),
+      spoken: repeated(words, times),
+      sounds: Math.sign(total),
+      notified: total ? [room] : [],
     };
   }
 
-  test.each([["alone", 1, 1], ["three times in one frame", 1, 3], ["in three frames", 3, 1]])("%s", async (_, frames, each) => {
+  test.each([
+    ["alone", 1, 1],
+    ["three times in one frame", 1, 3],
+    ["in three frames", 3, 1],
+  ])("%s", async (_, frames, each) => {
     for (let frame = 0; frame < frames; frame++) arrive(room, ...repeated(message, each));
     expect(await places(room)).toEqual(expected(frames * each));
   });
@@ -177,8 +261,14 @@ test.each([[["Cellar"]], [["Attic", "Cellar"]]])("invitations to %j", async (nam
   setRooms([...rooms, ...names.map((name) => newRoom(name, { role: null, invited_by: BOB }))]);
   const { length } = names;
   expect(await places("Cellar")).toEqual({
-    row: expect.stringContaining("Bob"), inboxCount: length, threadsCount: 0, phone: length, inbox: repeated("invitation", length),
-    spoken: names.map((name) => `Invitation to ${name}`), sounds: 1, notified: names,
+    row: expect.stringContaining("Bob"),
+    inboxCount: length,
+    threadsCount: 0,
+    phone: length,
+    inbox: repeated("invitation", length),
+    spoken: names.map((name) => `Invitation to ${name}`),
+    sounds: 1,
+    notified: names,
   });
 });
 
@@ -193,10 +283,18 @@ test("a mention in a thread of a muted room marks the row until it is read, also
 
 test("a mention does not hide the reply in a thread that came just before it", async () => {
   arrive("Yard", replyTo(HERS), MENTION);
-  expect(await places("Yard")).toMatchObject({ phone: 2, inbox: ["mention", "thread"], spoken: ["Bob in Yard: Hi", "New reply in a thread in Yard"] });
+  expect(await places("Yard")).toMatchObject({
+    phone: 2,
+    inbox: ["mention", "thread"],
+    spoken: ["Bob in Yard: Hi", "New reply in a thread in Yard"],
+  });
 });
 
-test.each([["Yard", MENTION], ["Bob", MENTION], ["Yard", replyTo(HERS, MENTION)]])("a mention in %s that is ticked off counts nowhere, and notifies nobody", async (room, message) => {
+test.each([
+  ["Yard", MENTION],
+  ["Bob", MENTION],
+  ["Yard", replyTo(HERS, MENTION)],
+])("a mention in %s that is ticked off counts nowhere, and notifies nobody", async (room, message) => {
   arrive(room, message);
   chat.overrides = new Overrides([stateOf(room, log.at(-1)!, "ada", false)]);
   expect(await places(room)).toMatchObject({ row: "", inboxCount: 0, threadsCount: 0, phone: 0, inbox: [], notified: [] });
@@ -207,14 +305,27 @@ test("mentions that are kept new count everywhere, though their room and thread 
   chat.overrides = new Overrides(log.slice(-2).map((entry) => stateOf("Yard", entry, "ada", true)));
   threads = threads.map((thread) => ({ ...thread, unread: 0, read_seq: log.length }));
   setRooms([newRoom("Yard")]);
-  expect(await places("Yard")).toMatchObject({ row: `${IN_THREAD} @1 mentions`, inboxCount: 2, threadsCount: 1, phone: 2, inbox: ["mention", "mention"] });
+  expect(await places("Yard")).toMatchObject({
+    row: `${IN_THREAD} @1 mentions`,
+    inboxCount: 2,
+    threadsCount: 1,
+    phone: 2,
+    inbox: ["mention", "mention"],
+  });
 });
 
 test("the user's scheduled reply neither reads its thread nor is news", async () => {
   arrive("Yard", replyTo(HERS));
   await vi.advanceTimersByTimeAsync(10_000);
   vi.clearAllMocks();
-  const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "ada", kind: "reply", target: HERS, body: inThread({ text: "Later", mark_read: false }) });
+  const last: Entry = (log[log.length] = {
+    seq: log.length + 1,
+    at: Date.now(),
+    from: "ada",
+    kind: "reply",
+    target: HERS,
+    body: inThread({ text: "Later", mark_read: false }),
+  });
   threads = threads.map((thread) => ({ ...thread, last }));
   rookery.timelines["emit"]("entries", { room: "Yard", entries: [last], live: true });
   emit("threads", [{ room: "Yard", root: HERS, head: last.seq }]);
@@ -226,7 +337,12 @@ test("the user's scheduled reply neither reads its thread nor is news", async ()
 test("of all events at once, each is counted, five are spoken, and then the number of the others", async () => {
   for (const [, room, message] of TABLE) arrive(room, message);
   expect(await places("Yard")).toMatchObject({
-    inboxCount: 8, threadsCount: 2, phone: 8, spoken: TABLE.slice(0, 5).map((line) => line[6]), sounds: 1, notified: ["Alerts", "Bob", "Group", "Yard"],
+    inboxCount: 8,
+    threadsCount: 2,
+    phone: 8,
+    spoken: TABLE.slice(0, 5).map((line) => line[6]),
+    sounds: 1,
+    notified: ["Alerts", "Bob", "Group", "Yard"],
   });
   await vi.advanceTimersByTimeAsync(200);
   expect(spoken()).toEqual(["3 more in your inbox"]);
@@ -237,7 +353,11 @@ test("an open inbox follows the edit and the deletion of a mention in a room tha
   const message = log.at(-1)!;
   async function change(kind: Entry["kind"], result: Partial<Entry>): Promise<unknown[]> {
     log[message.seq - 1] = { ...message, ...result };
-    rookery.connection["emit"]("frame", { type: "latest", room: "Yard", entries: [{ ...message, seq: message.seq + 1, kind, target: message.seq }] });
+    rookery.connection["emit"]("frame", {
+      type: "latest",
+      room: "Yard",
+      entries: [{ ...message, seq: message.seq + 1, kind, target: message.seq }],
+    });
     await vi.advanceTimersByTimeAsync(0);
     // A message is requested when it is shown.
     void feed.present;
@@ -249,7 +369,12 @@ test("an open inbox follows the edit and the deletion of a mention in a room tha
 });
 
 test("without a search, the inbox has the unread mentions of everybody, and knows that it lacks the others", async () => {
-  arrive("Yard", { body: withMentions("Closed on Friday", { room: true }) }, { from: "eve", body: withMentions("Blocked", { room: true }) }, PLAIN);
+  arrive(
+    "Yard",
+    { body: withMentions("Closed on Friday", { room: true }) },
+    { from: "eve", body: withMentions("Blocked", { room: true }) },
+    PLAIN,
+  );
   Object.assign(rookery.rest, {
     blocks: async () => ({ items: [{ id: "eve" }] }),
     inbox: async () => ({ items: [] }),
@@ -258,7 +383,11 @@ test("without a search, the inbox has the unread mentions of everybody, and know
   });
   const opened = new InboxFeed(rookery, () => {});
   await opened.load();
-  expect([opened.items.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([["Closed on Friday"], true, null]);
+  expect([opened.items.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([
+    ["Closed on Friday"],
+    true,
+    null,
+  ]);
 });
 
 test("a closed conversation is not left, and returns with a newer message or an unread reply in a thread", async () => {
@@ -266,7 +395,12 @@ test("a closed conversation is not left, and returns with a newer message or an 
   vi.spyOn(preferences, "change").mockImplementationOnce((values) => (preferences.values = values));
   const withLast = (last: Entry): ListedRoom => ({ ...chat.room("Bob")!, last });
   await closeConversation(withLast(log[1]!));
-  expect([isClosed(withLast(log[1]!)), isClosed(withLast(log[2]!)), isClosed(chat.room("Group")!), leave.mock.calls]).toEqual([true, false, false, []]);
+  expect([isClosed(withLast(log[1]!)), isClosed(withLast(log[2]!)), isClosed(chat.room("Group")!), leave.mock.calls]).toEqual([
+    true,
+    false,
+    false,
+    [],
+  ]);
   arrive("Bob", replyTo(HERS));
   await vi.advanceTimersByTimeAsync(1_900);
   expect(isClosed(withLast(log[1]!))).toBe(false);

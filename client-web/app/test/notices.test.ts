@@ -6,7 +6,9 @@ const notice = { type: "suspension_ahead", user: "kim", bots: ["weather"], webho
 const entry = { from: NOTICES_BOT, body: { notice } };
 
 test("a notice addresses its user, and names that user to administrators", () => {
-  expect(noticeText(entry, "en", "kim")).toContain("unless you sign in within 1 day. That will pause: the bot @weather, 2 outgoing webhooks.");
+  expect(noticeText(entry, "en", "kim")).toContain(
+    "unless you sign in within 1 day. That will pause: the bot @weather, 2 outgoing webhooks.",
+  );
   expect(noticeText(entry, "en", "ada")).toContain("The account of @kim will be suspended");
   expect(noticeText(entry, "de", "ada")).toContain("das Konto von @kim");
 });

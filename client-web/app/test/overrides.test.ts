@@ -2,15 +2,32 @@ import { inThread, withMentions, type Entry, type FollowedThread } from "@rooker
 import { expect, test } from "vitest";
 import { isItem, itemsIn, Overrides, requestOf, stateOf } from "../src/lib/inbox/overrides.js";
 
-const said = (seq: number, more: Partial<Entry> = {}): Entry => ({ seq, at: seq, from: "bob", kind: "message", body: { text: "x" }, ...more });
+const said = (seq: number, more: Partial<Entry> = {}): Entry => ({
+  seq,
+  at: seq,
+  from: "bob",
+  kind: "message",
+  body: { text: "x" },
+  ...more,
+});
 const mention = (seq: number): Entry => said(seq, { body: withMentions("x", { users: ["ada"] }) });
-const reply = (seq: number, root = 1, alsoInRoom = false): Entry => said(seq, { kind: "reply", target: root, body: inThread(mention(seq).body!, alsoInRoom) });
+const reply = (seq: number, root = 1, alsoInRoom = false): Entry =>
+  said(seq, { kind: "reply", target: root, body: inThread(mention(seq).body!, alsoInRoom) });
 const isNew = (entry: Entry) => stateOf("yard", entry, "ada", true);
 const isDone = (entry: Entry) => stateOf("yard", entry, "ada", false);
 const YARD = { id: "yard", read_seq: 10 };
 
 test("counts gain the new items before the read mark, and lose the done ones after it", () => {
-  const overrides = new Overrides([isNew(mention(4)), isNew(said(5)), isDone(mention(6)), isNew(mention(12)), isDone(mention(13)), isDone(said(14)), isNew(reply(7)), isDone(reply(15))]);
+  const overrides = new Overrides([
+    isNew(mention(4)),
+    isNew(said(5)),
+    isDone(mention(6)),
+    isNew(mention(12)),
+    isDone(mention(13)),
+    isDone(said(14)),
+    isNew(reply(7)),
+    isDone(reply(15)),
+  ]);
   expect(overrides.mentions(YARD, 2)).toBe(2);
   expect(overrides.unread(YARD, 5)).toBe(5);
   expect(overrides.mentions({ ...YARD, read_seq: 20 }, 0), "after the mark has moved").toBe(2);
@@ -21,23 +38,48 @@ test("counts gain the new items before the read mark, and lose the done ones aft
 
 test("a thread counts once, for unread replies that are not done or for new items", () => {
   const thread = { room: "yard", root: said(1), unread: 2, read_seq: 5 } as FollowedThread;
-  const overrides = new Overrides([isDone(reply(4)), isDone(reply(6)), isNew(reply(3)), isNew(reply(8, 2)), isNew(reply(9, 2)), isNew(reply(11, 7, true))]);
+  const overrides = new Overrides([
+    isDone(reply(4)),
+    isDone(reply(6)),
+    isNew(reply(3)),
+    isNew(reply(8, 2)),
+    isNew(reply(9, 2)),
+    isNew(reply(11, 7, true)),
+  ]);
   expect(overrides.withoutDone(thread).unread).toBe(1);
-  expect(overrides.withKeptThreads([thread])).toEqual([{ room: "yard", seq: 1 }, { room: "yard", seq: 2 }]);
+  expect(overrides.withKeptThreads([thread])).toEqual([
+    { room: "yard", seq: 1 },
+    { room: "yard", seq: 2 },
+  ]);
 });
 
 test("an unconfirmed `keep` covers its range in its room or thread, except what is done", () => {
-  const overrides = new Overrides([isDone(mention(12))], [{ room: "yard", keep: { after: 10, upto: 20 }, kept: [isNew(mention(12)), isNew(mention(13))] }]);
-  expect([10, 11, 12, 13, 20, 21].map((seq) => overrides.isNew("yard", mention(seq)))).toEqual([undefined, true, false, true, true, undefined]);
+  const overrides = new Overrides(
+    [isDone(mention(12))],
+    [{ room: "yard", keep: { after: 10, upto: 20 }, kept: [isNew(mention(12)), isNew(mention(13))] }],
+  );
+  expect([10, 11, 12, 13, 20, 21].map((seq) => overrides.isNew("yard", mention(seq)))).toEqual([
+    undefined,
+    true,
+    false,
+    true,
+    true,
+    undefined,
+  ]);
   expect(overrides.isNew("yard", reply(15))).toBeUndefined();
   expect(overrides.isNew("shed", mention(15))).toBeUndefined();
   expect(overrides.lastKept("yard")).toBe(20);
 });
 
 test("changes apply in their order, and marking a room as read leaves later items new", () => {
-  const overrides = new Overrides([isNew(mention(3)), isNew(reply(4)), isNew(mention(30))], [
-    { room: "yard", keep: { after: 10, upto: 20 } }, { room: "yard", doneUpto: 25 }, { room: "yard", states: [isNew(mention(5))] },
-  ]);
+  const overrides = new Overrides(
+    [isNew(mention(3)), isNew(reply(4)), isNew(mention(30))],
+    [
+      { room: "yard", keep: { after: 10, upto: 20 } },
+      { room: "yard", doneUpto: 25 },
+      { room: "yard", states: [isNew(mention(5))] },
+    ],
+  );
   expect(overrides.all.map(({ seq }) => seq)).toEqual([30, 5]);
   expect(overrides.isNew("yard", mention(15))).toBeUndefined();
   expect(new Overrides([isDone(mention(30))]).lastKept("yard")).toBe(0);
@@ -46,8 +88,15 @@ test("changes apply in their order, and marking a room as read leaves later item
 test("items are other users' mentions and replies to the user", () => {
   const own = said(1, { from: "ada" });
   const everybody = withMentions("x", { room: true });
-  expect([mention(2), said(2, { body: everybody }), reply(2), said(2, { kind: "reply", target: 1 })].map((one) => isItem(one, "ada", [own]))).toEqual([true, true, true, true]);
-  const others = [said(2), { ...mention(2), from: "ada" }, said(2, { kind: "reply", target: 1, body: inThread(everybody) }), said(2, { kind: "reaction", target: 1 })];
+  expect(
+    [mention(2), said(2, { body: everybody }), reply(2), said(2, { kind: "reply", target: 1 })].map((one) => isItem(one, "ada", [own])),
+  ).toEqual([true, true, true, true]);
+  const others = [
+    said(2),
+    { ...mention(2), from: "ada" },
+    said(2, { kind: "reply", target: 1, body: inThread(everybody) }),
+    said(2, { kind: "reaction", target: 1 }),
+  ];
   expect(others.map((one) => isItem(one, "ada", [own]))).toEqual([false, false, false, false]);
   expect(isItem(said(2, { kind: "reply", target: 1 }), "ada", [said(1)])).toBe(false);
   expect(isItem(said(2, { kind: "reply", target: 1 }), "ada"), "its target is not loaded").toBeUndefined();
@@ -63,6 +112,7 @@ test("a range is known to have no items only if all of it is loaded", () => {
 
 test("a request has only the parts of its change", () => {
   expect(requestOf({ room: "yard", doneUpto: 3 })).toEqual({ done_upto: 3 });
-  expect(requestOf({ room: "yard", keep: { after: 1, upto: 5 }, kept: [isNew(mention(2))], states: [isDone(mention(3)), isNew(mention(9))] }))
-    .toEqual({ keep: { after: 1, upto: 5 }, done: [3], unread: [9] });
+  expect(
+    requestOf({ room: "yard", keep: { after: 1, upto: 5 }, kept: [isNew(mention(2))], states: [isDone(mention(3)), isNew(mention(9))] }),
+  ).toEqual({ keep: { after: 1, upto: 5 }, done: [3], unread: [9] });
 });

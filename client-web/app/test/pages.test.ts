@@ -6,7 +6,8 @@ import { fromExcerpt, show } from "../src/lib/timeline/past.js";
 
 const ROOM = "a".repeat(32);
 const AT: Record<string, number> = { kept: 1, lost: 2, new: 3 };
-const log = (texts: string[]): Entry[] => texts.map((text, at) => ({ seq: at + 1, at: AT[text]!, from: ROOM, kind: "message", body: { text } }));
+const log = (texts: string[]): Entry[] =>
+  texts.map((text, at) => ({ seq: at + 1, at: AT[text]!, from: ROOM, kind: "message", body: { text } }));
 
 class Copied extends Pages {
   shown = (timeline: Timeline) => show(this.past, timeline);
@@ -23,7 +24,10 @@ function visit(texts: string[]) {
 }
 
 test.each([
-  [["kept", "lost", "lost"], ["kept", "lost", "lost"]],
+  [
+    ["kept", "lost", "lost"],
+    ["kept", "lost", "lost"],
+  ],
   [["kept", "new", "new"], ["new"]],
   [["kept"], ["kept"]],
 ])("the copy of the last visit stays only if the log still has its end: %j", async (texts, expected) => {

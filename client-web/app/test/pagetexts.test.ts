@@ -10,7 +10,8 @@ import { en, type Texts } from "../src/texts/en.js";
 vi.mock("../src/lib/settings/language.svelte.js", () => ({ inLanguage: (all: { en: object }) => all.en }));
 vi.mock("../src/lib/page/platform.js", () => ({ isMac: false }));
 
-const own = <K extends keyof Texts>(name: K, text: unknown, locale = "fr") => pageText({ [name]: text }, name, en[name], locale) as Texts[K];
+const own = <K extends keyof Texts>(name: K, text: unknown, locale = "fr") =>
+  pageText({ [name]: text }, name, en[name], locale) as Texts[K];
 
 test("templates get numbers, lists and plural forms of the page's language", () => {
   const files = own("files", { one: "{0} plik", few: "{0} pliki", other: "{0} plików" }, "pl");
@@ -25,7 +26,11 @@ test("what is missing, has a wrong type or fails stays as it is built in", () =>
   expect(own("emojiGroupNames", ["Visages"]).slice(0, 2)).toEqual(["Visages", "People"]);
   expect([own("send", null), own("send", 7), own("reasons", "x"), own("files", {})(2)]).toEqual(["Send", "Send", en.reasons, "2 files"]);
   vi.stubGlobal("reportError", vi.fn());
-  expect(own("files", () => { throw new Error("broken"); })(2)).toBe("2 files");
+  expect(
+    own("files", () => {
+      throw new Error("broken");
+    })(2),
+  ).toBe("2 files");
   expect(reportError).toHaveBeenCalledOnce();
 });
 
@@ -36,18 +41,30 @@ test("each event has a text of its own", () => {
 });
 
 /** Modules that the elements import, but whose texts are for the application. */
-const UNUSED = /\/(commands\/|src\/later\/|src\/team\/|texts\/team|notifications\/|chat\.svelte|(CommandNotes|DayButton|ForwardDialog|NewPoll|Outsiders|PollButton|ReadOnlyNote|StartCard|ThreadLink)\.svelte)/;
+const UNUSED =
+  /\/(commands\/|src\/later\/|src\/team\/|texts\/team|notifications\/|chat\.svelte|(CommandNotes|DayButton|ForwardDialog|NewPoll|Outsiders|PollButton|ReadOnlyNote|StartCard|ThreadLink)\.svelte)/;
 const EVENTS: Happening[] = [
-  ...(["joined", "left", "invited", "kicked", "banned", "unbanned", "muted", "unmuted"] as const).map((change): Happening => ({ type: "membership", change, user: "{1}" })),
+  ...(["joined", "left", "invited", "kicked", "banned", "unbanned", "muted", "unmuted"] as const).map((change): Happening => ({
+    type: "membership",
+    change,
+    user: "{1}",
+  })),
   ...(["member", "admin", "owner"] as const).map((role): Happening => ({ type: "membership", change: "role", role, user: "{1}" })),
-  ...[true, false].flatMap((is): Happening[] => [{ type: "closed", isArchived: is }, { type: "pin", seq: 1, isPinned: is }, { type: "topic", topic: is ? "{1}" : "" }]),
-  { type: "renamed", name: "{1}" }, { type: "reason", reason: "{1}" }, { type: "permissions" },
+  ...[true, false].flatMap((is): Happening[] => [
+    { type: "closed", isArchived: is },
+    { type: "pin", seq: 1, isPinned: is },
+    { type: "topic", topic: is ? "{1}" : "" },
+  ]),
+  { type: "renamed", name: "{1}" },
+  { type: "reason", reason: "{1}" },
+  { type: "permissions" },
 ];
 
 function sourcesFrom(path: string, found = new Map<string, string>()): Map<string, string> {
   if (found.has(path) || UNUSED.test(path)) return found;
   found.set(path, readFileSync(path, "utf8"));
-  for (const [, name] of found.get(path)!.matchAll(/import (?!type )[^;]*? from "(\.[^"]+\.(?:js|svelte))"/g)) sourcesFrom(resolved(path, name!), found);
+  for (const [, name] of found.get(path)!.matchAll(/import (?!type )[^;]*? from "(\.[^"]+\.(?:js|svelte))"/g))
+    sourcesFrom(resolved(path, name!), found);
   return found;
 }
 const resolved = (from: string, name: string): string => join(dirname(from), name.replace(/\.js$/, ".ts"));
@@ -68,13 +85,18 @@ function templateOf(text: unknown): unknown {
   // The first parameter is a list, a count or a text.
   const [first] = /\w+/.exec(String(text))!;
   if (first !== "names" && first !== "count" && first !== "bytes") return text("{0}", "{1}", "{2}");
-  const [one, other] = first === "names" ? [text(["{0}"]), text(["{0}", "…"]).replace(/( and |,)…/, "")] : [text(1, "{1}").replace("1", "{0}"), text("{0}", "{1}")];
+  const [one, other] =
+    first === "names"
+      ? [text(["{0}"]), text(["{0}", "…"]).replace(/( and |,)…/, "")]
+      : [text(1, "{1}").replace("1", "{0}"), text("{0}", "{1}")];
   return one === other ? one : { one, other };
 }
 
 test("the documented list has all texts of the elements, each under one name", async () => {
   // These are looked up by a computed name, or are in the modules that are left out.
-  const used = new Map<string, unknown>((["bot", "copied", "erased", "guest", "missedMany", "onlyAdminsPost", "operator", "system"] as const).map((name) => [name, en[name]]));
+  const used = new Map<string, unknown>(
+    (["bot", "copied", "erased", "guest", "missedMany", "onlyAdminsPost", "operator", "system"] as const).map((name) => [name, en[name]]),
+  );
   for (const [path, source] of sourcesFrom(fileURLToPath(new URL("../src/embed/client.ts", import.meta.url)))) {
     for (const [local, texts] of await textsIn(path, source)) {
       for (const [, name] of source.matchAll(new RegExp(`(?<![\\w/])${local}\\.(\\w+)`, "g"))) {

@@ -3,7 +3,10 @@ import { flatten, paletteOf } from "../src/embed/palette.js";
 import { contrast } from "../src/lib/people/colour.js";
 
 test.each([
-  ["#222222", "#ffffff", "#ffdd00"], ["#999999", "#faf6ef", "#0000ff"], ["#e6e8ea", "#101418", "#111144"], ["#ffffff", "#003366", "#003366"],
+  ["#222222", "#ffffff", "#ffdd00"],
+  ["#999999", "#faf6ef", "#0000ff"],
+  ["#e6e8ea", "#101418", "#111144"],
+  ["#ffffff", "#003366", "#003366"],
 ])("text is readable in a page with %s on %s and the accent %s", (text, background, accent) => {
   const { colours } = paletteOf(text, background, accent);
   expect(colours["page"]).toBe(background);
@@ -17,5 +20,11 @@ test("white text on a picture, under which the page is white, gets a dark backgr
 });
 
 test("translucent backgrounds are mixed with those below", () => {
-  expect(flatten("#ffffff", [[0, 0, 0, 1], [1, 0, 0, 0.5], [0, 1, 0, 0]])).toBe("#800000");
+  expect(
+    flatten("#ffffff", [
+      [0, 0, 0, 1],
+      [1, 0, 0, 0.5],
+      [0, 1, 0, 0],
+    ]),
+  ).toBe("#800000");
 });

@@ -11,7 +11,13 @@ import { userGroups } from "../src/team/groups.js";
 vi.hoisted(() => {
   vi.useFakeTimers();
   const addEventListener = () => {};
-  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 // Only the build has the list of emoji.
@@ -42,7 +48,10 @@ beforeEach(() => {
   firstPage.mockClear();
 });
 
-describe.each([["small", false], ["large", true]])("after a name has passed to another member of a %s room", (_, large) => {
+describe.each([
+  ["small", false],
+  ["large", true],
+])("after a name has passed to another member of a %s room", (_, large) => {
   beforeEach(async () => {
     isLarge = large;
     await people.reload();
@@ -71,21 +80,32 @@ test("the suggestions and the field share a request", async () => {
 test("a member is not taken for an outsider when the next message begins", async () => {
   isLarge = true;
   await people.resolve("@sam");
-  const findMembers = vi.spyOn(chat.rookery.rest, "findMembers").mockImplementationOnce(async () => people.reload().then(() => ({ items: [] })));
+  const findMembers = vi
+    .spyOn(chat.rookery.rest, "findMembers")
+    .mockImplementationOnce(async () => people.reload().then(() => ({ items: [] })));
   expect(await people.outsidersIn("@sam @nobody")).toEqual([]);
   expect(findMembers).toHaveBeenCalledOnce();
 });
 
-describe.each([["small", false], ["large", true]])("a user group in a %s room", (_, large) => {
+describe.each([
+  ["small", false],
+  ["large", true],
+])("a user group in a %s room", (_, large) => {
   const outsider = person("outsider", "olga");
   const crowd = Array.from({ length: 120 }, (_, at) => person(`id${at}`, `user${at}`));
 
   beforeEach(async () => {
     isLarge = large;
     members.push({ ...person("gone", "gone"), disabled: true }, ...crowd);
-    const items = [{ name: "design", members: ["ada", "second", "gone", "outsider"] }, { name: "sam", members: ["second"] }, { name: "crowd", members: ids(crowd) }];
+    const items = [
+      { name: "design", members: ["ada", "second", "gone", "outsider"] },
+      { name: "sam", members: ["second"] },
+      { name: "crowd", members: ids(crowd) },
+    ];
     Object.assign(chat.rookery.auth, { request: async () => ({ items }) });
-    Object.assign(chat.rookery.rest, { users: async (wanted: string[]) => ({ items: [...members, outsider].filter(({ id }) => wanted.slice(0, 100).includes(id)) }) });
+    Object.assign(chat.rookery.rest, {
+      users: async (wanted: string[]) => ({ items: [...members, outsider].filter(({ id }) => wanted.slice(0, 100).includes(id)) }),
+    });
     await userGroups.load(0);
   });
 

@@ -16,6 +16,16 @@ test.each<[string, Partial<MyRoom>, string]>([
   ["a user in a direct room", { visibility: "direct" }, "post"],
 ])("the actions of %s", (_, fields, expected) => {
   const room = { role: "member" as const, visibility: "public" as const, ...fields };
-  const actions = { post: mayPost(room), pin: mayPin(room), invite: mayInvite(room), few: mayMentionAll(room, true), many: mayMentionAll(room, false) };
-  expect(Object.entries(actions).flatMap(([name, isAllowed]) => (isAllowed ? name : [])).join(" ")).toBe(expected);
+  const actions = {
+    post: mayPost(room),
+    pin: mayPin(room),
+    invite: mayInvite(room),
+    few: mayMentionAll(room, true),
+    many: mayMentionAll(room, false),
+  };
+  expect(
+    Object.entries(actions)
+      .flatMap(([name, isAllowed]) => (isAllowed ? name : []))
+      .join(" "),
+  ).toBe(expected);
 });

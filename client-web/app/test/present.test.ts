@@ -1,5 +1,14 @@
 /** Views outside the message list show messages, people and times as they are now. The state is real; the test takes the server's part. */
-import { inThread, Refusal, withMentions, type Entry, type FoundMessage, type ListedRoom, type Profile, type ServerFrame } from "@rookery/sdk";
+import {
+  inThread,
+  Refusal,
+  withMentions,
+  type Entry,
+  type FoundMessage,
+  type ListedRoom,
+  type Profile,
+  type ServerFrame,
+} from "@rookery/sdk";
 import { readdirSync, readFileSync } from "node:fs";
 import { render } from "svelte/server";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -18,7 +27,11 @@ vi.hoisted(() => {
   vi.useFakeTimers({ now: Date.UTC(2027, 0, 4, 12) });
   const addEventListener = () => {};
   const page = {
-    localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "", platform: "" },
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "", platform: "" },
     matchMedia: () => ({ matches: false, addEventListener }),
   };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
@@ -40,7 +53,13 @@ let stored: Entry[] | null;
 let head: number;
 
 const requests = vi.spyOn(rest, "messages");
-const said = (seq: number, text: string): Entry => ({ seq, at: Date.now(), from: author.id, kind: "message", body: withMentions(text, { users: ["ada"] }) });
+const said = (seq: number, text: string): Entry => ({
+  seq,
+  at: Date.now(),
+  from: author.id,
+  kind: "message",
+  body: withMentions(text, { users: ["ada"] }),
+});
 const frame = (frame: ServerFrame) => rookery.connection["emit"]("frame", frame);
 const settle = () => vi.advanceTimersByTimeAsync(1_000);
 
@@ -53,7 +72,16 @@ const editOnServer = (text: string) => (stored![0] = { ...said(1, text), edited_
 beforeEach(async () => {
   await settle();
   head = 10;
-  room = { id: `room${++tests}`, name: "Yard", role: "member", visibility: "private", durability: "durable", head, read_seq: head, mentions: 0 } as ListedRoom;
+  room = {
+    id: `room${++tests}`,
+    name: "Yard",
+    role: "member",
+    visibility: "private",
+    durability: "durable",
+    head,
+    read_seq: head,
+    mentions: 0,
+  } as ListedRoom;
   author = { id: `user${tests}`, name: "bob", display_name: "Bob", colour: "" };
   stored = [said(1, "sails at noon"), said(2, "oars")];
   vi.spyOn(rookery, "room").mockImplementation((id) => (id === room.id ? room : undefined));
@@ -72,7 +100,8 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
     stored!.push(last);
     vi.spyOn(rest, "findFollowedThreads").mockResolvedValue({ items: [{ room: room.id, root, last, replies: 1, unread: 0, read_seq: 3 }] });
     await chat.threads.load();
-    return () => render(InboxRow, { props: { item: { key: "", kind: "thread", room, seq: 1, isNew: false, entry: last, target: root } } }).body;
+    return () =>
+      render(InboxRow, { props: { item: { key: "", kind: "thread", room, seq: 1, isNew: false, entry: last, target: root } } }).body;
   },
   async inbox() {
     vi.spyOn(rest, "blocks").mockResolvedValue({ items: [] });
@@ -80,7 +109,10 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
     vi.spyOn(rest, "inbox").mockResolvedValue({ items: stored!.map((entry) => ({ kind: "mention", room: room.id, entry, unread: true })) });
     const feed = new InboxFeed(rookery, () => {});
     await feed.load();
-    return () => feed.present.map(({ kind, entry }) => render(InboxRow, { props: { item: { key: "", kind, room, isNew: false, entry } } }).body).join();
+    return () =>
+      feed.present
+        .map(({ kind, entry }) => render(InboxRow, { props: { item: { key: "", kind, room, isNew: false, entry } } }).body)
+        .join();
   },
   async pins() {
     vi.spyOn(rest, "pins").mockResolvedValue({ items: [...stored!] });
@@ -88,9 +120,19 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
     return () => render(PinsDialog, { props: { room, onclose: () => {} } }).body;
   },
   async search() {
-    const hits = stored!.map(({ seq, at, from, body }): FoundMessage => ({ room: room.id, seq, at, from, text: [{ text: String(body!["text"]) }], files: [] }));
+    const hits = stored!.map(({ seq, at, from, body }): FoundMessage => ({
+      room: room.id,
+      seq,
+      at,
+      from,
+      text: [{ text: String(body!["text"]) }],
+      files: [],
+    }));
     const { mark } = messages;
-    return () => presentHits(hits, mark).map(({ from, text }) => chat.author(from) + text.map((part) => part.text).join("")).join();
+    return () =>
+      presentHits(hits, mark)
+        .map(({ from, text }) => chat.author(from) + text.map((part) => part.text).join(""))
+        .join();
   },
   async later() {
     const show = () => [1, 2].map((seq) => render(Quoted, { props: { room: room.id, seq } }).body).join();
@@ -134,10 +176,13 @@ describe.each(Object.entries(VIEWS))("%s", (_, open) => {
   });
 
   test.each([
-    ["a deletion", () => {
-      stored![0] = { seq: 1, at: 1, from: author.id, kind: "message", masked: "deleted" };
-      announce("deletion");
-    }],
+    [
+      "a deletion",
+      () => {
+        stored![0] = { seq: 1, at: 1, from: author.id, kind: "message", masked: "deleted" };
+        announce("deletion");
+      },
+    ],
     ["an erasure", () => rookery.people.learn([{ ...author, display_name: "(erased)", disabled: true }])],
     ["a removal from the room", () => ((stored = null), rookery["emit"]("rooms", []))],
   ])("has no text after %s", async (_, change) => {
@@ -200,7 +245,14 @@ describe("a message", () => {
 });
 
 test("an edited hit has the same words marked", async () => {
-  const hit: FoundMessage = { room: room.id, seq: 1, at: 1, from: author.id, text: [{ text: "sails", hit: true }, { text: " at noon" }], files: [] };
+  const hit: FoundMessage = {
+    room: room.id,
+    seq: 1,
+    at: 1,
+    from: author.id,
+    text: [{ text: "sails", hit: true }, { text: " at noon" }],
+    files: [],
+  };
   const { mark } = messages;
   editOnServer("**New** Sails");
   announce("edit");
@@ -229,8 +281,10 @@ test("times and days follow midnight and the device's time zone", async () => {
 
 describe("no component has a source of its own", () => {
   const folder = new URL("../src/", import.meta.url);
-  const filesWith = (pattern: RegExp): string[] => readdirSync(folder, { recursive: true, encoding: "utf8" })
-    .filter((name) => /\.(ts|svelte)$/.test(name) && pattern.test(readFileSync(new URL(name, folder), "utf8"))).sort();
+  const filesWith = (pattern: RegExp): string[] =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((name) => /\.(ts|svelte)$/.test(name) && pattern.test(readFileSync(new URL(name, folder), "utf8")))
+      .sort();
 
   test("for messages: use `chat.messages`", () => {
     expect(filesWith(/\bapplyChange\(/)).toEqual(["lib/messages/present.svelte.ts"]);

@@ -8,7 +8,10 @@ const ENDPOINT = "https://push.invalid/1";
 /** A browser whose subscription, if it has one, is for `key`. */
 function browser(key: Uint8Array | null) {
   const make = (bytes: ArrayBuffer) => ({
-    endpoint: ENDPOINT, options: { applicationServerKey: bytes }, toJSON: () => ({ endpoint: ENDPOINT }), unsubscribe: () => Promise.resolve((subscription = null)),
+    endpoint: ENDPOINT,
+    options: { applicationServerKey: bytes },
+    toJSON: () => ({ endpoint: ENDPOINT }),
+    unsubscribe: () => Promise.resolve((subscription = null)),
   });
   let subscription = key && make(key.slice().buffer as ArrayBuffer);
   const pushManager = {
@@ -24,7 +27,13 @@ function server(public_key: string | null) {
   const asked: string[] = [];
   const ask = (method: string, path: string) => {
     asked.push(`${method} ${path}`);
-    return Promise.resolve({ public_key, items: [{ id: "1", endpoint: ENDPOINT }, { id: "2", endpoint: "https://push.invalid/2" }] });
+    return Promise.resolve({
+      public_key,
+      items: [
+        { id: "1", endpoint: ENDPOINT },
+        { id: "2", endpoint: "https://push.invalid/2" },
+      ],
+    });
   };
   return { asked, rest: new Rest(ask as ConstructorParameters<typeof Rest>[0]) };
 }

@@ -83,14 +83,36 @@ test.each([
 });
 
 test.each([
-  "pills every day at 8am and 8pm", "pills at 8am and 8pm", "pills at 8am and 8pm every day", "pills twice daily", "pills twice a day at 8",
-  "water every day until Friday", "water until Friday every day", "me every day to water until Friday", "me every day for 5 days to water",
-  "weekly every Monday starting next week", "report weekly starting tomorrow", "anniversary every year on 3 May", "anniversary on 3 May every year",
-  "anniversary yearly on 3 May", "stretch every 2 hours", "me tomorrow at 9 to stretch every day", "stand-up Monday to Friday at 9",
-  "pay on the last Friday of every month", "pay on the last day of every month", "me to call Bob every other Monday",
-  "me to call Bob every Monday and Thursday", "me every Monday and Thursday to call Bob", "Bob anrufen jeden zweiten Montag",
-  "Tabletten täglich um 8 und um 20 Uhr", "Gießen jeden Tag bis Freitag", "Planen jeden Montag ab nächste Woche", "Jahrestag jedes Jahr am 3. Mai",
-  "Jahrestag jährlich am 3. Mai", "Müll alle zwei Wochen am Montag", "Sport montags und donnerstags",
+  "pills every day at 8am and 8pm",
+  "pills at 8am and 8pm",
+  "pills at 8am and 8pm every day",
+  "pills twice daily",
+  "pills twice a day at 8",
+  "water every day until Friday",
+  "water until Friday every day",
+  "me every day to water until Friday",
+  "me every day for 5 days to water",
+  "weekly every Monday starting next week",
+  "report weekly starting tomorrow",
+  "anniversary every year on 3 May",
+  "anniversary on 3 May every year",
+  "anniversary yearly on 3 May",
+  "stretch every 2 hours",
+  "me tomorrow at 9 to stretch every day",
+  "stand-up Monday to Friday at 9",
+  "pay on the last Friday of every month",
+  "pay on the last day of every month",
+  "me to call Bob every other Monday",
+  "me to call Bob every Monday and Thursday",
+  "me every Monday and Thursday to call Bob",
+  "Bob anrufen jeden zweiten Montag",
+  "Tabletten täglich um 8 und um 20 Uhr",
+  "Gießen jeden Tag bis Freitag",
+  "Planen jeden Montag ab nächste Woche",
+  "Jahrestag jedes Jahr am 3. Mai",
+  "Jahrestag jährlich am 3. Mai",
+  "Müll alle zwei Wochen am Montag",
+  "Sport montags und donnerstags",
 ])("%s is refused, because no reminder repeats like that", (text) => {
   expect(read(text)).toBe("noRepeat");
 });
@@ -100,6 +122,8 @@ test("a month later is the last day of a shorter month", () => {
 });
 
 test("the end of a pause is a single time", () => {
-  const ends = ["until tomorrow", "bis 14h30", "until 3", "until every day", "until lunch", "tomorrow"].map((text) => readEnd(text, Date.parse(NOW)));
+  const ends = ["until tomorrow", "bis 14h30", "until 3", "until every day", "until lunch", "tomorrow"].map((text) =>
+    readEnd(text, Date.parse(NOW)),
+  );
   expect(ends).toEqual([...["27T09:00", "26T14:30", "26T15:00"].map((time) => Date.parse(`2027-03-${time}+01:00`)), NaN, NaN, NaN]);
 });

@@ -3,7 +3,8 @@ import { wordToComplete } from "../src/lib/composer/completion.js";
 import { keyOf, linkedRooms, splitAtTags, tagOf } from "../src/lib/markup/roomtags.js";
 
 const ID = "a".repeat(32);
-const links = (text: string, name: string) => splitAtTags(text, (key) => (key === keyOf(name) ? ID : undefined)).flatMap((piece) => (piece.room ? piece.text : []));
+const links = (text: string, name: string) =>
+  splitAtTags(text, (key) => (key === keyOf(name) ? ID : undefined)).flatMap((piece) => (piece.room ? piece.text : []));
 
 test.each(["design", "Old Mill", "Café & Küche", "v2.0", "a_b", "🎉 party", "تصميم"])("the tag of %s leads to it in a sentence", (name) => {
   expect(links(`See (${tagOf(name)}), or ${tagOf(name).toUpperCase()}.`, name)).toHaveLength(2);
@@ -12,7 +13,11 @@ test.each(["design", "Old Mill", "Café & Küche", "v2.0", "a_b", "🎉 party", 
 test("other uses of the sign stay text, and nothing is lost", () => {
   const text = "C#design a/#design ##design #designs #design-2 # design #";
   expect(links(text, "design")).toEqual([]);
-  expect(splitAtTags(text, () => undefined).map((piece) => piece.text).join("")).toBe(text);
+  expect(
+    splitAtTags(text, () => undefined)
+      .map((piece) => piece.text)
+      .join(""),
+  ).toBe(text);
 });
 
 test("the keys that messages store keep their form", () => {

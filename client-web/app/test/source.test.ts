@@ -8,7 +8,10 @@ vi.mock("../src/lib/navigation/route.svelte.js", () => ({}));
 test("the source of a room from which the user was removed keeps its last state", () => {
   const room = (head: number) => ({ id: "yard", head, read_seq: head - 1, unread: 1 }) as ListedRoom;
   let listed: ListedRoom | undefined = room(2);
-  const source = new RoomSource(() => listed!, () => emptyTimeline("yard"));
+  const source = new RoomSource(
+    () => listed!,
+    () => emptyTimeline("yard"),
+  );
   listed = room(5);
   expect(source.readSeq).toBe(4);
   listed = undefined;

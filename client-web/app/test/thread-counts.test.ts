@@ -6,13 +6,22 @@ import { chat } from "../src/lib/chat.svelte.js";
 vi.hoisted(() => {
   vi.useFakeTimers();
   const addEventListener = () => {};
-  const page = { localStorage: null, addEventListener, document: { addEventListener }, location: new URL("http://127.0.0.1/"), navigator: { userAgent: "" } };
+  const page = {
+    localStorage: null,
+    addEventListener,
+    document: { addEventListener },
+    location: new URL("http://127.0.0.1/"),
+    navigator: { userAgent: "" },
+  };
   for (const [name, value] of Object.entries(page)) vi.stubGlobal(name, value);
 });
 
 const { rookery, threads } = chat;
 const find = vi.spyOn(rookery.rest, "findFollowedThreads");
-const serverHas = (unread: number) => find.mockResolvedValue({ items: [{ room: "yard", root: { seq: 1 }, last: { seq: 1 + unread, at: unread }, read_seq: 1, unread } as FollowedThread] });
+const serverHas = (unread: number) =>
+  find.mockResolvedValue({
+    items: [{ room: "yard", root: { seq: 1 }, last: { seq: 1 + unread, at: unread }, read_seq: 1, unread } as FollowedThread],
+  });
 const announce = (change: { head: number } | { read: number }) => rookery["emit"]("threads", [{ room: "yard", root: 1, ...change }]);
 const counted = async () => {
   await vi.advanceTimersByTimeAsync(10_000);

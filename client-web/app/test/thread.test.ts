@@ -9,12 +9,20 @@ const root = entry(1, { body: { text: "root" } });
 const reply = (seq: number, text = `r${seq}`) => entry(seq, { kind: "reply", target: 1, body: { text, thread: true } });
 const shown = (entries: Entry[]) => ({ ...NOTHING_SHOWN, entries, end: entries.at(-1)!.seq });
 const timeline = (entries: Entry[]) => ({ ...emptyTimeline("room"), incarnation: 1, base: entries[0]!.seq - 1, entries });
-const past = (entries: Entry[], end: number) =>
-  ({ ...fromExcerpt({ incarnation: 1, base: 0, entries, first: 1 }), root: { ...root, thread: { replies: 2, last_seq: 5 } }, end, since: 7, head: 7 });
+const past = (entries: Entry[], end: number) => ({
+  ...fromExcerpt({ incarnation: 1, base: 0, entries, first: 1 }),
+  root: { ...root, thread: { replies: 2, last_seq: 5 } },
+  end,
+  since: 7,
+  head: 7,
+});
 
 test("the room's replies continue a thread only when all earlier ones are loaded, and they and its reactions count at once", () => {
   const live = timeline([entry(8, { kind: "reaction", target: 2, body: { emoji: "👍" } }), reply(9), entry(10, {})]);
-  for (const [pages, seqs] of [[past([reply(2)], 2), [1, 2]], [past([reply(2), reply(5)], 7), [1, 2, 5, 9]]] as const) {
+  for (const [pages, seqs] of [
+    [past([reply(2)], 2), [1, 2]],
+    [past([reply(2), reply(5)], 7), [1, 2, 5, 9]],
+  ] as const) {
     const lines = new Lines({ me: "ada", unread: null, direct: false, thread: 1 });
     lines.update(showThread(pages, live));
     expect(lines.messages().map(({ seq }) => seq)).toEqual(seqs);

@@ -102,11 +102,17 @@ class RoomBot {
   #over = new AbortController();
 
   constructor(
-    private readonly rookery: Rookery, private readonly room: Id, private readonly handler: StreamingBotHandler, private readonly options: BotOptions,
+    private readonly rookery: Rookery,
+    private readonly room: Id,
+    private readonly handler: StreamingBotHandler,
+    private readonly options: BotOptions,
   ) {}
 
   async run(): Promise<void> {
-    const { rookery, options: { signal } } = this;
+    const {
+      rookery,
+      options: { signal },
+    } = this;
     const stop = () => this.#over.abort();
     const unwatch = this.#watchConnection();
     signal?.addEventListener("abort", stop);
@@ -141,7 +147,9 @@ class RoomBot {
     await this.#repeat(() => this.rookery.start());
     await this.#checkKeys();
     while (!signal.aborted) {
-      const { after, dated_keys_from } = await this.#repeat(() => this.#request<{ after: Seq; dated_keys_from?: number }>("GET", "position"));
+      const { after, dated_keys_from } = await this.#repeat(() =>
+        this.#request<{ after: Seq; dated_keys_from?: number }>("GET", "position"),
+      );
       this.#position = this.#saved = after;
       this.#datedKeysFrom = dated_keys_from ?? Infinity;
       await this.#readAfter(after);
@@ -177,7 +185,8 @@ class RoomBot {
       const account = await encryption.loadAccount();
       return account.state === "no_keys" ? encryption.createKeys() : account;
     });
-    if (state !== "ready") throw new Refusal("locked", "the bot's keys belong to another token or folder: call `recover` or `resetKeys`", 0);
+    if (state !== "ready")
+      throw new Refusal("locked", "the bot's keys belong to another token or folder: call `recover` or `resetKeys`", 0);
   }
 
   async #isForHandler(entry: Entry): Promise<boolean> {
@@ -191,7 +200,10 @@ class RoomBot {
     if (!this.#isBot.has(from)) {
       const { items } = await this.#repeat(() => this.rookery.rest.users([from]), entry.seq);
       if (this.#isBot.size >= AUTHORS) this.#isBot.clear();
-      this.#isBot.set(from, items.some(({ bot }) => bot));
+      this.#isBot.set(
+        from,
+        items.some(({ bot }) => bot),
+      );
     }
     return !this.#isBot.get(from);
   }
@@ -207,7 +219,7 @@ class RoomBot {
   async #answer(entry: Entry, writer: Writer): Promise<void> {
     const { rookery, room, handler } = this;
     const key = `${rookery.me}-${room}-${entry.seq}${entry.at >= this.#datedKeysFrom ? `-${entry.at}` : ""}`;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       this.#over.signal.throwIfAborted();
       try {
         const answer = await SourceFailure.wrap(() => handler({ key, room, text: textOf(entry), entry }, writer.newContext()));
@@ -224,7 +236,9 @@ class RoomBot {
   }
 
   async #isGone({ seq, at }: Entry): Promise<boolean> {
-    const { entries: [now] } = await this.#repeat(() => this.rookery.rest.entries(this.room, { after: seq - 1 }, 1), seq);
+    const {
+      entries: [now],
+    } = await this.#repeat(() => this.rookery.rest.entries(this.room, { after: seq - 1 }, 1), seq);
     return now?.seq !== seq || now.at !== at || !now.body;
   }
 
@@ -235,9 +249,13 @@ class RoomBot {
     const place = kind === "reply" && { reply_to: root ?? seq, body: root ? inThread(body) : body };
     const to = botDestination(this.rookery, this.room, `answer-${seq}`, { question: seq, body, ...place });
     try {
-      return await writer.write(repeating(to, (request) => this.#repeat(request, seq)), text);
+      return await writer.write(
+        repeating(to, (request) => this.#repeat(request, seq)),
+        text,
+      );
     } catch (error) {
-      if (!(isAboutAnswer(error, body) || error instanceof TypeError || (error instanceof Refusal && error.code === "encrypted"))) throw error;
+      if (!(isAboutAnswer(error, body) || error instanceof TypeError || (error instanceof Refusal && error.code === "encrypted")))
+        throw error;
       this.#report("skipped", error, seq);
       return true;
     } finally {
@@ -298,7 +316,7 @@ class RoomBot {
 
   /** Repeats a request until it succeeds, or waiting does not help. */
   async #repeat<T>(request: () => Promise<T>, seq?: Seq): Promise<T> {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       this.#over.signal.throwIfAborted();
       try {
         return await request();
@@ -322,7 +340,8 @@ class RoomBot {
   }
 }
 
-const isStreamed = (answer: unknown): answer is StreamedBotAnswer => isTextStream(answer) || isTextStream((answer as { text?: unknown }).text);
+const isStreamed = (answer: unknown): answer is StreamedBotAnswer =>
+  isTextStream(answer) || isTextStream((answer as { text?: unknown }).text);
 
 function logProblem({ room, seq, outcome, error }: BotProblem): void {
   console.error(`room ${room}${seq ? `, message ${seq}` : ""}: ${outcome}:`, error instanceof Refusal ? error.message : error);

@@ -22,17 +22,43 @@ export type { RookeryEvents } from "./client.js";
 export type { PendingMessage } from "./sending/pendinglist.js";
 export { Auth } from "./auth/auth.js";
 export type {
-  AccountOptions, CheckedInvite, Session, LiveSession, Provider, Registration, RegistrationPolicy, SignedOutReason, SignInOptions,
+  AccountOptions,
+  CheckedInvite,
+  Session,
+  LiveSession,
+  Provider,
+  Registration,
+  RegistrationPolicy,
+  SignedOutReason,
+  SignInOptions,
 } from "./auth/authtypes.js";
 export type { TokenSource } from "./auth/tokens.js";
 export { Connection, type ConnectionState } from "./connection/connection.js";
 export { People } from "./people.js";
 export { isImported, writtenAt } from "./protocol/bodies.js";
-export { bodyOf, editedBody, isMessage, keepsReadMark, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./protocol/bodies.js";
+export {
+  bodyOf,
+  editedBody,
+  isMessage,
+  keepsReadMark,
+  reactionKey,
+  textOf,
+  type Bodies,
+  type Mentions,
+  type ReactionBody,
+  type TextBody,
+} from "./protocol/bodies.js";
 export type { EntriesOptions, EntriesGap } from "./messages/entries.js";
 export { Files } from "./files/files.js";
 export {
-  filesOf, type FileEncryption, type FileInfo, type FileLink, type FilePlace, type ReadOptions, type Upload, type UploadLimits,
+  filesOf,
+  type FileEncryption,
+  type FileInfo,
+  type FileLink,
+  type FilePlace,
+  type ReadOptions,
+  type Upload,
+  type UploadLimits,
 } from "./files/fileinfo.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions } from "./protocol/mentions.js";
@@ -49,15 +75,56 @@ export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type H
 export { Refusal, type SecondFactorNeeded } from "./protocol/refusal.js";
 export { Rest } from "./rest/rest.js";
 export type {
-  Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxChange, InboxItem, InboxState, Invite, InvitePreview, List, Member,
-  MessageReport, MyRoom, NewInvite, NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietDays, QuietHours, Room as RestRoom,
-  RoomFilter, RoomNotifications, RoomPage, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
+  Device,
+  DigestChoice,
+  EmailState,
+  FollowedThread,
+  FoundMessage,
+  FoundMessages,
+  InboxChange,
+  InboxItem,
+  InboxState,
+  Invite,
+  InvitePreview,
+  List,
+  Member,
+  MessageReport,
+  MyRoom,
+  NewInvite,
+  NewServerInvite,
+  NotificationSettings,
+  OwnProfile,
+  Permissions,
+  Preferences,
+  Profile,
+  PushTarget,
+  QuietDays,
+  QuietHours,
+  Room as RestRoom,
+  RoomFilter,
+  RoomNotifications,
+  RoomPage,
+  ServerInfo,
+  StatusText,
+  TextPart,
+  ThreadPage,
+  ThreadSummary,
 } from "./rest/resources.js";
 export type { DraftChange, StoredDraft } from "./rest/drafts.js";
 export type { NewScheduledItem, Repeat, ScheduledChange, ScheduledItem } from "./rest/scheduled.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./rest/integrations.js";
 export type {
-  Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomBotState, RoomCommand,
+  Bot,
+  BotScope,
+  BotToken,
+  CommandRun,
+  HookDelivery,
+  HookEvent,
+  HookFormat,
+  IncomingHook,
+  OutgoingHook,
+  RoomBotState,
+  RoomCommand,
 } from "./rest/integrations.js";
 export type { ListedRoom } from "./rooms/roomlist.js";
 export type { RoomScope } from "./rooms/roompages.js";

@@ -31,7 +31,11 @@ export class Lifecycle {
   /** The user whose data is in memory. */
   #signedIn: Id = "";
 
-  constructor(private readonly platform: Platform, private readonly client: Client, private readonly parts: Parts) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly client: Client,
+    private readonly parts: Parts,
+  ) {
     const { auth, connection } = client;
     if (auth.isExternal) this.externalUser = new ExternalUser(platform, auth, connection, (error) => this.#tokenFailed(error));
     auth.on("signed_out", ({ reason }) => void this.#signedOut(reason));
@@ -149,7 +153,9 @@ export class Lifecycle {
 
   #restart(): void {
     // The sender at once, so that `send` works as soon as `signIn` has returned.
-    Promise.all([this.client.restore(this.client.me), this.client.start()]).catch((detail: unknown) => this.parts.events.emit("fault", { what: "start", detail }));
+    Promise.all([this.client.restore(this.client.me), this.client.start()]).catch((detail: unknown) =>
+      this.parts.events.emit("fault", { what: "start", detail }),
+    );
   }
 
   /** The client retries, so without a listener the developer would never learn what is wrong. */
@@ -162,7 +168,11 @@ export class Lifecycle {
     const { user } = this.parts.outgoing;
     this.#forgetAll();
     if (this.externalUser) this.parts.events.emit("rooms", this.client.rooms);
-    this.keysKept = this.parts.encryption.hooks(this.platform.hasKeys?.())?.then((hooks) => hooks.signedOut(reason)).catch(() => false) ?? Promise.resolve(false);
+    this.keysKept =
+      this.parts.encryption
+        .hooks(this.platform.hasKeys?.())
+        ?.then((hooks) => hooks.signedOut(reason))
+        .catch(() => false) ?? Promise.resolve(false);
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.client.forgetUser(user);
     await this.keysKept;

@@ -35,7 +35,7 @@ export interface PeopleEvents {
 
 /** Lists of members omit whether a bot belongs to a user or to a room, and own data, so such a profile still has to be requested. */
 const isIncomplete = ({ bot, owner, room_bot, system, external, status }: Profile): boolean =>
-  (external || system ? status === undefined : !!bot && !owner && !room_bot);
+  external || system ? status === undefined : !!bot && !owner && !room_bot;
 
 /** See the top of this file. */
 export class People extends Emitter<PeopleEvents> {
@@ -58,7 +58,11 @@ export class People extends Emitter<PeopleEvents> {
   /** The users whose profiles a request in flight brings. */
   #expected: Promise<Id[]> | null = null;
 
-  constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly rest: Rest) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly connection: Connection,
+    private readonly rest: Rest,
+  ) {
     super();
     this.#refreshes = new Refreshes(platform, connection);
     this.#authors = new Authors(platform.clock, connection);
@@ -143,7 +147,10 @@ export class People extends Emitter<PeopleEvents> {
 
   /** Who is typing. The same array until the event `typing`. */
   typing(room: Id): Id[] {
-    return this.#typists(room, [...this.#typing.values()].filter((one) => one.room === room).map((one) => one.user));
+    return this.#typists(
+      room,
+      [...this.#typing.values()].filter((one) => one.room === room).map((one) => one.user),
+    );
   }
 
   /** Called by `filter`. */
@@ -233,7 +240,10 @@ export class People extends Emitter<PeopleEvents> {
     }
     this.#tell("unwatch", gone);
     // Users beyond the server's limit get the free places.
-    this.#tell("watch", this.#first().filter((user) => !told.has(user)));
+    this.#tell(
+      "watch",
+      this.#first().filter((user) => !told.has(user)),
+    );
   }
 
   #forgetLive(): void {

@@ -116,42 +116,77 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const server = serverUrl(options.server ?? "");
     this.#server = server;
     const resolved = { ...options, server };
-    this.#encryption = new EncryptionLoader(options.encryption, ({ attach }) => attach(this, resolved, this.#platform, this.#conversations));
+    this.#encryption = new EncryptionLoader(options.encryption, ({ attach }) =>
+      attach(this, resolved, this.#platform, this.#conversations),
+    );
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
-    const resumable = () => this.#encryption.hooks()?.then((hooks) => hooks.storedDevices()).catch(() => []);
+    const resumable = () =>
+      this.#encryption
+        .hooks()
+        ?.then((hooks) => hooks.storedDevices())
+        .catch(() => []);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => clientRequest(this, this.#encryption, method, path, body));
     const { rooms: scope = "all", previews } = options;
     const url = socketUrl(withOrigin(server));
     this.connection = new Connection(this.#platform, this.auth, {
-      url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
-      latest: scope !== "opened", totals: scope !== "all", previews, prepare: () => this.#lifecycle.externalUser?.prepare?.(),
-      receive: (frame, pass) => this.#encryption.hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
+      url,
+      client: `rookery-sdk/${client}`,
+      resume: () => this.#rooms.resume(),
+      latest: scope !== "opened",
+      totals: scope !== "all",
+      previews,
+      prepare: () => this.#lifecycle.externalUser?.prepare?.(),
+      receive: (frame, pass) =>
+        this.#encryption.hooks(showsEncryption(frame))?.then(
+          (hooks) => hooks.receive(frame, pass),
+          () => pass(frame),
+        ) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
     this.files = new Files(this.#platform, {
-      server, connection: this.connection, rest: this.rest, sender: () => this.#outgoing.sender, isEncrypted: (room) => this.isEncrypted(room),
+      server,
+      connection: this.connection,
+      rest: this.rest,
+      sender: () => this.#outgoing.sender,
+      isEncrypted: (room) => this.isEncrypted(room),
       enqueue: (room, body, options, files) => this.#enqueue(room, body, options, files),
     });
     this.people = new People(this.#platform, this.connection, this.rest);
     this.#conversations = new Conversations({
-      timelines: this.timelines, people: this.people, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
-      person: (user) => personOf(this, user), system: (room) => systemOf(this.room(room)),
+      timelines: this.timelines,
+      people: this.people,
+      rest: this.rest,
+      me: () => this.me,
+      pending: (room) => this.pending(room),
+      person: (user) => personOf(this, user),
+      system: (room) => systemOf(this.room(room)),
       // Nothing is made of messages that nobody looks at.
-      tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
+      tell: (room) => {
+        if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) });
+      },
     });
     this.#plainRooms = new PlainRooms(this, !!options.encryption);
     const events: Events = { emit: (name, event) => this.emit(name, event), hasListeners: (name) => this.hasListeners(name) };
     this.#self = new Self(this.#platform, this, events);
     this.#outgoing = new Outgoing(this.#platform, this, {
-      events, requests: this.#requests, conversations: this.#conversations, plainRooms: this.#plainRooms, encryption: this.#encryption,
-      resolveGroups: options.resolveGroups, onacked: (pending, seq) => this.#rooms.acked(pending, seq),
+      events,
+      requests: this.#requests,
+      conversations: this.#conversations,
+      plainRooms: this.#plainRooms,
+      encryption: this.#encryption,
+      resolveGroups: options.resolveGroups,
+      onacked: (pending, seq) => this.#rooms.acked(pending, seq),
     });
     this.#lifecycle = new Lifecycle(this.#platform, this, {
-      events, outgoing: this.#outgoing, encryption: this.#encryption, endWaits: (error) => this.#endWaits(error), clear: (announces) => this.#clear(announces),
+      events,
+      outgoing: this.#outgoing,
+      encryption: this.#encryption,
+      endWaits: (error) => this.#endWaits(error),
+      clear: (announces) => this.#clear(announces),
     });
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
@@ -187,7 +222,10 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   /** Deletes the unsent messages and files of a user from local storage. Signing out does that by itself. */
   async forgetUser(user: Id): Promise<void> {
     await this.#platform.store.clear(user).catch(() => {});
-    await this.#platform.files?.().then((files) => files.clear(user)).catch(() => {});
+    await this.#platform
+      .files?.()
+      .then((files) => files.clear(user))
+      .catch(() => {});
   }
 
   /** Disconnects until the next `start`, and ends all waits with the code `stopped`. Unsent messages stay in storage. */
@@ -348,7 +386,12 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
    */
   async *entries(room: Id, after: Seq | undefined = this.room(room)?.head, options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
     const decryptAgain = async (entries: Entry[]) => (await this.encryption()).decryptAgain(room, entries);
-    yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened, decryptAgain }, room, after, options);
+    yield* readEntries(
+      { client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened, decryptAgain },
+      room,
+      after,
+      options,
+    );
   }
 
   /** Loads older entries into the timeline; they may all be edits or reactions. Returns whether there may be more. */
@@ -454,7 +497,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   #endWaits(error?: Error): void {
-    for (const part of [this, this.auth, this.connection, this.timelines, this.people]) Emitter.end(part as object as Emitter<object>, error);
+    for (const part of [this, this.auth, this.connection, this.timelines, this.people])
+      Emitter.end(part as object as Emitter<object>, error);
   }
 
   #wire(): void {
@@ -500,10 +544,14 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#requests.heard(frame);
     this.#self.heard(frame);
     switch (frame.type) {
-      case "ack": return this.#outgoing.sender?.ack(frame);
-      case "refused": return this.#outgoing.sender?.refused(frame);
-      case "heads": return frame.threads && this.emit("threads", frame.threads);
-      case "changed": return frame.preferences ? this.emit("preferences", undefined) : undefined;
+      case "ack":
+        return this.#outgoing.sender?.ack(frame);
+      case "refused":
+        return this.#outgoing.sender?.refused(frame);
+      case "heads":
+        return frame.threads && this.emit("threads", frame.threads);
+      case "changed":
+        return frame.preferences ? this.emit("preferences", undefined) : undefined;
       case "error":
         if (frame.id === undefined) this.emit("fault", { what: "error frame", detail: frame });
     }

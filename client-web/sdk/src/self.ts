@@ -12,7 +12,11 @@ export class Self {
   status: PresenceStatus = "online";
   readonly #typedAt = new Map<Id, number>();
 
-  constructor(private readonly platform: Platform, private readonly client: Client, private readonly events: Events) {}
+  constructor(
+    private readonly platform: Platform,
+    private readonly client: Client,
+    private readonly events: Events,
+  ) {}
 
   typing(room: Id): void {
     const now = this.platform.clock.now();

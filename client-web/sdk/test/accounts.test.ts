@@ -12,7 +12,10 @@ beforeEach(() => {
 });
 
 /** A client whose requests are recorded. `answer` replaces the answers of the fake server. */
-function client(answer: (path: string) => Response | Promise<Response> | undefined = () => undefined, options: { deviceProof?: string } = {}): Rookery {
+function client(
+  answer: (path: string) => Response | Promise<Response> | undefined = () => undefined,
+  options: { deviceProof?: string } = {},
+): Rookery {
   const platform = world.platform();
   const fetch = platform.fetch!;
   platform.fetch = async (url, init) => {
@@ -33,7 +36,8 @@ describe("accounts", () => {
 
   test("a client learns whether the server sends mail, and asks for a new password without a session", async () => {
     const rookery = client((path) =>
-      path === "/v1/registration" ? new Response('{"registration":"closed","mail":true}') : new Response(null, { status: 204 }));
+      path === "/v1/registration" ? new Response('{"registration":"closed","mail":true}') : new Response(null, { status: 204 }),
+    );
     expect(await rookery.auth.accountOptions()).toEqual({ registration: "closed", mail: true });
     await rookery.auth.requestPasswordReset("ann");
     await rookery.auth.resetPassword("secret", "a long password");

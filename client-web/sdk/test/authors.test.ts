@@ -18,7 +18,11 @@ test.each([
   server.say(room, "Hello");
   server.tellAll({ type: "typing", room: room.id, user: id("eve") });
   for (const name of ["bob", "eve"]) await clock.until(() => rookery.people.profile(id(name))?.name === name);
-  expect([server.of("authors").length, asked.mock.calls.length, rookery.people.isAuthor(id("bob"))]).toEqual([frames, requests, answersAuthors]);
+  expect([server.of("authors").length, asked.mock.calls.length, rookery.people.isAuthor(id("bob"))]).toEqual([
+    frames,
+    requests,
+    answersAuthors,
+  ]);
   rookery.closeRoom(room.id);
   await clock.until(() => !rookery.people.isAuthor(id("bob")));
 });

@@ -2,7 +2,14 @@
 import { createHmac } from "node:crypto";
 import { inspect } from "node:util";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { Backend, verifyMessageHook, verifyWebhook, type BackendEvent, type ListenProblem, type StreamingEventHandler } from "@rookery/sdk/backend";
+import {
+  Backend,
+  verifyMessageHook,
+  verifyWebhook,
+  type BackendEvent,
+  type ListenProblem,
+  type StreamingEventHandler,
+} from "@rookery/sdk/backend";
 import { FakeClock } from "./fake.js";
 import { problem } from "./shop.js";
 
@@ -47,7 +54,13 @@ describe("tokens", () => {
     const [header, payload, signature] = (await backend.token(42, { name: "Jürgen ~?>" })).split(".");
     const decode = (part = "") => JSON.parse(Buffer.from(part, "base64url").toString()) as Record<string, number>;
     expect(decode(header)).toEqual({ alg: "HS256", typ: "JWT" });
-    expect(decode(payload)).toEqual({ iss: "my_shop", aud: "rookery", sub: "42", name: "Jürgen ~?>", exp: expect.closeTo(Date.now() / 1000 + 600, -2) });
+    expect(decode(payload)).toEqual({
+      iss: "my_shop",
+      aud: "rookery",
+      sub: "42",
+      name: "Jürgen ~?>",
+      exp: expect.closeTo(Date.now() / 1000 + 600, -2),
+    });
     expect(signature).toBe(createHmac("sha256", KEY).update(`${header}.${payload}`).digest("base64url"));
     await expect(backend.token(42, { lifetime: 3_601 })).rejects.toThrow(RangeError);
   });
@@ -84,7 +97,10 @@ describe("calls", () => {
     await expect(backend.putRoom(17)).rejects.toMatchObject({ code: "conflict", status: 409, message: "the room was deleted" });
   });
 
-  test.each([["is down", () => Promise.reject(new TypeError("refused"))], ["hangs", never]])("a call to a server that %s times out", async (_, how) => {
+  test.each([
+    ["is down", () => Promise.reject(new TypeError("refused"))],
+    ["hangs", never],
+  ])("a call to a server that %s times out", async (_, how) => {
     respond = how;
     const failed = backend.getUser(1).catch((error: unknown) => error);
     await clock.advance(30_000);
@@ -106,9 +122,15 @@ describe("files", () => {
     const sent = backend.send("r", "Here", { id: "m", from: 42, files, markRead: false });
     await clock.until(() => requests.length === 4);
     expect(await sent).toBe(7);
-    const message = { line: "PUT rooms/r/messages/m", body: { text: "Here", from: "42", mark_read: false, files: [{ id: "f1" }, "f0", { id: "f2" }] } };
+    const message = {
+      line: "PUT rooms/r/messages/m",
+      body: { text: "Here", from: "42", mark_read: false, files: [{ id: "f1" }, "f0", { id: "f2" }] },
+    };
     expect(requests).toEqual([
-      { line: "POST rooms/r/files?name=a%26b.txt&from=42", body: "one" }, { line: "POST rooms/r/files?name=c.txt&from=42", body: "two" }, message, message,
+      { line: "POST rooms/r/files?name=a%26b.txt&from=42", body: "one" },
+      { line: "POST rooms/r/files?name=c.txt&from=42", body: "two" },
+      message,
+      message,
     ]);
   });
 
@@ -122,8 +144,16 @@ describe("files", () => {
 });
 
 describe("listen", () => {
-  const event = (seq: number, more: Partial<BackendEvent> = {}) =>
-    ({ id: `e${seq}`, type: "message", room: "r", seq, from: "42", system: false, body: { text: `text ${seq}` }, ...more });
+  const event = (seq: number, more: Partial<BackendEvent> = {}) => ({
+    id: `e${seq}`,
+    type: "message",
+    room: "r",
+    seq,
+    from: "42",
+    system: false,
+    body: { text: `text ${seq}` },
+    ...more,
+  });
   const writes = () => requests.filter(({ line }) => line.startsWith("PUT")).map(({ line, body }) => [line.split("/").at(-1), body]);
   const isIdle = () => requests.at(-1)?.line === "GET feed?after=c2&wait=25";
   let problems: ListenProblem[];
@@ -141,12 +171,17 @@ describe("listen", () => {
 
   test("answers have ids from their events, skip the system's entries, and come before the cursor moves", async () => {
     const events = [
-      event(1), event(2, { system: true }), event(3, { type: "reply", target: 1, body: { text: "", thread: true } }), event(4, { type: "unread", system: true }),
+      event(1),
+      event(2, { system: true }),
+      event(3, { type: "reply", target: 1, body: { text: "", thread: true } }),
+      event(4, { type: "unread", system: true }),
     ];
     const running = listen({ events }, ({ text }) => `Re: ${text}`);
     await clock.until(isIdle);
     expect(writes()).toEqual([
-      ["answer-e1", { text: "Re: text 1", reply_to: 1 }], ["answer-e3", { text: "Re: ", reply_to: 1, thread: true }], ["answer-e4", { text: "Re: text 4" }],
+      ["answer-e1", { text: "Re: text 1", reply_to: 1 }],
+      ["answer-e3", { text: "Re: ", reply_to: 1, thread: true }],
+      ["answer-e4", { text: "Re: text 4" }],
       ["default", { cursor: "c2" }],
     ]);
     stop.abort();
@@ -157,8 +192,12 @@ describe("listen", () => {
   test("reports, blocks and erasures reach the handler, and are never answered", async () => {
     const types = ["report", "block", "unblock", "erasure"] as const;
     const seen: BackendEvent[] = [];
-    const streamed = async function* (one: BackendEvent) { yield `Answer ${seen.push(one)}`; };
-    void listen({ events: types.map((type, at) => event(at, { type, system: true })) }, (one) => (one.seq % 2 ? streamed(one) : `Answer ${seen.push(one)}`));
+    const streamed = async function* (one: BackendEvent) {
+      yield `Answer ${seen.push(one)}`;
+    };
+    void listen({ events: types.map((type, at) => event(at, { type, system: true })) }, (one) =>
+      one.seq % 2 ? streamed(one) : `Answer ${seen.push(one)}`,
+    );
     await clock.until(isIdle);
     await expect(backend.answer(seen[0]!, "Thanks")).rejects.toThrow("can't be answered");
     expect([seen.map(({ type }) => type), writes(), problems]).toEqual([types, [["default", { cursor: "c2" }]], []]);
@@ -166,32 +205,58 @@ describe("listen", () => {
 
   test("a failing handler is called again while later events wait, and an accidental result is no answer", async () => {
     const seen: number[] = [];
-    void listen({ events: [event(1), event(2)], gap: true }, ({ seq }) => (seen.push(seq) < 3 ? Promise.reject(new Error("busy")) : (seq as never)));
+    void listen({ events: [event(1), event(2)], gap: true }, ({ seq }) =>
+      seen.push(seq) < 3 ? Promise.reject(new Error("busy")) : (seq as never),
+    );
     await clock.until(isIdle);
     expect([seen, writes()]).toEqual([[1, 1, 1, 2], [["default", { cursor: "c2" }]]]);
-    expect(problems).toMatchObject([{ outcome: "skipped", error: { code: "missing" } }, { outcome: "retrying", event: { seq: 1 } }, { outcome: "retrying" }]);
+    expect(problems).toMatchObject([
+      { outcome: "skipped", error: { code: "missing" } },
+      { outcome: "retrying", event: { seq: 1 } },
+      { outcome: "retrying" },
+    ]);
   });
 
   test("an answer outlasts a long outage without another call of the handler", async () => {
     const back = clock.now() + 120_000;
     let calls = 0;
-    void listen({ events: [event(1)] }, () => `call ${++calls}`, () => (clock.now() < back ? problem(503, "unavailable") : json({ seq: 2 })));
+    void listen(
+      { events: [event(1)] },
+      () => `call ${++calls}`,
+      () => (clock.now() < back ? problem(503, "unavailable") : json({ seq: 2 })),
+    );
     await clock.advance(120_000);
     await clock.until(isIdle);
-    expect(writes().slice(-2)).toEqual([["answer-e1", { text: "call 1", reply_to: 1 }], ["default", { cursor: "c2" }]]);
+    expect(writes().slice(-2)).toEqual([
+      ["answer-e1", { text: "call 1", reply_to: 1 }],
+      ["default", { cursor: "c2" }],
+    ]);
   });
 
   test("an answer to a deleted room is skipped", async () => {
-    void listen({ events: [event(1)] }, () => "Hello", () => problem(404, "not_found"));
+    void listen(
+      { events: [event(1)] },
+      () => "Hello",
+      () => problem(404, "not_found"),
+    );
     await clock.until(isIdle);
     expect(problems).toMatchObject([{ outcome: "skipped", event: { id: "e1" } }]);
   });
 
-  test.each([[401, "unauthenticated", "revoked"], [403, "forbidden", "the key lacks the scope write"], [404, "other", "a proxy"]])(
-    "%i %s stops the loop, and the cursor stays", async (status, code, detail) => {
-      await expect(listen({ events: [event(1)] }, () => "Hello", () => problem(status, code, detail))).rejects.toMatchObject({ status });
-      expect(writes().map(([name]) => name)).toEqual(["answer-e1"]);
-    });
+  test.each([
+    [401, "unauthenticated", "revoked"],
+    [403, "forbidden", "the key lacks the scope write"],
+    [404, "other", "a proxy"],
+  ])("%i %s stops the loop, and the cursor stays", async (status, code, detail) => {
+    await expect(
+      listen(
+        { events: [event(1)] },
+        () => "Hello",
+        () => problem(status, code, detail),
+      ),
+    ).rejects.toMatchObject({ status });
+    expect(writes().map(([name]) => name)).toEqual(["answer-e1"]);
+  });
 });
 
 describe("webhooks", () => {
@@ -200,13 +265,16 @@ describe("webhooks", () => {
 
   function signed(age = 0): Record<string, string> {
     const time = String(Math.floor(Date.now() / 1000) - age);
-    const signature = createHmac("sha256", Buffer.from(SECRET.slice(6), "base64")).update(`m1.${time}.${BODY}`).digest("base64");
+    const signature = createHmac("sha256", Buffer.from(SECRET.slice(6), "base64"))
+      .update(`m1.${time}.${BODY}`)
+      .digest("base64");
     return { "Webhook-Id": "m1", "webhook-timestamp": time, "webhook-signature": `v1,${"A".repeat(43)}= v1,${signature}` };
   }
 
   test("a signed request gives its events, with each kind of headers and body", async () => {
     for (const body of [BODY, Buffer.from(BODY), await new Blob([BODY]).arrayBuffer()]) {
-      for (const headers of [signed(), new Headers(signed())]) expect(await verifyWebhook(SECRET, headers, body)).toMatchObject({ events: [{ text: "Grüße" }] });
+      for (const headers of [signed(), new Headers(signed())])
+        expect(await verifyWebhook(SECRET, headers, body)).toMatchObject({ events: [{ text: "Grüße" }] });
     }
   });
 
@@ -218,7 +286,8 @@ describe("webhooks", () => {
     ["an old time", () => signed(400), BODY, "expired"],
     ["a future time", () => signed(-400), BODY, "expired"],
   ])("a request with %s is refused", async (_, headers, body, code) => {
-    for (const verify of [verifyWebhook, verifyMessageHook]) await expect(verify(SECRET, headers(), body)).rejects.toMatchObject({ code, status: 401 });
+    for (const verify of [verifyWebhook, verifyMessageHook])
+      await expect(verify(SECRET, headers(), body)).rejects.toMatchObject({ code, status: 401 });
   });
 
   test("mistakes of the developer are named", async () => {

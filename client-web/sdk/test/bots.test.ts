@@ -15,12 +15,18 @@ beforeEach(() => {
 const until = (holds: () => boolean, what: string) => world.clock.until(holds, what);
 const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, index) => first + index);
 const say = (count: number) => range(1, count).forEach((n) => world.server.say(room, `text ${n}`));
-const codeOf = (wait: Promise<unknown>) => wait.then(() => "resolved", (error: Refusal) => error.code);
+const codeOf = (wait: Promise<unknown>) =>
+  wait.then(
+    () => "resolved",
+    (error: Refusal) => error.code,
+  );
 
 /** Runs a loop in the background. */
 function read(rookery: Rookery, after?: number, options?: EntriesOptions, which = room.id) {
   const loop = { seqs: [] as number[], end: "" };
-  const run = async () => { for await (const { seq } of rookery.entries(which, after, options)) loop.seqs.push(seq); };
+  const run = async () => {
+    for await (const { seq } of rookery.entries(which, after, options)) loop.seqs.push(seq);
+  };
   void codeOf(run()).then((code) => (loop.end = code));
   return loop;
 }
@@ -58,7 +64,13 @@ describe("rates", () => {
   });
 
   test("other frames keep to their rates, and messages don't wait for them", async () => {
-    const rates = (world.server.rates = { frames: rate(20, 30), sends: rate(10, 10), opens: rate(2, 3), history: rate(1, 2), pings: rate(1, 1) });
+    const rates = (world.server.rates = {
+      frames: rate(20, 30),
+      sends: rate(10, 10),
+      opens: rate(2, 3),
+      history: rate(1, 2),
+      pings: rate(1, 1),
+    });
     const rooms = range(1, 10).map((n) => world.server.room(`room ${n}`).id);
     const alice = await world.tab();
     await alice.isEncrypted(room.id);
@@ -73,7 +85,9 @@ describe("rates", () => {
     for (const n of range(1, 250)) alice.people.watch([id(`user ${n}`)]);
     await world.clock.advance(20_000);
     expect((["open", "history", "ping", "watch"] as const).map((type) => world.server.of(type).length)).toEqual([10, 10, 10, 250]);
-    expect([refused(rates.frames), refused(rates.opens, "open"), refused(rates.history, "history"), refused(rates.pings, "ping")]).toEqual([0, 0, 0, 0]);
+    expect([refused(rates.frames), refused(rates.opens, "open"), refused(rates.history, "history"), refused(rates.pings, "ping")]).toEqual([
+      0, 0, 0, 0,
+    ]);
   });
 
   test("frames that wait are bounded, and end with their connection", async () => {
@@ -130,18 +144,21 @@ describe("entries", () => {
     expect(alice.timelines.isOpen(room.id)).toBe(false);
   });
 
-  test.each([false, true])("a loop keeps no more than some entries in memory, unless the application has opened the room (%s)", async (isOpened) => {
-    const alice = await world.tab();
-    const loop = read(alice, 0);
-    if (isOpened) alice.open(room.id);
-    for (let round = 1; round <= 5; round++) {
-      await until(() => alice.timeline(room.id).live, "the room");
-      say(500);
-      await until(() => loop.seqs.length === room.head, "the entries");
-    }
-    expect(loop.seqs).toEqual(range(1, 2_500));
-    expect(alice.timeline(room.id).entries.length > 2_000).toBe(isOpened);
-  });
+  test.each([false, true])(
+    "a loop keeps no more than some entries in memory, unless the application has opened the room (%s)",
+    async (isOpened) => {
+      const alice = await world.tab();
+      const loop = read(alice, 0);
+      if (isOpened) alice.open(room.id);
+      for (let round = 1; round <= 5; round++) {
+        await until(() => alice.timeline(room.id).live, "the room");
+        say(500);
+        await until(() => loop.seqs.length === room.head, "the entries");
+      }
+      expect(loop.seqs).toEqual(range(1, 2_500));
+      expect(alice.timeline(room.id).entries.length > 2_000).toBe(isOpened);
+    },
+  );
 
   test("entries that are gone are an error, or reported; 0 begins with the oldest", async () => {
     say(400);
@@ -150,7 +167,11 @@ describe("entries", () => {
     const gaps: EntriesGap[] = [];
     const loops = [read(alice, 50), read(alice, 50, { onGap: (gap) => gaps.push(gap) }), read(alice, 0)];
     await until(() => loops.slice(1).every(({ seqs }) => seqs.length === 300), "the rest");
-    expect(loops).toEqual([{ seqs: [], end: "missing" }, { seqs: range(101, 400), end: "" }, { seqs: range(101, 400), end: "" }]);
+    expect(loops).toEqual([
+      { seqs: [], end: "missing" },
+      { seqs: range(101, 400), end: "" },
+      { seqs: range(101, 400), end: "" },
+    ]);
     expect(gaps).toEqual([{ code: "missing", after: 50, upto: 100 }]);
   });
 
@@ -174,12 +195,21 @@ describe("entries", () => {
     const { at } = room.log[7]!;
     const [right, wrong] = [read(alice, 8, { check: at }), read(alice, 8, { check: at - 1 })];
     await until(() => right.seqs.length === 2 && !!wrong.end, "both loops");
-    expect([right, wrong]).toEqual([{ seqs: [9, 10], end: "" }, { seqs: [], end: "reset" }]);
+    expect([right, wrong]).toEqual([
+      { seqs: [9, 10], end: "" },
+      { seqs: [], end: "reset" },
+    ]);
   });
 
   test("a room that can't be read and wrong arguments are errors", async () => {
     const alice = await world.tab();
-    const loops = [read(alice, 0, {}, id("nowhere")), read(alice, 0, {}, "general"), read(alice, Number.NaN), read(alice, -1), read(alice, 0)];
+    const loops = [
+      read(alice, 0, {}, id("nowhere")),
+      read(alice, 0, {}, "general"),
+      read(alice, Number.NaN),
+      read(alice, -1),
+      read(alice, 0),
+    ];
     await until(() => alice.timeline(room.id).live, "the room");
     world.server.tellAll({ type: "closed", room: room.id, code: "banned" });
     await until(() => loops.every(({ end }) => end), "the errors");
@@ -203,7 +233,11 @@ describe("the end of a client", () => {
     alice.send(room.id, "unanswered");
     const never = () => false;
     const waits = [
-      alice.settled(), alice.once("sent"), alice.people.once("typing"), alice.timelines.once("reset"), alice.connection.once("frame", never),
+      alice.settled(),
+      alice.once("sent"),
+      alice.people.once("typing"),
+      alice.timelines.once("reset"),
+      alice.connection.once("frame", never),
       alice.auth.once("session", never),
     ].map(codeOf);
     const page = codeOf(alice.loadOlder(room.id));
@@ -255,9 +289,16 @@ test("getters return the same object until it changes, and never change one that
   const alice = await world.tab();
   const bob = id("bob");
   const getters = {
-    rooms: () => alice.rooms, room: () => alice.room(room.id), pending: () => alice.pending(room.id), messages: () => alice.messages(room.id),
-    timeline: () => alice.timeline(room.id), typing: () => alice.people.typing(room.id), presence: () => alice.people.presence(bob),
-    profile: () => alice.people.profile(bob), session: () => alice.auth.session, welcome: () => alice.connection.welcome,
+    rooms: () => alice.rooms,
+    room: () => alice.room(room.id),
+    pending: () => alice.pending(room.id),
+    messages: () => alice.messages(room.id),
+    timeline: () => alice.timeline(room.id),
+    typing: () => alice.people.typing(room.id),
+    presence: () => alice.people.presence(bob),
+    profile: () => alice.people.profile(bob),
+    session: () => alice.auth.session,
+    welcome: () => alice.connection.welcome,
   };
   /** The getters whose object is another one after `act`. */
   async function changedBy(act: () => unknown): Promise<string[]> {

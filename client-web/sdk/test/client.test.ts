@@ -59,7 +59,10 @@ describe("sending", () => {
   test("a hundred messages keep their order through the window of 32", async () => {
     const alice = await opened();
     let most = 0;
-    world.server.decide = () => { most = Math.max(most, alice.pending(room.id).filter((item) => item.state === "sent").length); return undefined; };
+    world.server.decide = () => {
+      most = Math.max(most, alice.pending(room.id).filter((item) => item.state === "sent").length);
+      return undefined;
+    };
     const texts = Array.from({ length: 100 }, (_, index) => `m${index}`);
     for (const text of texts) alice.send(room.id, text);
     await until(() => room.head === 100, "all of them");
@@ -69,7 +72,9 @@ describe("sending", () => {
 
   test("messages written offline are sent in order after the reconnect", async () => {
     const alice = await opened();
-    await restart(alice, () => { for (const text of ["a", "b", "c"]) alice.send(room.id, text); });
+    await restart(alice, () => {
+      for (const text of ["a", "b", "c"]) alice.send(room.id, text);
+    });
     await until(() => alice.pending(room.id).length === 0, "the acknowledgements");
     expect(room.texts()).toEqual(["a", "b", "c"]);
   });
@@ -141,7 +146,12 @@ describe("sending", () => {
     alice.send(room.id, "next");
     await until(() => room.head === 1, "the next message");
     // The number in doubt is never given to other content: another writer speaks on.
-    expect(world.server.of("send").filter((frame) => frame.body["text"] === "next").every((frame) => frame.writer !== writer)).toBe(true);
+    expect(
+      world.server
+        .of("send")
+        .filter((frame) => frame.body["text"] === "next")
+        .every((frame) => frame.writer !== writer),
+    ).toBe(true);
   });
 
   test("a refusal after a reconnect is not definite, whatever the frame says", async () => {
@@ -271,7 +281,15 @@ describe("after a reload", () => {
       writers: [{ id: writer, user }],
       lanes: [{ user, room: room.id, writer, next: bodies.length + 1, acked: 0, retired: false }],
       sends: bodies.map((body, index) => ({
-        local: `${index}`, user, room: room.id, writer, n: index + 1, kind: "message", body, createdAt: index, state: "queued",
+        local: `${index}`,
+        user,
+        room: room.id,
+        writer,
+        n: index + 1,
+        kind: "message",
+        body,
+        createdAt: index,
+        state: "queued",
       })),
     });
     return writer;
@@ -282,7 +300,10 @@ describe("after a reload", () => {
     const alice = await world.tab();
     await until(() => alice.pending(room.id).length === 0, "the acknowledgements");
     expect(room.texts()).toEqual(["half \ufffd", "behind it"]);
-    expect(room.log.map((entry) => [entry.writer, entry.n])).toEqual([[writer, 1], [writer, 2]]);
+    expect(room.log.map((entry) => [entry.writer, entry.n])).toEqual([
+      [writer, 1],
+      [writer, 2],
+    ]);
   });
 
   test("a message that no server can decode fails, and those behind it are sent by another writer", async () => {
@@ -303,7 +324,10 @@ describe("after a reload", () => {
     const again = await world.tab();
     again.send(room.id, "two");
     await until(() => room.head === 2, "the second");
-    expect(room.log.map(({ writer, n }) => [writer, n])).toEqual([[room.log[0]!.writer, 1], [room.log[0]!.writer, 2]]);
+    expect(room.log.map(({ writer, n }) => [writer, n])).toEqual([
+      [room.log[0]!.writer, 1],
+      [room.log[0]!.writer, 2],
+    ]);
   });
 
   test("two open tabs use different writers", async () => {
@@ -401,11 +425,16 @@ describe("receiving", () => {
     const other = world.server.room("other");
     other.append(id("bob"), "x");
     await alice.loadRooms();
-    await restart(alice, () => { for (const text of ["a", "b", "c"]) world.server.say(room, text); });
+    await restart(alice, () => {
+      for (const text of ["a", "b", "c"]) world.server.say(room, text);
+    });
     await until(() => room.head === lastSeq(alice.timeline(room.id)), "the missed ones");
     expect(seqs(alice)).toEqual(upTo(4));
     const resume = world.server.of("identify").at(-1)!.resume;
-    expect(resume).toEqual({ [room.id]: { after: 1, open: true, incarnation: 1, check: room.log[0]!.at }, [other.id]: { after: 1, open: false } });
+    expect(resume).toEqual({
+      [room.id]: { after: 1, open: true, incarnation: 1, check: room.log[0]!.at },
+      [other.id]: { after: 1, open: false },
+    });
   });
 
   test("the positions in a thousand busy rooms fit into a frame", async () => {
@@ -423,7 +452,9 @@ describe("receiving", () => {
     world.server.resumeEntries = 5;
     world.server.say(room, "first");
     const alice = await opened();
-    await restart(alice, () => { for (let i = 0; i < 450; i++) room.append(id("bob"), `m${i}`); });
+    await restart(alice, () => {
+      for (let i = 0; i < 450; i++) room.append(id("bob"), `m${i}`);
+    });
     await until(() => lastSeq(alice.timeline(room.id)) === 451, "the fill");
     expect(seqs(alice)).toEqual(upTo(451));
     expect(alice.timeline(room.id).hole).toBeNull();
@@ -435,7 +466,9 @@ describe("receiving", () => {
     const alice = await opened();
     const skipped: unknown[] = [];
     alice.on("skipped", (event) => skipped.push(event));
-    await restart(alice, () => { for (let i = 0; i < 3_000; i++) room.append(id("bob"), `m${i}`); });
+    await restart(alice, () => {
+      for (let i = 0; i < 3_000; i++) room.append(id("bob"), `m${i}`);
+    });
     await until(() => lastSeq(alice.timeline(room.id)) === 3001, "the end");
     expect(skipped).toEqual([{ room: room.id, after: 1, upto: 2996 }]);
     await alice.loadOlder(room.id);
@@ -509,7 +542,9 @@ describe("receiving", () => {
     world.server.kill();
     await until(() => alice.connection.state === "waiting", "the loss");
     world.server.up = true;
-    alice.connection.on("state", ({ state }) => { if (state === "ready") alice.open(room.id); });
+    alice.connection.on("state", ({ state }) => {
+      if (state === "ready") alice.open(room.id);
+    });
     await until(() => alice.timeline(room.id).live, "the room");
   });
 
@@ -573,10 +608,11 @@ describe("staying connected", () => {
 
   test("a network that delays each frame by 8 s ends two connections, and no more", async () => {
     const alice = await opened();
-    const slowDown = () => world.server.sockets.forEach((socket) => {
-      const send = socket.send.bind(socket);
-      socket.send = (text) => void world.clock.setTimeout(() => socket.readyState === 1 && send(text), 8_000);
-    });
+    const slowDown = () =>
+      world.server.sockets.forEach((socket) => {
+        const send = socket.send.bind(socket);
+        socket.send = (text) => void world.clock.setTimeout(() => socket.readyState === 1 && send(text), 8_000);
+      });
     slowDown();
     alice.connection.on("state", ({ state }) => state === "ready" && slowDown());
     for (let message = 1; message <= 5; message++) {
@@ -590,7 +626,9 @@ describe("staying connected", () => {
     const alice = await opened();
     await world.clock.advance(10_000);
     const waits: number[] = [];
-    alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - world.clock.now()); });
+    alice.connection.on("state", ({ retryAt }) => {
+      if (retryAt) waits.push(retryAt - world.clock.now());
+    });
     world.server.kill();
     await until(() => waits.length === 6, "six attempts");
     expect(waits).toEqual([200, 400, 800, 1600, 3200, 6400]);
@@ -608,7 +646,9 @@ describe("staying connected", () => {
   ])("reconnect delays grow while connections %s", async (_, code, lasts) => {
     const alice = await opened();
     const waits: number[] = [];
-    alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - world.clock.now()); });
+    alice.connection.on("state", ({ retryAt }) => {
+      if (retryAt) waits.push(retryAt - world.clock.now());
+    });
     for (let closes = 1; closes <= 3; closes++) {
       await world.clock.advance(lasts);
       world.server.closeAll(code);
@@ -620,7 +660,9 @@ describe("staying connected", () => {
   test("a refused connection that is never closed is tried again as soon as others", async () => {
     const alice = await opened();
     const waits: number[] = [];
-    alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - world.clock.now()); });
+    alice.connection.on("state", ({ retryAt }) => {
+      if (retryAt) waits.push(retryAt - world.clock.now());
+    });
     world.server.refusesWithoutClose = true;
     world.server.kill();
     const killed = world.clock.now();
@@ -715,7 +757,10 @@ describe("tabs", () => {
     expect(await two.auth.token()).toBeTruthy();
   });
 
-  test.each([["alice", 2], ["bob", 1]])("a status outlasts a sign-out only for the same user (%s)", async (name, frames) => {
+  test.each([
+    ["alice", 2],
+    ["bob", 1],
+  ])("a status outlasts a sign-out only for the same user (%s)", async (name, frames) => {
     const rookery = await world.tab();
     rookery.setStatus("dnd");
     await rookery.signOut();

@@ -8,10 +8,17 @@ const sources = new URL("../src/", import.meta.url);
 /** The files that each source file imports or re-exports, including type-only and dynamic imports. */
 function importGraph(): Map<string, string[]> {
   const files = readdirSync(sources, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
-  return new Map(files.map((name) => name.replaceAll("\\", "/")).map((file) => {
-    const imported = ts.preProcessFile(readFileSync(new URL(file, sources), "utf8")).importedFiles.map(({ fileName }) => fileName);
-    return [file, imported.filter((path) => path.startsWith(".")).map((path) => posix.join(posix.dirname(file), path.replace(/\.js$/, ".ts")))];
-  }));
+  return new Map(
+    files
+      .map((name) => name.replaceAll("\\", "/"))
+      .map((file) => {
+        const imported = ts.preProcessFile(readFileSync(new URL(file, sources), "utf8")).importedFiles.map(({ fileName }) => fileName);
+        return [
+          file,
+          imported.filter((path) => path.startsWith(".")).map((path) => posix.join(posix.dirname(file), path.replace(/\.js$/, ".ts"))),
+        ];
+      }),
+  );
 }
 
 function cyclesIn(graph: Map<string, string[]>): string[] {

@@ -5,7 +5,11 @@ import { id, type FakeRoom } from "./fake.js";
 import { Shop } from "./shop.js";
 
 const KEPT = {
-  files: [{ id: id("file"), name: "invoice.txt", type: "text/plain", size: 8 }], data: { product: 7 }, previews: false, groups: ["design"], poll: { multiple: true },
+  files: [{ id: id("file"), name: "invoice.txt", type: "text/plain", size: 8 }],
+  data: { product: 7 },
+  previews: false,
+  groups: ["design"],
+  poll: { multiple: true },
 };
 
 let shop: Shop;
@@ -15,7 +19,9 @@ let respond: () => Response;
 
 const items = (...items: object[]): Response => new Response(JSON.stringify({ items }));
 const current = (): Response => items(order.log.reduce<Entry>(applyChange, order.log[0]!));
-const outage = (): Response => { throw new TypeError("failed to fetch"); };
+const outage = (): Response => {
+  throw new TypeError("failed to fetch");
+};
 const sent = () => order.log.slice(1).map(({ body }) => body);
 const state = () => alice.pending(order.id)[0];
 

@@ -19,8 +19,14 @@ const blobOf = (bytes: Uint8Array | string, type = ""): Blob => new Blob([Buffer
 const bytesOf = async (blob: Blob): Promise<Buffer> => Buffer.from(await blob.arrayBuffer());
 
 async function store(content: Buffer, thumbnail?: Buffer, key = newKey()): Promise<Stored> {
-  const { size, encryption, read } = await encrypt({ content: blobOf(content), thumbnail: thumbnail && blobOf(thumbnail, "image/webp") }, key);
-  return { bytes: Buffer.concat(await read(0, size)), file: { id: "f1", name: "a", type: "text/plain", size: content.length, encrypted: encryption } };
+  const { size, encryption, read } = await encrypt(
+    { content: blobOf(content), thumbnail: thumbnail && blobOf(thumbnail, "image/webp") },
+    key,
+  );
+  return {
+    bytes: Buffer.concat(await read(0, size)),
+    file: { id: "f1", name: "a", type: "text/plain", size: content.length, encrypted: encryption },
+  };
 }
 
 const open = ({ bytes, file }: Stored, options: DownloadOptions = {}): Promise<Blob> =>
@@ -49,7 +55,10 @@ test("a thumbnail is read with one range, and the content without it", async () 
   const stored = await store(content, thumbnail);
   const ranges: unknown[] = [];
   const end = HEADER.length + thumbnail.length + 2 * TAG_BYTES;
-  const fetch = async (_: string, { headers }: RequestInit) => (ranges.push(headers), new Response(blobOf(stored.bytes.subarray(0, end)), { status: 206 }));
+  const fetch = async (_: string, { headers }: RequestInit) => (
+    ranges.push(headers),
+    new Response(blobOf(stored.bytes.subarray(0, end)), { status: 206 })
+  );
   expect((await bytesOf(await open(stored, { thumbnail: true, fetch }))).equals(thumbnail)).toBe(true);
   expect(ranges).toEqual([{ range: `bytes=0-${end - 1}` }]);
   expect(await bytesOf(await open(stored))).toEqual(content);
@@ -80,13 +89,20 @@ describe("a file is refused", () => {
     "with another header": ({ bytes }) => ({ bytes: flipped(bytes, 13) }),
     "without its last byte": ({ bytes }) => ({ bytes: bytes.subarray(0, -1) }),
     "without its last chunk": ({ bytes }) => ({ bytes: withChunks(bytes, 0, 1) }),
-    "without its last chunk, and with a size that fits": ({ bytes, file }) => ({ bytes: withChunks(bytes, 0, 1), file: { ...file, size: 2 * CHUNK_BYTES } }),
+    "without its last chunk, and with a size that fits": ({ bytes, file }) => ({
+      bytes: withChunks(bytes, 0, 1),
+      file: { ...file, size: 2 * CHUNK_BYTES },
+    }),
     "without any bytes": () => ({ bytes: Buffer.alloc(0) }),
     "with reordered chunks": ({ bytes }) => ({ bytes: withChunks(bytes, 1, 0, 2) }),
     "with a byte after its end": ({ bytes }) => ({ bytes: Buffer.concat([bytes, Buffer.of(0)]) }),
-    "that somebody with its key has replaced": async ({ file }) => ({ bytes: (await store(randomBytes(content.length), undefined, file.encrypted!.key)).bytes }),
+    "that somebody with its key has replaced": async ({ file }) => ({
+      bytes: (await store(randomBytes(content.length), undefined, file.encrypted!.key)).bytes,
+    }),
     "that claims to be huge": ({ file }) => ({ file: { ...file, size: Number.MAX_SAFE_INTEGER } }),
-    "whose keys are nonsense": ({ file }) => ({ file: filesOf({ body: { files: [{ ...file, encrypted: { key: 7, thumbnail: "x" } }] } })[0]! }),
+    "whose keys are nonsense": ({ file }) => ({
+      file: filesOf({ body: { files: [{ ...file, encrypted: { key: 7, thumbnail: "x" } }] } })[0]!,
+    }),
   };
 
   test.each(Object.entries(changes))("%s", async (_, change) => {
@@ -114,9 +130,12 @@ describe("the type of what is read", () => {
     return (await open({ ...stored, file: { ...stored.file, type } })).type;
   };
 
-  test.each(["text/html", "image/svg+xml", "application/xhtml+xml", "video/x+xml", "application/pdf", "image/png", ""])("is harmless if the sender says %j", async (type) => {
-    expect(await typeOf(page, type)).toBe("application/octet-stream");
-  });
+  test.each(["text/html", "image/svg+xml", "application/xhtml+xml", "video/x+xml", "application/pdf", "image/png", ""])(
+    "is harmless if the sender says %j",
+    async (type) => {
+      expect(await typeOf(page, type)).toBe("application/octet-stream");
+    },
+  );
 
   test("is that of a picture's bytes, unless it has too many pixels", async () => {
     expect([await typeOf(logo(), "text/html"), await typeOf(page, "video/mp4")]).toEqual(["image/png", "video/mp4"]);

@@ -1,8 +1,27 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
-import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type MyRoom, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
+import {
+  decodeClient,
+  LocalLocks,
+  MemoryStore,
+  Rookery,
+  type Body,
+  type ClientFrame,
+  type Entry,
+  type MyRoom,
+  type Platform,
+  type Profile,
+  type Rates,
+  type SendFrame,
+  type ServerFrame,
+  type Socket,
+} from "@rookery/sdk";
 import { DEFAULT_LIMITS } from "../src/protocol/wire.js";
 
-export const id = (name: string): string => Array.from(name, (c) => c.charCodeAt(0).toString(16)).join("").padStart(32, "0").slice(-32);
+export const id = (name: string): string =>
+  Array.from(name, (c) => c.charCodeAt(0).toString(16))
+    .join("")
+    .padStart(32, "0")
+    .slice(-32);
 
 /** Lets everything run that waits for nothing but promises. */
 export async function settle(): Promise<void> {
@@ -91,8 +110,11 @@ class FakeSocket implements Socket {
 
 /** The server's default rate limits. */
 export const RATES: Rates = {
-  frames: { per_second: 50, burst: 100 }, sends: { per_second: 30, burst: 60 }, opens: { per_second: 10, burst: 60 },
-  history: { per_second: 10, burst: 30 }, pings: { per_second: 10, burst: 20 },
+  frames: { per_second: 50, burst: 100 },
+  sends: { per_second: 30, burst: 60 },
+  opens: { per_second: 10, burst: 60 },
+  history: { per_second: 10, burst: 30 },
+  pings: { per_second: 10, burst: 20 },
 };
 
 export class FakeRoom {
@@ -104,7 +126,10 @@ export class FakeRoom {
   log: (Entry & { writer: string; n: number })[] = [];
   next = new Map<string, number>();
 
-  constructor(readonly id: string, readonly clock: FakeClock) {}
+  constructor(
+    readonly id: string,
+    readonly clock: FakeClock,
+  ) {}
 
   get head(): number {
     return this.log.length;
@@ -191,7 +216,7 @@ export class FakeServer {
   }
 
   /** Bob says a text, or somebody sends something else. */
-  say(room: FakeRoom, what: string | Pick<Entry, "from" | "kind" | "target"> & { body: Body }): void {
+  say(room: FakeRoom, what: string | (Pick<Entry, "from" | "kind" | "target"> & { body: Body })): void {
     if (typeof what === "string") room.append(id("bob"), what);
     else room.put(what.from, { ...what, type: "send", room: room.id, writer: id("other"), n: room.head + 1 });
     this.#broadcast(room, room.log.at(-1)!);
@@ -214,18 +239,24 @@ export class FakeServer {
     this.heardAt.push(this.clock.now());
     if (this.ignores.has(frame.type)) return;
     switch (frame.type) {
-      case "identify": return this.#identify(socket, frame);
-      case "open": return this.#open(socket, frame.room, frame.after, frame.incarnation, frame.id);
+      case "identify":
+        return this.#identify(socket, frame);
+      case "open":
+        return this.#open(socket, frame.room, frame.after, frame.incarnation, frame.id);
       case "close":
         socket.open.delete(frame.room);
         return socket.tell({ type: "closed", id: frame.id, room: frame.room });
-      case "send": return this.#send(socket, frame);
-      case "history": return this.#history(socket, frame);
+      case "send":
+        return this.#send(socket, frame);
+      case "history":
+        return this.#history(socket, frame);
       case "authors":
         if (!this.answersAuthors) return socket.tell({ type: "error", id: frame.id, code: "unavailable", message: "" });
         return socket.tell({ type: "profiles", id: frame.id, users: frame.users.flatMap((user) => this.profiles.get(user) ?? []) });
-      case "ping": return this.answersPings ? socket.tell({ type: "pong", ...(frame.id && { id: frame.id }), server_time: 0 }) : undefined;
-      case "refresh": return socket.tell({ type: "refreshed", id: frame.id, expires_at: 0 });
+      case "ping":
+        return this.answersPings ? socket.tell({ type: "pong", ...(frame.id && { id: frame.id }), server_time: 0 }) : undefined;
+      case "refresh":
+        return socket.tell({ type: "refreshed", id: frame.id, expires_at: 0 });
     }
   }
 
@@ -245,9 +276,21 @@ export class FakeServer {
       return json({ items: ids.flatMap((one) => this.profiles.get(one) ?? []) });
     }
     const rooms = [...this.rooms.values()].map((room) => ({
-      id: room.id, name: "room", visibility: "public", durability: room.durability, history: "all", slow_mode_s: 0,
-      created_at: 0, created_by: id("bob"), role: "member", head: room.head, unread: 0, read_seq: room.head, last: null,
-      ...(room.encrypted && { encrypted: true }), ...room.fields,
+      id: room.id,
+      name: "room",
+      visibility: "public",
+      durability: room.durability,
+      history: "all",
+      slow_mode_s: 0,
+      created_at: 0,
+      created_by: id("bob"),
+      role: "member",
+      head: room.head,
+      unread: 0,
+      read_seq: room.head,
+      last: null,
+      ...(room.encrypted && { encrypted: true }),
+      ...room.fields,
     }));
     if (path.startsWith("/v1/rooms?")) return json({ items: rooms, next: null });
     const room = rooms.find((one) => path === `/v1/rooms/${one.id}`);
@@ -269,8 +312,16 @@ export class FakeServer {
     if (!this.good.has(frame.token ?? "")) return socket.closed(4101);
     socket.user = this.user;
     socket.tell({
-      type: "welcome", id: frame.id!, version: 1, user: socket.user, device: this.#devices.get(frame.token!)!, session: id("session"),
-      server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: this.limits,
+      type: "welcome",
+      id: frame.id!,
+      version: 1,
+      user: socket.user,
+      device: this.#devices.get(frame.token!)!,
+      session: id("session"),
+      server_time: this.clock.now(),
+      expires_at: this.clock.now() + 600_000,
+      heartbeat_ms: this.heartbeat,
+      limits: this.limits,
       rates: this.rates,
     });
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
@@ -283,14 +334,21 @@ export class FakeServer {
     const missing = { code: "not_found", room: name } as const;
     if (!room) return socket.tell(request ? { type: "error", id: request, message: "", ...missing } : { type: "closed", ...missing });
     if (request && socket.open.has(name)) return socket.tell({ type: "error", id: request, code: "conflict", message: "", room: name });
-    if (request && socket.open.size >= this.limits.open_rooms) return socket.tell({ type: "error", id: request, code: "too_many", message: "", room: name });
+    if (request && socket.open.size >= this.limits.open_rooms)
+      return socket.tell({ type: "error", id: request, code: "too_many", message: "", room: name });
     socket.open.add(name);
-    const void_ = after !== undefined && (incarnation !== undefined && incarnation !== room.incarnation || after > room.head);
+    const void_ = after !== undefined && ((incarnation !== undefined && incarnation !== room.incarnation) || after > room.head);
     if (void_) socket.tell({ type: "reset", room: name, head: room.head, incarnation: room.incarnation });
     const from = void_ ? room.head : (after ?? Math.max(0, room.head - this.resumeEntries));
     socket.tell({
-      type: "opened", ...(request && { id: request }), room: name, incarnation: room.incarnation, durability: room.durability,
-      head: room.head, after: from, role: "member",
+      type: "opened",
+      ...(request && { id: request }),
+      room: name,
+      incarnation: room.incarnation,
+      durability: room.durability,
+      head: room.head,
+      after: from,
+      role: "member",
     });
     const start = Math.max(from, room.head - this.resumeEntries);
     if (start > from) socket.tell({ type: "gap", room: name, after: from, upto: start });
@@ -306,7 +364,16 @@ export class FakeServer {
     const room = this.rooms.get(frame.room)!;
     const known = room.log.find((entry) => entry.writer === frame.writer && entry.n === frame.n);
     const refuse = (refusal: Partial<Extract<ServerFrame, { type: "refused" }>>) =>
-      socket.tell({ type: "refused", room: frame.room, writer: frame.writer, n: frame.n, code: "internal", message: "", definite: true, ...refusal });
+      socket.tell({
+        type: "refused",
+        room: frame.room,
+        writer: frame.writer,
+        n: frame.n,
+        code: "internal",
+        message: "",
+        definite: true,
+        ...refusal,
+      });
     if (known && !this.compares) return refuse({ code: "stored", definite: false });
     if (known && JSON.stringify(known.body) !== JSON.stringify(frame.body)) return refuse({ code: "conflict" });
     if (known) return socket.tell({ type: "ack", room: room.id, writer: frame.writer, n: frame.n, seq: known.seq, at: known.at });
@@ -333,8 +400,12 @@ export class FakeServer {
     const room = this.rooms.get(frame.room)!;
     const limit = frame.limit ?? 50;
     const from = frame.from ?? { before: room.head + 1 };
-    const start = "before" in from ? Math.max(0, from.before - 1 - limit)
-      : "after" in from ? Math.max(from.after, this.first - 1) : Math.max(0, from.around - 1 - Math.floor(limit / 2));
+    const start =
+      "before" in from
+        ? Math.max(0, from.before - 1 - limit)
+        : "after" in from
+          ? Math.max(from.after, this.first - 1)
+          : Math.max(0, from.around - 1 - Math.floor(limit / 2));
     const end = "before" in from ? from.before - 1 : start + limit;
     const entries = room.log.slice(start, end).map((entry) => this.#shown(entry, socket.user));
     socket.tell({ type: "page", id: frame.id, room: room.id, incarnation: room.incarnation, head: room.head, first: this.first, entries });

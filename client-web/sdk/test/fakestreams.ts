@@ -40,7 +40,9 @@ export class FakeStreams {
   fetch = async (url: string, { body }: RequestInit): Promise<Response> => {
     const { pathname, searchParams } = new URL(url);
     const path = pathname.replace("/v1/backend/", "");
-    return this.intercept(path) || new Response(JSON.stringify(await this.#route(path, String(body ?? "{}"), Number(searchParams.get("after")))));
+    return (
+      this.intercept(path) || new Response(JSON.stringify(await this.#route(path, String(body ?? "{}"), Number(searchParams.get("after")))))
+    );
   };
 
   #route(path: string, json: string, after: number): object {
@@ -72,7 +74,8 @@ export class FakeStreams {
     if (message.end) return this.#ended(stream);
     if (message.lease !== lease) return { state: this.#isVacant(message) ? "vacant" : "held" };
     const known = Buffer.byteLength(message.text) - offset;
-    if (known >= 0) Object.assign(message, { text: message.text + Buffer.from(text).subarray(known).toString(), status, end, heardAt: this.clock.now() });
+    if (known >= 0)
+      Object.assign(message, { text: message.text + Buffer.from(text).subarray(known).toString(), status, end, heardAt: this.clock.now() });
     return message.end ? this.#ended(stream) : { state: "open", length: Buffer.byteLength(message.text) };
   }
 

@@ -56,7 +56,9 @@ describe("a message with files", () => {
     expect(alice.messages(room.id)[0]!.files.map(({ name }) => name)).toEqual(["a.txt", "grüße.txt"]);
     await isSent(alice);
     expect(said()).toEqual([["two files", "a.txt", "grüße.txt"], ["and a text"]]);
-    expect(room.log[0]!.body!["files"]).toEqual(["a.txt", "grüße.txt"].map((name, at) => ({ id: `f${at + 1}`, name, type: "text/plain", size: file(name).size })));
+    expect(room.log[0]!.body!["files"]).toEqual(
+      ["a.txt", "grüße.txt"].map((name, at) => ({ id: `f${at + 1}`, name, type: "text/plain", size: file(name).size })),
+    );
     expect(files.text("u2")).toBe("bytes of grüße.txt");
     expect(files.store.kept.size).toBe(0);
   });
@@ -89,7 +91,9 @@ describe("a message with files", () => {
 
   test("is taken over from a closed tab by one that is open", async () => {
     const [alice, other] = [await arrive(), await arrive()];
-    files.decide = (method) => { if (method === "PATCH") throw new TypeError("no network"); };
+    files.decide = (method) => {
+      if (method === "PATCH") throw new TypeError("no network");
+    };
     alice.files.send(room.id, [file("a.txt")]);
     await until(() => files.asked.some((one) => one.startsWith("PATCH")), "the begin of the upload");
     alice.close();
@@ -116,7 +120,9 @@ describe("a message with files", () => {
 
   test("can be discarded while it waits, and leaves nothing behind", async () => {
     const alice = await arrive();
-    files.decide = (method) => { if (method === "PATCH") throw new TypeError("no network"); };
+    files.decide = (method) => {
+      if (method === "PATCH") throw new TypeError("no network");
+    };
     const local = alice.files.send(room.id, [file("a.txt")]);
     alice.send(room.id, "next");
     await until(() => files.asked.some((one) => one.startsWith("PATCH")), "the begin of the upload");
@@ -129,7 +135,9 @@ describe("a message with files", () => {
 
   test("keeps its place when a file is taken out", async () => {
     const alice = await arrive();
-    files.decide = (method) => { if (method === "PATCH") throw new TypeError("no network"); };
+    files.decide = (method) => {
+      if (method === "PATCH") throw new TypeError("no network");
+    };
     const local = alice.files.send(room.id, [file("a.txt"), file("b.txt")], "first");
     alice.send(room.id, "second");
     alice.files.remove(local, alice.pending(room.id)[0]!.uploads![1]!.id);
@@ -141,7 +149,9 @@ describe("a message with files", () => {
   test("holds up neither reactions nor, if it is large, later messages", async () => {
     const alice = await arrive();
     world.server.say(room, "hello");
-    files.decide = (method) => { if (method === "POST") throw new TypeError("no network"); };
+    files.decide = (method) => {
+      if (method === "POST") throw new TypeError("no network");
+    };
     alice.files.send(room.id, [file("a.txt")]);
     alice.react(room.id, 1, "👍");
     await until(() => room.head === 2, "the reaction");
@@ -191,8 +201,14 @@ describe("the addresses of files", () => {
   test("are asked for together, and again before they end", async () => {
     const alice = await arrive();
     files.decide = (_, path) => (path.endsWith("/links") ? new Response(JSON.stringify({ links: [link("f1"), link("f2")] })) : undefined);
-    const ask = (names: string[]) => done(Promise.all(names.map(async (file) => (await alice.files.link({ room: room.id, seq: 1, file }))?.url ?? null)));
-    expect(await ask(["f1", "f2", "f1", "secret"])).toEqual(["http://test/v1/files/token/f1", "http://test/v1/files/token/f2", "http://test/v1/files/token/f1", null]);
+    const ask = (names: string[]) =>
+      done(Promise.all(names.map(async (file) => (await alice.files.link({ room: room.id, seq: 1, file }))?.url ?? null)));
+    expect(await ask(["f1", "f2", "f1", "secret"])).toEqual([
+      "http://test/v1/files/token/f1",
+      "http://test/v1/files/token/f2",
+      "http://test/v1/files/token/f1",
+      null,
+    ]);
     expect(await ask(["f1"])).toHaveLength(1);
     expect(files.asked).toHaveLength(1);
     await world.clock.advance(280_000);
@@ -202,7 +218,9 @@ describe("the addresses of files", () => {
 
   test("are asked for again after a failure", async () => {
     const alice = await arrive();
-    files.decide = () => { throw new TypeError("no network"); };
+    files.decide = () => {
+      throw new TypeError("no network");
+    };
     const place = { room: room.id, seq: 1, file: "f1" };
     expect(await done(alice.files.link(place).catch((error: unknown) => error))).toMatchObject({ code: "unreachable" });
     files.decide = () => new Response(JSON.stringify({ links: [link("f1")] }));
@@ -214,7 +232,17 @@ describe("what a body says of files", () => {
   const good = { id: "f1", name: "a.png", type: "image/png", size: 10 };
 
   test("is checked field by field, since anybody can write it", () => {
-    const body = { files: [good, null, "x", { ...good, id: "../secret" }, { ...good, id: 7 }, { ...good, size: -1 }, { ...good, type: "text/html; x", width: 10, preview: "<b>", duration_ms: 1.5 }] };
+    const body = {
+      files: [
+        good,
+        null,
+        "x",
+        { ...good, id: "../secret" },
+        { ...good, id: 7 },
+        { ...good, size: -1 },
+        { ...good, type: "text/html; x", width: 10, preview: "<b>", duration_ms: 1.5 },
+      ],
+    };
     expect(filesOf({ body })).toEqual([good, { ...good, type: "application/octet-stream" }]);
     for (const files of [undefined, null, "x", { length: 3 }]) expect(filesOf({ body: { files } })).toEqual([]);
     expect(filesOf({})).toEqual([]);
@@ -222,7 +250,13 @@ describe("what a body says of files", () => {
 
   test("names no folder, and nothing that turns the direction of the name", () => {
     const names = ["../../etc/passwd", "photo\u202egnp.exe", "a\u0000b", "  ", "x".repeat(300)];
-    expect(filesOf({ body: { files: names.map((name) => ({ ...good, name })) } }).map(({ name }) => name)).toEqual([".._.._etc_passwd", "photognp.exe", "ab", "file", "x".repeat(255)]);
+    expect(filesOf({ body: { files: names.map((name) => ({ ...good, name })) } }).map(({ name }) => name)).toEqual([
+      ".._.._etc_passwd",
+      "photognp.exe",
+      "ab",
+      "file",
+      "x".repeat(255),
+    ]);
   });
 });
 

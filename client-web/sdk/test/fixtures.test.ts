@@ -8,10 +8,14 @@ import { RATES } from "./fake.js";
 
 const folder = new URL("../../../protocol/fixtures/", import.meta.url);
 const read = (side: string) =>
-  readdirSync(new URL(`${side}/`, folder)).filter((name) => name.endsWith(".json"))
+  readdirSync(new URL(`${side}/`, folder))
+    .filter((name) => name.endsWith(".json"))
     .map((name) => [name, readFileSync(new URL(`${side}/${name}`, folder), "utf8")] as const);
 
-for (const [side, decode, shapes] of [["client", decodeClient, CLIENT_SHAPES], ["server", decodeServer, SERVER_SHAPES]] as const) {
+for (const [side, decode, shapes] of [
+  ["client", decodeClient, CLIENT_SHAPES],
+  ["server", decodeServer, SERVER_SHAPES],
+] as const) {
   describe(`the ${side}'s fixtures`, () => {
     // What a client has to ask for is in a folder of its own.
     const fixtures = [...read(side), ...read("optional").filter(([name]) => /^(identify|open|authors)/.test(name) === (side === "client"))];
@@ -51,7 +55,16 @@ test("the error codes are those of the server's crate", () => {
 });
 
 test("the close codes are those of the server's crate", () => {
-  const { closes } = JSON.parse(readFileSync(new URL("codes.json", folder), "utf8")) as { closes: Record<string, { code: number; come_back: string }> };
+  const { closes } = JSON.parse(readFileSync(new URL("codes.json", folder), "utf8")) as {
+    closes: Record<string, { code: number; come_back: string }>;
+  };
   for (const [name, { code, come_back }] of Object.entries(closes)) expect([name, comeBack(code)]).toEqual([name, come_back]);
-  expect([1006, 4000, 4099, 4100, 4199, 4200].map(comeBack)).toEqual(["resume", "resume", "resume", "reauthenticate", "reauthenticate", "no"]);
+  expect([1006, 4000, 4099, 4100, 4199, 4200].map(comeBack)).toEqual([
+    "resume",
+    "resume",
+    "resume",
+    "reauthenticate",
+    "reauthenticate",
+    "no",
+  ]);
 });

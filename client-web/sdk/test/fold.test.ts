@@ -4,7 +4,14 @@ import { applyChange, isMessage, maskDeleted, MessageFold, type Body, type Entry
 
 const [ada, bob] = ["a".repeat(32), "b".repeat(32)];
 const message = (seq: number, from: string, text: string): Entry => ({ seq, at: seq * 1000, from, kind: "message", body: { text } });
-const change = (seq: number, from: string, kind: string, body: Body = {}, target = 1): Entry => ({ seq, at: seq * 1000, from, kind, target, body });
+const change = (seq: number, from: string, kind: string, body: Body = {}, target = 1): Entry => ({
+  seq,
+  at: seq * 1000,
+  from,
+  kind,
+  target,
+  body,
+});
 
 /** The messages among the entries, folded at once. */
 function folded(entries: readonly Entry[]): FoldedMessage[] {
@@ -14,15 +21,31 @@ function folded(entries: readonly Entry[]): FoldedMessage[] {
 }
 
 test("an edit by the author changes the text and keeps the earlier one; one by somebody else does nothing", () => {
-  const edits = [change(2, bob, "edit", { text: "evil" }), change(3, ada, "edit", { text: "the" }), change(4, ada, "edit", { text: "The" })];
+  const edits = [
+    change(2, bob, "edit", { text: "evil" }),
+    change(3, ada, "edit", { text: "the" }),
+    change(4, ada, "edit", { text: "The" }),
+  ];
   expect(folded([message(1, ada, "teh"), ...edits])[0]).toMatchObject({
-    text: "The", edited: true, versions: [{ at: 1000, body: { text: "teh" } }, { at: 3000, body: { text: "the" } }],
+    text: "The",
+    edited: true,
+    versions: [
+      { at: 1000, body: { text: "teh" } },
+      { at: 3000, body: { text: "the" } },
+    ],
   });
 });
 
 test("reactions are counted by person and can be taken back", () => {
   const react = (seq: number, from: string, emoji: string, remove = false) => change(seq, from, "reaction", { emoji, remove });
-  const [only] = folded([message(1, ada, "x"), react(2, ada, "👍"), react(3, bob, "👍"), react(4, bob, "👍"), react(5, ada, "🎉"), react(6, ada, "🎉", true)]);
+  const [only] = folded([
+    message(1, ada, "x"),
+    react(2, ada, "👍"),
+    react(3, bob, "👍"),
+    react(4, bob, "👍"),
+    react(5, ada, "🎉"),
+    react(6, ada, "🎉", true),
+  ]);
   expect(only!.reactions).toEqual([{ emoji: "👍", forms: new Set(["👍"]), since: 2, users: new Set([ada, bob]) }]);
 });
 
@@ -44,9 +67,19 @@ test("a message that comes with an edit takes only later ones", () => {
 });
 
 test("a deletion removes the bodies of its target and of the changes to that, and no others", () => {
-  const entries = [message(1, ada, "x"), change(2, ada, "edit", { text: "y" }), change(3, bob, "reaction", { emoji: "👍" }), change(4, bob, "reply", { text: "z" })];
+  const entries = [
+    message(1, ada, "x"),
+    change(2, ada, "edit", { text: "y" }),
+    change(3, bob, "reaction", { emoji: "👍" }),
+    change(4, bob, "reply", { text: "z" }),
+  ];
   const deletion = change(5, ada, "deletion");
-  expect(maskDeleted(entries, [deletion]).map(({ body, masked }) => body ?? masked)).toEqual(["deleted", "deleted", "deleted", { text: "z" }]);
+  expect(maskDeleted(entries, [deletion]).map(({ body, masked }) => body ?? masked)).toEqual([
+    "deleted",
+    "deleted",
+    "deleted",
+    { text: "z" },
+  ]);
   expect(maskDeleted(entries, entries)).toBe(entries);
   expect(applyChange(entries[0]!, deletion)).toEqual(maskDeleted(entries, [deletion])[0]);
 });
@@ -60,13 +93,15 @@ test("folding in any steps, forwards and with older pages in front, equals foldi
       if (kind < 4) return message(seq, from, `message ${seq}`);
       const target = 1 + below(Math.min(index, 1 + below(30)));
       if (kind < 10) return change(seq, from, "edit", { text: `edit ${seq}` }, target);
-      return kind < 19 ? change(seq, from, "reaction", { emoji: ["👍", "❤", "❤️"][below(3)], remove: !below(3) }, target) : change(seq, from, "deletion", {}, target);
+      return kind < 19
+        ? change(seq, from, "reaction", { emoji: ["👍", "❤", "❤️"][below(3)], remove: !below(3) }, target)
+        : change(seq, from, "deletion", {}, target);
     });
 
     const fold = new MessageFold();
     const shown = new Map<number, FoldedMessage>();
     let start = below(entries.length);
-    for (let end = start; start > 0 || end < entries.length; ) {
+    for (let end = start; start > 0 || end < entries.length;) {
       const size = 1 + below(10);
       const page = below(2) ? entries.slice(end, end + size) : entries.slice(Math.max(0, start - size), start + below(2));
       for (const entry of page) fold.add(entry);
@@ -75,7 +110,10 @@ test("folding in any steps, forwards and with older pages in front, equals foldi
       const loaded = entries.slice(start, end);
       const touched = new Set(page.map(({ seq, target }) => target ?? seq));
       for (const entry of loaded.filter(isMessage)) if (touched.has(entry.seq)) shown.set(entry.seq, fold.of(entry));
-      expect(loaded.filter(isMessage).map(({ seq }) => shown.get(seq)), `seed ${seed}`).toEqual(folded(loaded));
+      expect(
+        loaded.filter(isMessage).map(({ seq }) => shown.get(seq)),
+        `seed ${seed}`,
+      ).toEqual(folded(loaded));
     }
   }
 });

@@ -17,8 +17,12 @@ test("a client and its parts work inside Vue's ref and reactive, also with a rea
   state.draft.data.tags.push("changed later");
   await shop.clock.until(() => client.value.messages(order.id)[0]?.state === "stored");
   expect(order.log[0]?.body).toEqual({ text: "Hello", data: { tags: ["new"] } });
-  expect([state.auth.session?.user.id, state.connection.state, state.people.typing(order.id), state.timelines.isOpen(order.id)])
-    .toEqual([client.value.me, "ready", [], true]);
+  expect([state.auth.session?.user.id, state.connection.state, state.people.typing(order.id), state.timelines.isOpen(order.id)]).toEqual([
+    client.value.me,
+    "ready",
+    [],
+    true,
+  ]);
   await expect(client.value.rest.room(order.id)).resolves.toMatchObject({ id: order.id });
 });
 

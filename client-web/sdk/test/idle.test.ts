@@ -166,7 +166,11 @@ describe("a reconnect", () => {
     return news;
   }
 
-  test.each([[1, 1, 0], [2, 0, 0], [2, 2, 1]])("after %i messages, of which %i are unread, costs %i pages", async (messages, unread, pages) => {
+  test.each([
+    [1, 1, 0],
+    [2, 0, 0],
+    [2, 2, 1],
+  ])("after %i messages, of which %i are unread, costs %i pages", async (messages, unread, pages) => {
     const news = await reconnectAfter(() => {
       say(messages);
       room.fields = { last: room.log.at(-1)!, read_seq: room.head - unread, unread };
@@ -199,7 +203,10 @@ describe("a reconnect", () => {
   });
 });
 
-test.each([[0, 0], [1, 1]])("a room that is listed without a last message and with %i unread ones costs %i pages at the start", async (unread, pages) => {
+test.each([
+  [0, 0],
+  [1, 1],
+])("a room that is listed without a last message and with %i unread ones costs %i pages at the start", async (unread, pages) => {
   room.fields.unread = unread;
   await world.tab();
   await pass();

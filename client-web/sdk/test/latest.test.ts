@@ -58,8 +58,15 @@ beforeEach(() => connect());
 test("clients of users and bots ask for the frame, and a bare connection does not", async () => {
   const platform = world.platform();
   await world.tab();
-  await new Rookery({ server: "http://test", token: alice.auth.session!.access_token, platform: { ...platform, fetch: (url, init) =>
-    (url.endsWith("/v1/me") ? Promise.resolve(Response.json(alice.auth.session!.user)) : world.server.fetch(url, init)) } }).start();
+  await new Rookery({
+    server: "http://test",
+    token: alice.auth.session!.access_token,
+    platform: {
+      ...platform,
+      fetch: (url, init) =>
+        url.endsWith("/v1/me") ? Promise.resolve(Response.json(alice.auth.session!.user)) : world.server.fetch(url, init),
+    },
+  }).start();
   await world.clock.until(() => world.server.of("identify").length === 2);
   new Connection(platform as Platform, alice.auth, { url: "ws://test", client: "bare", resume: () => ({}) }).start();
   await world.clock.until(() => world.server.of("identify").length === 3);
@@ -216,7 +223,12 @@ test.each<[string, Kind, Seq | null, number]>([
   let checks = 0;
   const encryption = { account: { state: "ready" }, room: () => undefined, sync: async () => void checks++ } as unknown as Encryption;
   alice.learnRoom({ ...listed(), encrypted: true });
-  new Scheduler({ client: alice, platform: world.platform() } as unknown as Context, encryption, () => undefined, () => {});
+  new Scheduler(
+    { client: alice, platform: world.platform() } as unknown as Context,
+    encryption,
+    () => undefined,
+    () => {},
+  );
   add(kind, {});
   say("a");
   if (after !== null) tellLatest(after);

@@ -4,7 +4,14 @@ import { expect, test } from "vitest";
 
 test("the manifest for git URLs describes the same package", () => {
   const read = (path: string) => JSON.parse(readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8")) as Record<string, unknown>;
-  const facts = ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports }: Record<string, unknown>) =>
-    ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports: JSON.stringify(exports).replaceAll("client-web/sdk/", "") });
+  const facts = ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports }: Record<string, unknown>) => ({
+    name,
+    version,
+    license,
+    engines,
+    peerDependencies,
+    peerDependenciesMeta,
+    exports: JSON.stringify(exports).replaceAll("client-web/sdk/", ""),
+  });
   expect(facts(read("package.json"))).toEqual(facts(read("client-web/sdk/package.json")));
 });

@@ -77,7 +77,8 @@ test("messages of others are news once, in open rooms and in others", async () =
   await until(() => news.length === 2, "the news of the open room");
 
   quiet.append(id("bob"), "three");
-  const tell = () => world.server.sockets.forEach((socket) => socket.tell({ type: "heads", rooms: [{ room: quiet.id, head: 2, unread: 1, mentions: 1 }] }));
+  const tell = () =>
+    world.server.sockets.forEach((socket) => socket.tell({ type: "heads", rooms: [{ room: quiet.id, head: 2, unread: 1, mentions: 1 }] }));
   tell();
   await until(() => news.length === 3, "the news of the other room");
   expect(alice.room(quiet.id)).toMatchObject({ unread: 1, mentions: 1 });

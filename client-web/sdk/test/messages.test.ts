@@ -93,7 +93,8 @@ describe("what others do", () => {
     for (let i = 0; i < 120; i++) room.append(id("bob"), `m${i}`);
     const { fetch } = world.server;
     let requests = 0;
-    world.server.fetch = async (url, init) => (url.endsWith(`/messages?seqs=${first}`) && ++requests ? new Response(JSON.stringify({ items: [room.log[0]] })) : fetch(url, init));
+    world.server.fetch = async (url, init) =>
+      url.endsWith(`/messages?seqs=${first}`) && ++requests ? new Response(JSON.stringify({ items: [room.log[0]] })) : fetch(url, init);
     const late = await world.tab();
     late.open(room.id);
     await until(() => late.timeline(room.id).live, "the room");
@@ -107,18 +108,21 @@ describe("what others do", () => {
     await until(() => last().replyTo!.text === "a new question", "the edited quote");
   });
 
-  test.each([true, false])("people who rename themselves are renamed, in messages and in the list of rooms (announced: %s)", async (isAnnounced) => {
-    world.server.answersAuthors = isAnnounced;
-    say("bob", { text: "I am Bob" });
-    await until(() => last()?.from.name === "Bob", "the name");
-    alice.learnRoom({ ...alice.room(room.id)!, peer: { id: id("bob"), name: "bob", display_name: "Bob", colour: "#000000" } });
-    world.server.name("bob", "Robert");
-    if (isAnnounced) world.server.tellAll({ type: "changed", profiles: [id("bob")] });
-    else await world.clock.advance(5 * 60_000);
-    say("bob", { text: "call me Robert" });
-    await until(() => messages().every((message) => message.from.name === "Robert"), "the new name");
-    expect(alice.room(room.id)!.peer!.display_name).toBe("Robert");
-  });
+  test.each([true, false])(
+    "people who rename themselves are renamed, in messages and in the list of rooms (announced: %s)",
+    async (isAnnounced) => {
+      world.server.answersAuthors = isAnnounced;
+      say("bob", { text: "I am Bob" });
+      await until(() => last()?.from.name === "Bob", "the name");
+      alice.learnRoom({ ...alice.room(room.id)!, peer: { id: id("bob"), name: "bob", display_name: "Bob", colour: "#000000" } });
+      world.server.name("bob", "Robert");
+      if (isAnnounced) world.server.tellAll({ type: "changed", profiles: [id("bob")] });
+      else await world.clock.advance(5 * 60_000);
+      say("bob", { text: "call me Robert" });
+      await until(() => messages().every((message) => message.from.name === "Robert"), "the new name");
+      expect(alice.room(room.id)!.peer!.display_name).toBe("Robert");
+    },
+  );
 });
 
 describe("what the user does", () => {
@@ -158,7 +162,10 @@ describe("what the user does", () => {
     alice.delete(room.id, 2);
     await until(() => room.head === 5, "the others");
     expect(room.log.slice(1).map(({ kind, target, body }) => [kind, target, body])).toEqual([
-      ["reply", 1, { text: "answer" }], ["edit", 2, { text: "better answer" }], ["reaction", 1, { emoji: "👍", remove: true }], ["deletion", 2, {}],
+      ["reply", 1, { text: "answer" }],
+      ["edit", 2, { text: "better answer" }],
+      ["reaction", 1, { emoji: "👍", remove: true }],
+      ["deletion", 2, {}],
     ]);
   });
 });
@@ -183,7 +190,9 @@ test("a room to which the user was invited becomes one of theirs when they are i
   world.server.fetch = async (url, init) => {
     if (!url.endsWith(`/v1/rooms/${talk}`)) return fetch(url, init);
     const role = state === "joined" ? "member" : null;
-    return new Response(JSON.stringify({ id: talk, visibility: "private", people: [], created_at: 0, created_by: id("bob"), state, role, head: 1 }));
+    return new Response(
+      JSON.stringify({ id: talk, visibility: "private", people: [], created_at: 0, created_by: id("bob"), state, role, head: 1 }),
+    );
   };
   const heads = (head: number) => world.server.tellAll({ type: "heads", rooms: [{ room: talk, head, unread: 1 }] });
   heads(1);
@@ -215,7 +224,14 @@ test("messages that have not changed stay the same objects", async () => {
 
 test("`learnRoom` takes what `createRoom` answers", () => {
   const created = {
-    id: id("new"), name: "Engines", visibility: "public", durability: "durable", history: "all", slow_mode_s: 0, created_at: 1, created_by: alice.me,
+    id: id("new"),
+    name: "Engines",
+    visibility: "public",
+    durability: "durable",
+    history: "all",
+    slow_mode_s: 0,
+    created_at: 1,
+    created_by: alice.me,
   } as const;
   alice.learnRoom(created);
   expect(alice.room(created.id)).toMatchObject({ name: "Engines", role: "owner", unread: 0 });

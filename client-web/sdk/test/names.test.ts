@@ -20,7 +20,9 @@ beforeEach(async () => {
 });
 
 test("a message waits for its names through an outage and a restart, and later ones stay after it", async () => {
-  respond = () => { throw new TypeError("failed to fetch"); };
+  respond = () => {
+    throw new TypeError("failed to fetch");
+  };
   alice.send(order.id, withNames(withMentions("@zoe", { users: [id("bob")] }), ["zoe"]));
   alice.send(order.id, "Thanks");
   alice.send(order.id, withNames({ text: "@nobody" }, ["nobody"]));
@@ -39,13 +41,18 @@ test("without a resolver, the names of groups are dropped", async () => {
   expect(sent()).toEqual([{ text: "@design" }]);
 });
 
-test.each([false, true])("only the named members are taken, and the server learns no names of an encrypted room (encrypted: %s)", async (isEncrypted) => {
-  const paths: string[] = [];
-  respond = (path) => {
-    paths.push(path);
-    return Response.json({ items: isEncrypted ? [{ user: user("bob") }, { user: user("eve") }] : [{ user: user("bob"), matched: "bob" }] });
-  };
-  const found = await findMentioned({ rest: alice.rest, isEncrypted: async () => isEncrypted }, order.id, ["Bob.", "zoe"]);
-  expect([...found.keys()]).toEqual(["bob"]);
-  expect(paths.join().includes("zoe")).toBe(!isEncrypted);
-});
+test.each([false, true])(
+  "only the named members are taken, and the server learns no names of an encrypted room (encrypted: %s)",
+  async (isEncrypted) => {
+    const paths: string[] = [];
+    respond = (path) => {
+      paths.push(path);
+      return Response.json({
+        items: isEncrypted ? [{ user: user("bob") }, { user: user("eve") }] : [{ user: user("bob"), matched: "bob" }],
+      });
+    };
+    const found = await findMentioned({ rest: alice.rest, isEncrypted: async () => isEncrypted }, order.id, ["Bob.", "zoe"]);
+    expect([...found.keys()]).toEqual(["bob"]);
+    expect(paths.join().includes("zoe")).toBe(!isEncrypted);
+  },
+);

@@ -11,7 +11,9 @@ function page(address: string): Page {
   const { protocol, hostname } = new URL(address);
   let jar = "";
   const document = {
-    get cookie() { return jar; },
+    get cookie() {
+      return jar;
+    },
     set cookie(line: string) {
       const domain = /Domain=([^;]+)/.exec(line)![1]!;
       if (suffixes.includes(domain)) return;
@@ -51,7 +53,7 @@ test.each<[shares: boolean, client: string, credentials: string, token: string |
     sharesCookies: () => shares,
     fetch: async (url, init) => {
       asked.push({ credentials: init.credentials, body: JSON.parse(String(init.body)) as Record<string, unknown> });
-      const answer = await (await world.server.fetch(url, init)).json() as Record<string, unknown>;
+      const answer = (await (await world.server.fetch(url, init)).json()) as Record<string, unknown>;
       // The server keeps the token of `web` in the cookie.
       if (asked.at(-1)!.body["client"] === "web") delete answer["refresh_token"];
       return new Response(JSON.stringify(answer));

@@ -33,7 +33,9 @@ test("an edit repeats `data` and keeps `trusted` without sending it", async () =
   alice.edit(order.id, 1, "Red chair");
   await shop.clock.until(() => alice.timeline(order.id).entries.length === 4);
   expect(order.log.slice(1).map(({ body }) => body)).toEqual([
-    { text: "Red lamp", data: { product: 7 } }, { text: "Chair", data: { product: 8 } }, { text: "Red chair", data: { product: 8 } },
+    { text: "Red lamp", data: { product: 7 } },
+    { text: "Chair", data: { product: 8 } },
+    { text: "Red chair", data: { product: 8 } },
   ]);
   expect(first()).toMatchObject({ text: "Red chair", data: { product: 8 }, trusted: PAID });
   expect(applyChange(order.log[0]!, order.log[3]!).body).toEqual({ text: "Red chair", data: { product: 8 }, trusted: PAID });
@@ -52,7 +54,9 @@ test("what a user claims is neither trusted nor from the system", async () => {
   shop.server.decide = () => "ignore";
   alice.send(order.id, { text: "Paid", trusted: PAID }, { kind: "edit", target: 1 });
   alice.send(order.id, { text: "Paid", trusted: PAID });
-  expect(alice.messages(order.id).map(({ data, trusted, system }) => [data, trusted, system])).toEqual(Array(2).fill([undefined, undefined, undefined]));
+  expect(alice.messages(order.id).map(({ data, trusted, system }) => [data, trusted, system])).toEqual(
+    Array(2).fill([undefined, undefined, undefined]),
+  );
 });
 
 test("`trusted` and the system count only once the room is known to belong to a backend", async () => {
@@ -79,7 +83,14 @@ test("a `room` entry loads the room's data, which an older list does not undo", 
 });
 
 test("a profile from a list of members is completed, and does not remove the user's data", async () => {
-  const member: Profile = { id: id("bob"), name: "zz-1", display_name: "Bob", colour: "#000000", external: true, picture: "https://shop.example/bob.png" };
+  const member: Profile = {
+    id: id("bob"),
+    name: "zz-1",
+    display_name: "Bob",
+    colour: "#000000",
+    external: true,
+    picture: "https://shop.example/bob.png",
+  };
   shop.server.profiles.set(member.id, { ...member, trusted: PAID });
   alice.people.learn([member]);
   await say("bob", "message", { text: "Hello" });

@@ -5,16 +5,37 @@ import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import {
-  RookeryProvider, useConnection, useMe, useMessages, usePresence, useProfile, useRookery, useRoom, useRooms, useSend, useStreamedMessages,
-  useBlocks, useReceipts, useTyping, type StreamedRoomMessages,
+  RookeryProvider,
+  useConnection,
+  useMe,
+  useMessages,
+  usePresence,
+  useProfile,
+  useRookery,
+  useRoom,
+  useRooms,
+  useSend,
+  useStreamedMessages,
+  useBlocks,
+  useReceipts,
+  useTyping,
+  type StreamedRoomMessages,
 } from "@rookery/sdk/react";
 import { id, type FakeRoom } from "./fake.js";
 import { problem, Shop } from "./shop.js";
 
 function useEverything(room: string) {
   return {
-    rookery: useRookery(), ...useConnection(), me: useMe(), rooms: useRooms(), room: useRoom(room), ...useMessages(room), ...useSend(room),
-    typists: useTyping(room), presence: usePresence(id("bob")), profile: useProfile(id("bob")),
+    rookery: useRookery(),
+    ...useConnection(),
+    me: useMe(),
+    rooms: useRooms(),
+    room: useRoom(room),
+    ...useMessages(room),
+    ...useSend(room),
+    typists: useTyping(room),
+    presence: usePresence(id("bob")),
+    profile: useProfile(id("bob")),
   };
 }
 
@@ -35,7 +56,8 @@ function Chat({ room }: { room: string }): null {
 
 const chats = (rooms: string[]) => rooms.map((room, key) => createElement(Chat, { room, key }));
 /** With a new token function each time, as most applications write it. */
-const app = (...rooms: string[]) => createElement(RookeryProvider, { server: "http://test", token: () => shop.token(), platform: shop.browser() }, chats(rooms));
+const app = (...rooms: string[]) =>
+  createElement(RookeryProvider, { server: "http://test", token: () => shop.token(), platform: shop.browser() }, chats(rooms));
 const render = (element: ReactElement | null) => flushSync(() => root.render(createElement(StrictMode, null, element)));
 
 beforeEach(() => {
@@ -186,7 +208,8 @@ test("`useReceipts` follows the read marks of the others", async () => {
     seqs = useReceipts("order-17").map(({ seq }) => seq);
     return null;
   }
-  shop.intercept = (path) => (path.endsWith("/receipts") ? new Response(JSON.stringify({ items: [{ user: id("bob"), seq: 1 }] })) : undefined);
+  shop.intercept = (path) =>
+    path.endsWith("/receipts") ? new Response(JSON.stringify({ items: [{ user: id("bob"), seq: 1 }] })) : undefined;
   render(createElement(RookeryProvider, { server: "http://test", token: shop.token, platform: shop.browser() }, createElement(Ticks)));
   await shop.clock.until(() => seqs[0] === 1, "the stored mark");
   shop.server.tellAll({ type: "receipt", room: order.id, user: id("bob"), seq: 2 });
@@ -203,7 +226,12 @@ test("`hideBlocked` never renders a blocked user's message, and `useBlocks` ends
   let blocks!: ReturnType<typeof useBlocks>;
   const Blocked = (): null => ((blocks = useBlocks()), null);
   const hiding = (...more: ReactElement[]) =>
-    createElement(RookeryProvider, { server: "http://test", token: () => shop.token(), platform: shop.browser(), hideBlocked: true }, chats(["order-17"]), ...more);
+    createElement(
+      RookeryProvider,
+      { server: "http://test", token: () => shop.token(), platform: shop.browser(), hideBlocked: true },
+      chats(["order-17"]),
+      ...more,
+    );
   render(hiding());
   await shop.clock.until(() => now().isLive && now().rookery.timeline(order.id).entries.length > 0);
   expect(renders.flatMap((one) => texts(one))).toEqual([]);

@@ -44,15 +44,18 @@ test("a mark is sent on each connection until the server confirms it", async () 
   expect(await reconnect()).toEqual([]);
 });
 
-test.each([false, true])("after refusals a mark is retried once, when the server allows it (confirmed meanwhile: %s)", async (isConfirmed) => {
-  await read(2);
-  for (let i = 0; i < 3; i++) world.server.tellAll({ type: "error", code: "rate_limited", message: "", retry_after_ms: 3_000 });
-  if (isConfirmed) confirm(2);
-  await pass();
-  expect(world.server.of("read")).toHaveLength(1);
-  await world.clock.advance(10_000);
-  expect(world.server.of("read")).toHaveLength(isConfirmed ? 1 : 2);
-});
+test.each([false, true])(
+  "after refusals a mark is retried once, when the server allows it (confirmed meanwhile: %s)",
+  async (isConfirmed) => {
+    await read(2);
+    for (let i = 0; i < 3; i++) world.server.tellAll({ type: "error", code: "rate_limited", message: "", retry_after_ms: 3_000 });
+    if (isConfirmed) confirm(2);
+    await pass();
+    expect(world.server.of("read")).toHaveLength(1);
+    await world.clock.advance(10_000);
+    expect(world.server.of("read")).toHaveLength(isConfirmed ? 1 : 2);
+  },
+);
 
 test("a newer mark replaces one that is not confirmed", async () => {
   await read(2);

@@ -66,10 +66,11 @@ test("they are loaded again after a reconnect and a change of members, while the
 });
 
 test("a late response does not undo a frame", async () => {
-  respond = () => new Promise((resolve) => {
-    tell(bob(7));
-    shop.clock.setTimeout(() => resolve(stored()), 100);
-  });
+  respond = () =>
+    new Promise((resolve) => {
+      tell(bob(7));
+      shop.clock.setTimeout(() => resolve(stored()), 100);
+    });
   changeMembers();
   await pass();
   expect(shown()).toEqual([bob(7)]);

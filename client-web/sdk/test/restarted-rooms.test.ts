@@ -18,7 +18,12 @@ async function tellHead(unread: number): Promise<void> {
 
 function restart(...texts: string[]): void {
   [room.incarnation, room.log] = [room.incarnation + 1, []];
-  room.fields = { read_seq: 0, get unread() { return room.head; } };
+  room.fields = {
+    read_seq: 0,
+    get unread() {
+      return room.head;
+    },
+  };
   for (const text of texts) room.append(id("bob"), text);
 }
 

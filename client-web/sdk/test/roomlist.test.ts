@@ -1,19 +1,53 @@
 import { describe, expect, test } from "vitest";
-import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applySettings, inOrder, listRoom, withoutLine, type RoomMap } from "../src/rooms/roomlist.js";
+import {
+  applyEntries,
+  applyHeads,
+  applyOpened,
+  applyProfiles,
+  applyRead,
+  applyReadMark,
+  applySettings,
+  inOrder,
+  listRoom,
+  withoutLine,
+  type RoomMap,
+} from "../src/rooms/roomlist.js";
 import type { MyRoom } from "../src/rest/resources.js";
 import type { Entry } from "../src/protocol/wire.js";
 
 const [me, bob, id, other] = ["a", "b", "c", "d"].map((letter) => letter.repeat(32)) as [string, string, string, string];
 const room = (more: Partial<MyRoom> = {}): MyRoom => ({
-  id, name: "Engines", visibility: "public", durability: "durable", history: "all", slow_mode_s: 0, created_at: 5, created_by: me,
-  role: "member", state: "joined", head: 3, unread: 1, read_seq: 2, ...more,
+  id,
+  name: "Engines",
+  visibility: "public",
+  durability: "durable",
+  history: "all",
+  slow_mode_s: 0,
+  created_at: 5,
+  created_by: me,
+  role: "member",
+  state: "joined",
+  head: 3,
+  unread: 1,
+  read_seq: 2,
+  ...more,
 });
-const entry = (seq: number, more: Partial<Entry> = {}): Entry => ({ seq, at: seq * 10, from: bob, kind: "message", body: { text: `m${seq}` }, ...more });
+const entry = (seq: number, more: Partial<Entry> = {}): Entry => ({
+  seq,
+  at: seq * 10,
+  from: bob,
+  kind: "message",
+  body: { text: `m${seq}` },
+  ...more,
+});
 const list = (...rooms: MyRoom[]): RoomMap => rooms.reduce(listRoom, new Map() as RoomMap);
 
 describe("the list of rooms", () => {
   test("takes last positions and unread counts for rooms in the list", () => {
-    const rooms = applyHeads(list(room()), [{ room: id, head: 9, unread: 7 }, { room: other, head: 1, unread: 1 }]);
+    const rooms = applyHeads(list(room()), [
+      { room: id, head: 9, unread: 7 },
+      { room: other, head: 1, unread: 1 },
+    ]);
     expect([...rooms.keys()]).toEqual([id]);
     expect(rooms.get(id)).toMatchObject({ head: 9, unread: 7 });
   });
@@ -25,7 +59,12 @@ describe("the list of rooms", () => {
 
   test("mentions are counted beside the unread messages; own messages and reactions are neither", () => {
     const called = { text: "@me", mentions: { users: [me] } };
-    const heard = [entry(4, { body: called }), entry(5, { kind: "reaction", target: 4, body: { emoji: "👍" } }), entry(6, { from: me }), entry(7)];
+    const heard = [
+      entry(4, { body: called }),
+      entry(5, { kind: "reaction", target: 4, body: { emoji: "👍" } }),
+      entry(6, { from: me }),
+      entry(7),
+    ];
     const rooms = applyEntries(list(room({ mentions: 1 })), id, heard, me, true);
     expect(rooms.get(id)).toMatchObject({ head: 7, unread: 3, mentions: 2 });
     // The server has counted what it has told about.
@@ -36,7 +75,8 @@ describe("the list of rooms", () => {
   });
 
   test("replies in threads are neither unread in the room nor its last message, unless it shows them", () => {
-    const reply = (seq: number, more: object = {}) => entry(seq, { kind: "reply", target: 1, body: { text: "r", thread: true, mentions: { users: [me] }, ...more } });
+    const reply = (seq: number, more: object = {}) =>
+      entry(seq, { kind: "reply", target: 1, body: { text: "r", thread: true, mentions: { users: [me] }, ...more } });
     const rooms = applyEntries(list(room()), id, [entry(4), reply(5), reply(6, { also_in_room: true }), reply(7)], me, true);
     expect(rooms.get(id)).toMatchObject({ head: 7, unread: 3, mentions: 1, last: { seq: 6 } });
   });
@@ -72,7 +112,10 @@ describe("the list of rooms", () => {
   });
 
   test("names and the user's role follow new entries, not pages of history", () => {
-    const renamed = [entry(4, { kind: "room", body: { name: "Looms" } }), entry(5, { kind: "membership", body: { user: me, change: "role", role: "admin" } })];
+    const renamed = [
+      entry(4, { kind: "room", body: { name: "Looms" } }),
+      entry(5, { kind: "membership", body: { user: me, change: "role", role: "admin" } }),
+    ];
     expect(applySettings(list(room()), id, renamed, me).get(id)).toMatchObject({ name: "Looms", role: "admin" });
     expect(applyEntries(list(room()), id, renamed, me, false).get(id)).toMatchObject({ name: "Engines", role: "member" });
     expect(applyOpened(list(room()), id, "owner").get(id)!.role).toBe("owner");

@@ -18,8 +18,12 @@ async function fetch(url: string, init: RequestInit): Promise<Response> {
   const { pathname, searchParams: query } = new URL(url);
   if (pathname.includes("/rooms")) requests.push([pathname, ...query.keys()].filter((key) => key !== "limit").join(" "));
   if (pathname !== "/v1/me/rooms") return world.server.fetch(url, init);
-  const { items: all } = await (await world.server.fetch("/v1/rooms?", init)).json() as { items: MyRoom[] };
-  const [invited, encrypted, unread] = [all.filter((one) => !one.role), all.filter((one) => one.encrypted), all.filter((one) => one.unread)];
+  const { items: all } = (await (await world.server.fetch("/v1/rooms?", init)).json()) as { items: MyRoom[] };
+  const [invited, encrypted, unread] = [
+    all.filter((one) => !one.role),
+    all.filter((one) => one.encrypted),
+    all.filter((one) => one.unread),
+  ];
   const ids = all.filter((one) => query.get("ids")?.includes(one.id));
   const found = Object.entries({ invited, encrypted, unread, ids }).find(([name]) => query.has(name))?.[1] ?? all;
   const end = Number(query.get("cursor")) + 100;
@@ -67,7 +71,10 @@ test("messages in rooms that are not loaded are news, and their rooms share a re
   world.server.tellAll({ type: "latest", room: room(200).id, entries: room(200).log.slice(1) });
   world.server.tellAll({ type: "heads", rooms: rooms.map((one) => ({ room: one.id, head: 2, unread: 2 })) });
   await world.clock.until(() => news.length >= 2);
-  expect([news, requests]).toEqual([["new", "new"], ["/v1/me/rooms", "/v1/me/rooms ids"]]);
+  expect([news, requests]).toEqual([
+    ["new", "new"],
+    ["/v1/me/rooms", "/v1/me/rooms ids"],
+  ]);
 });
 
 test("the list is loaded again if the connection's first totals differ from it", async () => {

@@ -19,10 +19,13 @@ function say(room: FakeRoom, text: string): void {
   }
 }
 
-const caughtUp = (rookery: Rookery) => world.clock.until(() => rooms.every(({ id, head }) => {
-  const timeline = rookery.timeline(id);
-  return timeline.incarnation !== null && lastSeq(timeline) === head;
-}));
+const caughtUp = (rookery: Rookery) =>
+  world.clock.until(() =>
+    rooms.every(({ id, head }) => {
+      const timeline = rookery.timeline(id);
+      return timeline.incarnation !== null && lastSeq(timeline) === head;
+    }),
+  );
 
 test("all open rooms get their entries, also after a reconnect, and cost nothing while they are quiet", async () => {
   const rookery = await world.tab();

@@ -44,7 +44,10 @@ async function play(steps: Step[]) {
   let client = await open();
   // A process that starts without a connection is started when it is back: signing in needs the server.
   let waits = false;
-  const settled = () => client.pending(room.id).every(({ state, body }) => state === "failed" || state === "unknown" || answers.get(String(body["text"])) === "silence");
+  const settled = () =>
+    client
+      .pending(room.id)
+      .every(({ state, body }) => state === "failed" || state === "unknown" || answers.get(String(body["text"])) === "silence");
   for (const step of steps) {
     if (step.answer) Object.entries(step.answer).forEach(([text, answer]) => answers.set(text, answer));
     if (step.send !== undefined) client.send(room.id, step.send);

@@ -12,7 +12,9 @@ async function offsets(zone: string, query: string): Promise<string | null> {
 }
 
 test("each day of a search begins and ends by the clocks of that day", async () => {
-  expect(await offsets("Europe/Berlin", "after:2026-1-31 before:2026-07-01")).toBe("2026-01-31:60,2026-02-01:60,2026-07-01:120,2026-07-02:120");
+  expect(await offsets("Europe/Berlin", "after:2026-1-31 before:2026-07-01")).toBe(
+    "2026-01-31:60,2026-02-01:60,2026-07-01:120,2026-07-02:120",
+  );
   expect(await offsets("Europe/Berlin", "on:2026-03-29")).toBe("2026-03-29:60,2026-03-30:120");
   // There the clocks skip midnight.
   expect(await offsets("America/Santiago", "on:2026-09-06")).toBe("2026-09-06:-240,2026-09-07:-180");

@@ -7,7 +7,8 @@ let world: World;
 
 beforeEach(() => void (world = new World()));
 
-const client = (options: RookeryOptions = {}) => new Rookery({ server: "http://test", client: "sdk", platform: world.platform(), ...options });
+const client = (options: RookeryOptions = {}) =>
+  new Rookery({ server: "http://test", client: "sdk", platform: world.platform(), ...options });
 
 /** The next sign-in is Bob's, who has only the room that this returns. */
 function becomeBob() {
@@ -38,7 +39,12 @@ test("after a sign-in as another user, nothing of the last one is shown or sent"
   world.server.decide = () => undefined;
   const other = becomeBob();
   await rookery.signIn("bob", "password");
-  expect([rookery.rooms, rookery.messages(secret.id), rookery.pending(secret.id), rookery.timelines.isOpen(secret.id)]).toEqual([[], [], [], false]);
+  expect([rookery.rooms, rookery.messages(secret.id), rookery.pending(secret.id), rookery.timelines.isOpen(secret.id)]).toEqual([
+    [],
+    [],
+    [],
+    false,
+  ]);
   rookery.send(other.id, "from Bob");
   await world.clock.until(() => other.head === 1);
   expect([other.log[0]!.from, rookery.rooms.map((room) => room.id)]).toEqual([id("bob"), [other.id]]);

@@ -2,7 +2,8 @@
 import { Rookery, type Platform, type TokenSource } from "@rookery/sdk";
 import { id, World, type FakeRoom } from "./fake.js";
 
-export const problem = (status: number, code: string, detail = code): Response => new Response(JSON.stringify({ code, detail }), { status });
+export const problem = (status: number, code: string, detail = code): Response =>
+  new Response(JSON.stringify({ code, detail }), { status });
 
 export class Shop extends World {
   /** Who is signed in to the shop in this browser. */

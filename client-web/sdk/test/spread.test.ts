@@ -17,7 +17,9 @@ beforeEach(() => {
   dialled = [];
 });
 
-const advise = (url: string) => { world.server.advice = () => new Response(JSON.stringify({ url, nodes: 2 })); };
+const advise = (url: string) => {
+  world.server.advice = () => new Response(JSON.stringify({ url, nodes: 2 }));
+};
 const until = (holds: () => boolean, what: string) => world.clock.until(holds, what);
 
 /** A client that asks; sockets to `away` break before they are open, those to `mad` can't be made. */
@@ -128,7 +130,9 @@ describe("reconnect delays", () => {
     const alice = await client({ spread: false });
     await until(() => alice.connection.state === "ready", "the connection");
     let wait = 0;
-    alice.connection.on("state", ({ retryAt }) => { if (retryAt) wait = retryAt - world.clock.now(); });
+    alice.connection.on("state", ({ retryAt }) => {
+      if (retryAt) wait = retryAt - world.clock.now();
+    });
     world.server.tellAll({ type: "goodbye", code: 4000, reason: "drain", reconnect: true, after_ms: 7_000 });
     await world.clock.advance(1);
     world.server.closeAll(4000);

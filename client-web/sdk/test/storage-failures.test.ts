@@ -13,7 +13,10 @@ beforeEach(() => {
 
 async function say(client: Rookery, ...texts: string[]): Promise<void> {
   for (const text of texts) client.send(room.id, text);
-  await world.clock.until(() => client.pending(room.id).every(({ state }) => ["failed", "unknown", "delivered"].includes(state)), "the answers");
+  await world.clock.until(
+    () => client.pending(room.id).every(({ state }) => ["failed", "unknown", "delivered"].includes(state)),
+    "the answers",
+  );
 }
 
 /** A page sends `stored`, and then `lost` while its storage fails. */
@@ -26,16 +29,21 @@ async function failingPage(stored: string[], lost: string[], fail = () => Promis
   world.store.commit = MemoryStore.prototype.commit;
 }
 
-const cases = [true, false].flatMap((compares) => [true, false].flatMap((isOpen) => [[], ["first"]].map((stored) => ({ compares, isOpen, stored }))));
+const cases = [true, false].flatMap((compares) =>
+  [true, false].flatMap((isOpen) => [[], ["first"]].map((stored) => ({ compares, isOpen, stored }))),
+);
 
-test.each(cases)("new messages are stored once and in order, also with the text of an old one: %j", async ({ compares, isOpen, stored }) => {
-  await failingPage(stored, ["ok", "b"]);
-  world.server.compares = compares;
-  const page = await world.tab();
-  if (isOpen) page.open(room.id);
-  await say(page, "ok", "c", "d", "e");
-  expect(room.texts()).toEqual([...stored, "ok", "b", "ok", "c", "d", "e"]);
-});
+test.each(cases)(
+  "new messages are stored once and in order, also with the text of an old one: %j",
+  async ({ compares, isOpen, stored }) => {
+    await failingPage(stored, ["ok", "b"]);
+    world.server.compares = compares;
+    const page = await world.tab();
+    if (isOpen) page.open(room.id);
+    await say(page, "ok", "c", "d", "e");
+    expect(room.texts()).toEqual([...stored, "ok", "b", "ok", "c", "d", "e"]);
+  },
+);
 
 test("storage that never answers holds no message back", async () => {
   await failingPage([], ["sent"], () => new Promise(() => {}));
@@ -63,7 +71,11 @@ test("`stored` for a message that is not found leaves its outcome unknown", asyn
 });
 
 const full = () => Promise.reject(new Error("the quota is full"));
-const unsaved = (page: Rookery) => page.pending(room.id).filter((one) => one.unsaved).map(({ body }) => body["text"]);
+const unsaved = (page: Rookery) =>
+  page
+    .pending(room.id)
+    .filter((one) => one.unsaved)
+    .map(({ body }) => body["text"]);
 
 test("a message that is not in storage says so, and is stored when storage works again", async () => {
   const page = await world.tab();

@@ -14,14 +14,18 @@ let alice: Rookery;
 let drawn: string[];
 
 const list = () => streamedMessages(alice, room.id);
-const growing = () => streamsOf(alice).unfinished(room.id).map(({ body }) => body["text"]);
+const growing = () =>
+  streamsOf(alice)
+    .unfinished(room.id)
+    .map(({ body }) => body["text"]);
 const isLive = () => shop.clock.until(() => alice.timeline(room.id).live);
 
 function tell(frame: ServerFrame): Promise<void> {
   shop.server.tellAll(frame);
   return settle();
 }
-const whole = (text: string, more: Partial<StreamedWhole> = {}) => tell({ type: "streamed", room: room.id, id: ANSWER, version: 1, from: BOT, at: 5, body: { text }, ...more });
+const whole = (text: string, more: Partial<StreamedWhole> = {}) =>
+  tell({ type: "streamed", room: room.id, id: ANSWER, version: 1, from: BOT, at: 5, body: { text }, ...more });
 const add = (text: string) => tell({ type: "streamed_text", room: room.id, id: ANSWER, text });
 const end = (seq?: number) => tell({ type: "streamed_end", room: room.id, id: ANSWER, ...(seq && { seq }) });
 
@@ -42,7 +46,12 @@ beforeEach(async () => {
   room.append(id("alice"), "Where?");
   alice = shop.client();
   drawn = [];
-  const draw = () => drawn.push(list().map(({ text }) => text).join("|"));
+  const draw = () =>
+    drawn.push(
+      list()
+        .map(({ text }) => text)
+        .join("|"),
+    );
   streamsOf(alice).on("unfinished", draw);
   await alice.start();
   alice.open(room.id);
@@ -64,7 +73,14 @@ test("a message has a status, grows, and is nowhere else", async () => {
   const before = [alice.rooms, alice.messages(room.id), alice.timeline(room.id)];
   await whole("", { status: "Searching…", target: 1, body: { text: "", thread: true, data: { order: 7 } } });
   await shop.clock.until(() => list()[1]?.from.name === "Assistant");
-  expect(list()[1]).toMatchObject({ state: "unfinished", seq: null, thread: 1, data: { order: 7 }, replyTo: { text: "Where?" }, unfinished: { status: "Searching…" } });
+  expect(list()[1]).toMatchObject({
+    state: "unfinished",
+    seq: null,
+    thread: 1,
+    data: { order: 7 },
+    replyTo: { text: "Where?" },
+    unfinished: { status: "Searching…" },
+  });
   await add("On its ");
   await add("way");
   expect(list()[1]).toMatchObject({ text: "On its way", unfinished: { status: "" } });
@@ -99,7 +115,12 @@ test("another author's entry does not replace it, and a repeated id does not rep
   await store("Mine again", id("bob"));
   expect(growing()).toEqual(["On its"]);
   expect(new Set(list().map(({ key }) => key)).size).toBe(4);
-  expect([null, "yes", { id: 1, end: "stopped" }, { id: ANSWER }].map((streamed) => streamedMarkOf({ streamed }))).toEqual([null, null, null, null]);
+  expect([null, "yes", { id: 1, end: "stopped" }, { id: ANSWER }].map((streamed) => streamedMarkOf({ streamed }))).toEqual([
+    null,
+    null,
+    null,
+    null,
+  ]);
 });
 
 test("no word is lost or doubled after a failover, and another writer replaces the text", async () => {
@@ -163,13 +184,17 @@ test("a bot streams nothing to an encrypted room, whatever the server would answ
 });
 
 test("the user who asked and administrators can stop it, and a refusal is reported", async () => {
-  const canStop = () => streamsOf(alice).unfinished(room.id).map((one) => one.canStop);
+  const canStop = () =>
+    streamsOf(alice)
+      .unfinished(room.id)
+      .map((one) => one.canStop);
   await whole("Hers", { asked_by: id("alice") });
   await whole("His", { id: id("other"), asked_by: id("bob") });
   expect(canStop()).toEqual([true, false]);
   alice.learnRoom({ ...alice.room(room.id)!, role: "admin" });
   expect(canStop()).toEqual([true, true]);
-  shop.intercept = (path) => (path === `/v1/rooms/${room.id}/streams/${ANSWER}/stop` ? new Response(null, { status: 204 }) : problem(403, "forbidden"));
+  shop.intercept = (path) =>
+    path === `/v1/rooms/${room.id}/streams/${ANSWER}/stop` ? new Response(null, { status: 204 }) : problem(403, "forbidden");
   await streamsOf(alice).stop(room.id, ANSWER);
   await expect(streamsOf(alice).stop(room.id, id("other"))).rejects.toMatchObject({ code: "forbidden" });
 });

@@ -87,7 +87,14 @@ describe("a request that hangs", () => {
 describe("waking up", () => {
   test("repeats a refresh that got no answer", async () => {
     let wake = () => {};
-    const alice = await world.tab(platform({ onWake: (run) => { wake = run; return () => {}; } }));
+    const alice = await world.tab(
+      platform({
+        onWake: (run) => {
+          wake = run;
+          return () => {};
+        },
+      }),
+    );
     hanging.add("/v1/sessions/refresh");
     let refreshed = false;
     void alice.auth.refresh().then(() => (refreshed = true));
@@ -110,10 +117,14 @@ describe("waking up", () => {
     const silent = { readyState: 0, onopen: null, onmessage: null, onclose: null, onerror: null, send() {}, close() {} };
     const plain = world.platform().socket!;
     const alice = new Rookery({
-      server: "http://test", client: "sdk",
+      server: "http://test",
+      client: "sdk",
       platform: world.platform({
         socket: (url, protocol) => (sockets++ === 0 ? { ...silent } : plain(url, protocol)),
-        onWake: (run) => { wake = run; return () => {}; },
+        onWake: (run) => {
+          wake = run;
+          return () => {};
+        },
       }),
     });
     await alice.signIn("alice", "password");
@@ -130,9 +141,15 @@ describe("waking up", () => {
 describe("a clock that is set", () => {
   test("does not change durations", () => {
     let [wall, ticks] = [1_000_000, 500];
-    const now = steadyClock(() => wall, () => ticks);
+    const now = steadyClock(
+      () => wall,
+      () => ticks,
+    );
     const start = now();
-    const pass = (ms: number) => { wall += ms; ticks += ms; };
+    const pass = (ms: number) => {
+      wall += ms;
+      ticks += ms;
+    };
     pass(10);
     wall -= 3_600_000;
     expect(now() - start).toBe(10);
@@ -142,7 +159,10 @@ describe("a clock that is set", () => {
 
   test("counts the time that the computer slept", () => {
     let wall = 1_000_000;
-    const now = steadyClock(() => wall, () => 500);
+    const now = steadyClock(
+      () => wall,
+      () => 500,
+    );
     const start = now();
     wall += 8 * 3_600_000;
     expect(now() - start).toBe(8 * 3_600_000);
@@ -162,7 +182,9 @@ describe("a clock that is set", () => {
     await clock.advance(30_000);
     expect(world.server.of("ping").length).toBeGreaterThan(0);
     const waits: number[] = [];
-    alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - setBack.wall()); });
+    alice.connection.on("state", ({ retryAt }) => {
+      if (retryAt) waits.push(retryAt - setBack.wall());
+    });
     world.server.closeAll(1006);
     await until(() => waits.length === 1, "the loss");
     expect(waits).toEqual([200]);

@@ -31,14 +31,23 @@ async function show(rookery: Rookery): Promise<{ texts: string[]; rooms: unknown
 describe("staying signed in", () => {
   test("a page needs one token and no cookie, and renews it on the same connection", async () => {
     await shop.page();
-    expect(shop.requests.map(({ path, init }) => [path, init.credentials])).toEqual([[EXCHANGE, "same-origin"], ["/v1/rooms?limit=100", "same-origin"]]);
+    expect(shop.requests.map(({ path, init }) => [path, init.credentials])).toEqual([
+      [EXCHANGE, "same-origin"],
+      ["/v1/rooms?limit=100", "same-origin"],
+    ]);
     await shop.clock.advance(17 * MINUTE);
     expect([shop.tokens, shop.server.of("identify").length, shop.server.of("refresh").length]).toEqual([3, 1, 2]);
   });
 
   test.each<[string, TokenSource, RegExp]>([
     ["rejects", down, /has failed: Error: the shop is down/],
-    ["throws", () => { throw new Error("a bug"); }, /has failed: Error: a bug/],
+    [
+      "throws",
+      () => {
+        throw new Error("a bug");
+      },
+      /has failed: Error: a bug/,
+    ],
     ["never returns", () => new Promise(() => {}), /no answer in time/],
     ["returns an error page", () => "<h1>Bad gateway</h1>", /other text/],
     ["returns an object", () => ({ token: "a.b.c" }) as never, /type object/],

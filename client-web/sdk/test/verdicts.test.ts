@@ -49,7 +49,10 @@ test("behind a rejected repeat, a message whose first attempt may still be store
   shop.server.decide = ({ body }) => (body["text"] === "bad" ? REJECTED : undefined);
   alice = await shop.page();
   await pass();
-  expect(messages()).toMatchObject([{ text: "bad", state: "unknown" }, { text: "good", state: "unknown" }]);
+  expect(messages()).toMatchObject([
+    { text: "bad", state: "unknown" },
+    { text: "good", state: "unknown" },
+  ]);
   expect(room.texts()).toEqual([]);
   alice.retry(messages()[1]!.local!);
   await pass();
@@ -78,7 +81,11 @@ test("only the author has a verdict, which a rejected edit keeps and an accepted
   await pass();
   alice.edit(room.id, 1, "bad");
   await pass();
-  expect(messages()[0]).toMatchObject({ text: "Call •••", verdict: { action: "replaced" }, failed: [{ reason: "No links", body: { text: "bad" } }] });
+  expect(messages()[0]).toMatchObject({
+    text: "Call •••",
+    verdict: { action: "replaced" },
+    failed: [{ reason: "No links", body: { text: "bad" } }],
+  });
   alice.edit(room.id, 1, "good");
   await pass();
   expect(messages().map(({ verdict }) => verdict)).toEqual([undefined, undefined]);

@@ -49,7 +49,11 @@ const allHandled = () => clock.until(() => server.saved === server.events.length
 
 describe("send", () => {
   test("the first item goes out at once, a status lasts until the next text, and the text is well-formed", async () => {
-    const sent = backend.send("r", script({ status: "😀".repeat(300) }, "", null, undefined, 2_000, "\ufeffHi \ud83d", 100, "\ude00\ude00\ud83d"), { id: "m" });
+    const sent = backend.send(
+      "r",
+      script({ status: "😀".repeat(300) }, "", null, undefined, 2_000, "\ufeffHi \ud83d", 100, "\ude00\ude00\ud83d"),
+      { id: "m" },
+    );
     for (const ms of [0, 1_900]) {
       await clock.advance(ms);
       expect(server.messages.get("m")!.status).toBe(`${"😀".repeat(199)}…`);
@@ -60,7 +64,8 @@ describe("send", () => {
   });
 
   test.each([
-    ["hangs", never], ["is down", () => problem(502, "other")],
+    ["hangs", never],
+    ["is down", () => problem(502, "other")],
     ["lacks the room", () => new Response('{"results":[{"state":"refused","code":"unavailable"}]}')],
   ])("lost text is repeated soon after the server %s, but not for ever", async (_, failure) => {
     const sent = backend.send("r", script("Grüße", 1_000, " aus Köln", Infinity), { id: "m" });
@@ -78,7 +83,11 @@ describe("send", () => {
     const steps = Array.from({ length: 3 }, () => ["x".repeat(bytes), 50]).flat();
     await outcome(Promise.all(Array.from({ length: 300 }, (_, id) => backend.send("r", script(...steps), { id }))));
     expect(server.stored).toEqual(Array(300).fill(["x".repeat(3 * bytes), "finished"]));
-    expect(server.posts.filter(({ bytes, additions }) => bytes > 65_536 || additions.length > 256 || new Set(additions.map(({ end }) => end)).size > 1)).toEqual([]);
+    expect(
+      server.posts.filter(
+        ({ bytes, additions }) => bytes > 65_536 || additions.length > 256 || new Set(additions.map(({ end }) => end)).size > 1,
+      ),
+    ).toEqual([]);
     const texts = server.posts.filter(({ additions }) => !additions[0]!.end);
     expect(texts.slice(1).filter(({ at }, before) => at - texts[before]!.at < 50)).toEqual([]);
     const turns = texts.flatMap(({ additions }) => additions.map(({ stream }) => stream));
@@ -86,7 +95,10 @@ describe("send", () => {
     expect(new Set(turns.slice(0, 301)).size).toBe(300);
   });
 
-  test.each([[new RangeError("no model"), RangeError], [{ choices: [] } as never, TypeError]])("%s interrupts the message", async (step, type) => {
+  test.each([
+    [new RangeError("no model"), RangeError],
+    [{ choices: [] } as never, TypeError],
+  ])("%s interrupts the message", async (step, type) => {
     expect(await outcome(backend.send("r", script("Hello", step)))).toBeInstanceOf(type);
     expect(server.stored).toEqual([["Hello", "interrupted"]]);
   });
@@ -111,7 +123,11 @@ describe("send", () => {
     expect([read, server.messages.get("m")!.fields, server.messages.get("m.20")!.fields]).toEqual([21, { mentions: ["7"] }, {}]);
   });
 
-  test.each([[850, "\n```\na\n\nb\n```\n\n"], [950, " a\n"], [990, " "]])("after %i of 1,000 bytes, a message ends with %j", (bytes, ending) => {
+  test.each([
+    [850, "\n```\na\n\nb\n```\n\n"],
+    [950, " a\n"],
+    [990, " "],
+  ])("after %i of 1,000 bytes, a message ends with %j", (bytes, ending) => {
     const [splitter, first] = [new Splitter(), "x".repeat(bytes) + ending];
     splitter.begin(1_000);
     expect(splitter.take(`${first}Next`)).toBe(first);
@@ -130,7 +146,9 @@ describe("send", () => {
   test.each([0, 1, 2])("each part of a code block has its opening line, also after a takeover of %i parts", async (count) => {
     const parts = ["```js\nfirst();\n", "```js\nagain();\n", "```js\nz\n```\nOk", "ay"];
     server.capacity = 17;
-    parts.slice(0, count).forEach((text, at) => server.messages.set(at ? "m.2" : "m", { lease: "dead", heardAt: 0, text, end: "continued" }));
+    parts
+      .slice(0, count)
+      .forEach((text, at) => server.messages.set(at ? "m.2" : "m", { lease: "dead", heardAt: 0, text, end: "continued" }));
     await outcome(backend.send("r", script(..."```js\nfirst();\nagain();\nz\n```\nOkay"), { id: "m" }));
     expect([...server.messages.values()].map(({ text }) => text)).toEqual(parts);
   });
@@ -141,7 +159,8 @@ describe("send", () => {
     expect(server.stored[1]).toEqual(["Prose", "finished"]);
   });
 
-  test("options in place of the text are explained", () => expect(backend.send("r", { text: "Hi" } as never)).rejects.toThrow("send(room, text"));
+  test("options in place of the text are explained", () =>
+    expect(backend.send("r", { text: "Hi" } as never)).rejects.toThrow("send(room, text"));
 });
 
 describe("a streamed answer", () => {
@@ -168,11 +187,21 @@ describe("a streamed answer", () => {
     await clock.advance(17_000);
     expect(server.saved).toBe(0);
     await clock.until(() => signals[0]!.aborted);
-    expect([server.stored, next.mock.calls]).toEqual([[["One ", "continued"], ["two", "finished"]], []]);
+    expect([server.stored, next.mock.calls]).toEqual([
+      [
+        ["One ", "continued"],
+        ["two", "finished"],
+      ],
+      [],
+    ]);
     expect(server.posts.filter(({ additions }) => new Set(additions.map(({ stream }) => stream)).size < additions.length)).toEqual([]);
   });
 
-  test.each([["One two", "two"], ["Once more", "Once more"], ["On", "On"]])("a copy with the text %j continues `One ` with %j", async (own, rest) => {
+  test.each([
+    ["One two", "two"],
+    ["Once more", "Once more"],
+    ["On", "On"],
+  ])("a copy with the text %j continues `One ` with %j", async (own, rest) => {
     const dead = { lease: "dead", heardAt: clock.now() };
     server.messages.set("answer-e1", { ...dead, text: "One ", end: "continued" }).set("answer-e1.2", { ...dead, text: "t" });
     void listen(() => script(...own));
@@ -192,7 +221,9 @@ describe("a streamed answer", () => {
   });
 
   test.each([
-    ["", "Second", 1_000, ["Second", "finished"]], ["First", "Second", 12_000, ["Second", "finished"]], ["First", null, 1_000, ["First", "interrupted"]],
+    ["", "Second", 1_000, ["Second", "finished"]],
+    ["First", "Second", 12_000, ["Second", "finished"]],
+    ["First", null, 1_000, ["First", "interrupted"]],
   ])("a handler that fails after %j and then answers %j is done within %i ms", async (first, second, ms, stored) => {
     const error = new Refusal("not_found", "of another call", 404);
     void listen(() => (problems.length ? second && script(second) : script(first, error)));
@@ -215,12 +246,20 @@ describe("a streamed answer", () => {
     if (how === "stopped") stop.abort();
     else server.intercept = () => problem(401, "unauthenticated");
     expect(await outcome(running)).toEqual(how === "stopped" ? undefined : expect.objectContaining({ status: 401 }));
-    expect([server.stored, server.saved, signals.map(({ aborted }) => aborted)]).toEqual([Array(2).fill(["Hello", undefined]), 0, [true, true]]);
+    expect([server.stored, server.saved, signals.map(({ aborted }) => aborted)]).toEqual([
+      Array(2).fill(["Hello", undefined]),
+      0,
+      [true, true],
+    ]);
   });
 });
 
 describe("listen", () => {
-  test.each([[1, [1, 2]], [2, [1, 2, 4, 5]], [3, [1, 2, 4, 5, 6]]])("with concurrency %i, the events %j begin while rooms are slow", async (concurrency, begun) => {
+  test.each([
+    [1, [1, 2]],
+    [2, [1, 2, 4, 5]],
+    [3, [1, 2, 4, 5, 6]],
+  ])("with concurrency %i, the events %j begin while rooms are slow", async (concurrency, begun) => {
     for (const room of ["quick", "slow", "slow", "quick", "slow too", "quick"]) server.ask(room);
     const seen: number[] = [];
     void listen(({ seq, room }) => (seen.push(seq), script("Yes", room === "quick" ? 0 : 3_000)), concurrency);
@@ -231,7 +270,10 @@ describe("listen", () => {
   });
 
   test.each([
-    [1, 2_000, "erased"], [2, 2_000, "erased"], [2, 2_000, "deleted"], [1, 100, undefined],
+    [1, 2_000, "erased"],
+    [2, 2_000, "erased"],
+    [2, 2_000, "deleted"],
+    [1, 100, undefined],
   ])("with concurrency %i, a question behind an answer of %i ms is masked as %s", async (concurrency, ms, masked) => {
     server.batchSize = 2;
     for (const text of ["First", "Secret"]) server.ask("r", { body: { text } });

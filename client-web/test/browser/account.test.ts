@@ -47,16 +47,17 @@ async function command(page: Page, name: string): Promise<void> {
 }
 
 /** Everything that the page keeps in the browser, as text. */
-const kept = (page: Page): Promise<string> => page.evaluate(async () => {
-  const result = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
-  const all: unknown[] = [{ ...localStorage }, { ...sessionStorage }];
-  for (const { name } of await indexedDB.databases()) {
-    const database = await result(indexedDB.open(name!));
-    for (const table of database.objectStoreNames) all.push(await result(database.transaction(table).objectStore(table).getAll()));
-    database.close();
-  }
-  return JSON.stringify(all);
-});
+const kept = (page: Page): Promise<string> =>
+  page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const all: unknown[] = [{ ...localStorage }, { ...sessionStorage }];
+    for (const { name } of await indexedDB.databases()) {
+      const database = await result(indexedDB.open(name!));
+      for (const table of database.objectStoreNames) all.push(await result(database.transaction(table).objectStore(table).getAll()));
+      database.close();
+    }
+    return JSON.stringify(all);
+  });
 
 test("two people on two devices each go from an invitation to signing out", async () => {
   const ada = await (await device("ada")).register();
@@ -140,13 +141,23 @@ test("what an earlier version has kept in the browser moves to the account", asy
     localStorage.clear();
     localStorage.setItem("rookery.signed_in", "yes");
     localStorage.setItem(`rookery.draft.${room}`, "an old draft");
-    localStorage.setItem("rookery.settings", JSON.stringify({ theme: "dark", density: "comfortable", favourites: [room], saved: [{ room, seq: 1 }], marks: {} }));
+    localStorage.setItem(
+      "rookery.settings",
+      JSON.stringify({ theme: "dark", density: "comfortable", favourites: [room], saved: [{ room, seq: 1 }], marks: {} }),
+    );
   }, room);
   await page.reload();
   await until(async () => (await field(page).inputValue()) === "an old draft", "the draft");
   const elsewhere = new Rookery({ server: server.url });
   await elsewhere.signIn("veteran", PASSWORD);
-  const values = await until(async () => Object.entries((await elsewhere.rest.preferences()).values).sort().map(String).join(" "), "the preferences");
+  const values = await until(
+    async () =>
+      Object.entries((await elsewhere.rest.preferences()).values)
+        .sort()
+        .map(String)
+        .join(" "),
+    "the preferences",
+  );
   elsewhere.close();
   expect(values).toBe(`favourite.${room},1 saved.${room}.1,1 theme,dark`);
 });
@@ -171,12 +182,19 @@ test("without the server, messages are queued and stay visible over a reload, an
   await page.locator("[data-pending]").getByText("before the reload").waitFor();
   await person.say("after the reload, @friend.");
   await page.locator("[data-pending]").getByText("after the reload").waitFor();
-  const note = await page.getByText(/Trying again in \d+/).first().textContent();
+  const note = await page
+    .getByText(/Trying again in \d+/)
+    .first()
+    .textContent();
   expect(Number(/\d+/.exec(note!)![0])).toBeLessThanOrEqual(5);
   await server.start();
   await person.offline(false);
   await person.stored("after the reload").locator(".mention").waitFor();
-  expect((await page.locator("article .text").allTextContents()).map((text) => text.trim())).toEqual(["still connected", "before the reload", "after the reload, @friend."]);
+  expect((await page.locator("article .text").allTextContents()).map((text) => text.trim())).toEqual([
+    "still connected",
+    "before the reload",
+    "after the reload, @friend.",
+  ]);
 });
 
 test("a browser that blocks site data works, and says what it can't keep", async () => {

@@ -51,7 +51,14 @@ test("an archived room and its threads can only be read, until it is restored", 
   await bob.stored("Old plans").first().hover();
   await button("More").first().click();
   expect(await button("Edit").count()).toBe(0);
-  expect(await page.getByRole("menuitem").allInnerTexts()).toEqual(["Copy link", "Copy text", "Forward", "Save for later", "Remind me", "Mark unread from here"]);
+  expect(await page.getByRole("menuitem").allInnerTexts()).toEqual([
+    "Copy link",
+    "Copy text",
+    "Forward",
+    "Save for later",
+    "Remind me",
+    "Mark unread from here",
+  ]);
   await page.keyboard.press("Escape");
   await bob.isAccessible("an archived room");
 

@@ -174,7 +174,10 @@ test("invitations are made by link and by mail, name who used them, and are revo
 });
 
 test("an imported colleague is listed until they have used the link in their mail", async () => {
-  const records = [{ type: "archive", version: 1, source: "forum" }, { type: "user", id: 1, name: "ivy", email: "ivy@example.com" }];
+  const records = [
+    { type: "archive", version: 1, source: "forum" },
+    { type: "user", id: 1, name: "ivy", email: "ivy@example.com" },
+  ];
   server.admin(["import", "-"], records.map((record) => JSON.stringify(record)).join("\n"));
   await page.reload();
   await sees("Not arrived yet: 1 person");
@@ -220,7 +223,11 @@ test("the report of an encrypted message has its text and its picture", async ()
   await reporter.rookery.rest.direct(author.rookery.me);
   await author.keys.encrypt(id, [reporter.rookery.me]);
   await enter(author, id);
-  author.rookery.files.send(id, [Object.assign(new Blob([new Uint8Array(logo())], { type: "image/png" }), { name: "proof.png" })], "sealed insult");
+  author.rookery.files.send(
+    id,
+    [Object.assign(new Blob([new Uint8Array(logo())], { type: "image/png" }), { name: "proof.png" })],
+    "sealed insult",
+  );
   const seq = await until(() => author.rookery.messages(id)[0]?.seq, "the message");
   await reporter.keys.report(id, seq, await reporter.keys.evidence(id, seq));
   await open("Reports");
@@ -229,7 +236,10 @@ test("the report of an encrypted message has its text and its picture", async ()
   await sees("the author really wrote this", report);
   await report.getByText("Reported files").click();
   await press("Show picture", report);
-  await until(() => report.getByRole("img", { name: "proof.png" }).evaluate((picture: HTMLImageElement) => picture.naturalWidth === 256), "the picture");
+  await until(
+    () => report.getByRole("img", { name: "proof.png" }).evaluate((picture: HTMLImageElement) => picture.naturalWidth === 256),
+    "the picture",
+  );
   await press("Dismiss", report);
   await confirm("Dismiss");
 });
@@ -240,7 +250,11 @@ test("the report of a plain message has its picture after the author has deleted
   await Promise.all([registerWithKeys(author, "pest"), registerWithKeys(reporter, "kim")]);
   const { id } = await author.rookery.rest.direct(reporter.rookery.me);
   await enter(author, id);
-  author.rookery.files.send(id, [Object.assign(new Blob([new Uint8Array(logo())], { type: "image/png" }), { name: "plain.png" })], "plain insult");
+  author.rookery.files.send(
+    id,
+    [Object.assign(new Blob([new Uint8Array(logo())], { type: "image/png" }), { name: "plain.png" })],
+    "plain insult",
+  );
   const seq = await until(() => author.rookery.messages(id)[0]?.seq, "the message");
   await reporter.rookery.auth.request("POST", `/v1/rooms/${id}/entries/${seq}/report`, {});
   await author.rookery.auth.request("POST", `/v1/rooms/${id}/entries`, { kind: "deletion", target: seq, body: {} });
@@ -249,7 +263,10 @@ test("the report of a plain message has its picture after the author has deleted
   const report = item("plain insult");
   await report.getByText("Reported files").click();
   await press("Show picture", report);
-  await until(() => report.getByRole("img", { name: "plain.png" }).evaluate((picture: HTMLImageElement) => picture.naturalWidth === 256), "the picture");
+  await until(
+    () => report.getByRole("img", { name: "plain.png" }).evaluate((picture: HTMLImageElement) => picture.naturalWidth === 256),
+    "the picture",
+  );
   await press("Dismiss", report);
   await confirm("Dismiss");
 });
@@ -270,7 +287,14 @@ test("a webhook is switched off and handed over", async () => {
   await press("Renew address", item("Builds"));
   await confirm("Renew address", PASSWORD);
   const renewed = await dialog().getByLabel("Address", { exact: true }).inputValue();
-  const post = async (url: string) => (await fetch(server.url + new URL(url).pathname, { method: "POST", headers: { "content-type": "application/json" }, body: '{"text":"green"}' })).ok;
+  const post = async (url: string) =>
+    (
+      await fetch(server.url + new URL(url).pathname, {
+        method: "POST",
+        headers: { "content-type": "application/json" },
+        body: '{"text":"green"}',
+      })
+    ).ok;
   expect([await post(known.url!), await post(renewed)]).toEqual([false, true]);
   await page.keyboard.press("Escape");
 });
@@ -302,7 +326,8 @@ test("a room loses and gets a member, gets an owner and a retention, and is arch
 
 test("the activity log is filtered by room, person and day", async () => {
   await page.getByRole("link", { name: "Show activity" }).click();
-  for (const text of ["Ada archived plans.", "Ada added themselves to plans.", "Ada made Bob the owner of plans.", "Bob created plans."]) await sees(text);
+  for (const text of ["Ada archived plans.", "Ada added themselves to plans.", "Ada made Bob the owner of plans.", "Bob created plans."])
+    await sees(text);
   expect(await page.getByText("sent a test mail").count()).toBe(0);
   await press("Person");
   await choose("@bob");
@@ -344,5 +369,6 @@ test("an account in admin.accounts can only dismiss reports and read the activit
 });
 
 test("other users' browsers store nothing of the page", () => {
-  for (const file of ["index.html", "sw.js"]) expect(readFileSync(new URL(`../../dist/${file}`, import.meta.url), "utf8")).not.toContain("AdminPage");
+  for (const file of ["index.html", "sw.js"])
+    expect(readFileSync(new URL(`../../dist/${file}`, import.meta.url), "utf8")).not.toContain("AdminPage");
 });

@@ -42,7 +42,10 @@ test("two users exchange messages in a room and directly", async () => {
 
   await ada.writeTo("grace");
   await ada.say("Just between us");
-  await grace.page.getByRole("navigation").getByRole("link", { name: /ada.*1 unread/ }).waitFor();
+  await grace.page
+    .getByRole("navigation")
+    .getByRole("link", { name: /ada.*1 unread/ })
+    .waitFor();
   await grace.shot("unread");
   await grace.page.getByRole("navigation").getByRole("link", { name: /ada/ }).first().click();
   await grace.hears("Just between us");
@@ -75,11 +78,12 @@ test("two tabs of one user refresh at once and send at once", async () => {
     await Promise.all([ada.ready(), ada.ready(second)]);
   }
   // In one step: tabs share their draft, so the other tab's text could arrive while this one is typed.
-  const say = async (text: string, page: typeof second) => page.getByRole("textbox", { name: /^Message to/ }).evaluate((box: HTMLTextAreaElement, text) => {
-    box.value = text;
-    box.dispatchEvent(new InputEvent("input", { bubbles: true }));
-    box.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true }));
-  }, text);
+  const say = async (text: string, page: typeof second) =>
+    page.getByRole("textbox", { name: /^Message to/ }).evaluate((box: HTMLTextAreaElement, text) => {
+      box.value = text;
+      box.dispatchEvent(new InputEvent("input", { bubbles: true }));
+      box.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true }));
+    }, text);
   for (let i = 0; i < 5; i++) await Promise.all([say(`left ${i}`, ada.page), say(`right ${i}`, second)]);
   for (const page of [ada.page, second]) {
     await until(async () => (await ada.stored(/^.*(left|right) \d/, page).count()) === 10, "all ten");
@@ -114,7 +118,9 @@ test("messages sent while the server is killed arrive exactly once", async () =>
   await until(async () => (await ada.page.locator("[data-pending]").count()) === 0, "the acknowledgements");
   for (const person of [ada, grace]) {
     const said = await person.page.locator("article[data-seq] .text").allTextContents();
-    expect(said.map((text) => text.trim())).toEqual([0, 1, 2].flatMap((round) => ["before", "during", "after"].map((when) => `round ${round} ${when}`)));
+    expect(said.map((text) => text.trim())).toEqual(
+      [0, 1, 2].flatMap((round) => ["before", "during", "after"].map((when) => `round ${round} ${when}`)),
+    );
   }
 });
 
@@ -279,6 +285,9 @@ test.each([false, true])("the pages are accessible (dark: %s)", async (dark) => 
   await visitor.isAccessible("the room's settings");
   await visitor.page.keyboard.press("Escape");
   await visitor.page.keyboard.press("Control+k");
-  await visitor.page.getByText(`Contrast ${Number(dark)}`).last().waitFor();
+  await visitor.page
+    .getByText(`Contrast ${Number(dark)}`)
+    .last()
+    .waitFor();
   await visitor.isAccessible("the search");
 });

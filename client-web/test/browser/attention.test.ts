@@ -37,7 +37,9 @@ async function accessible(what: string): Promise<void> {
   }
 }
 const notifications = (): Promise<number> =>
-  ada.inWorker(async () => (await (globalThis as unknown as { registration: ServiceWorkerRegistration }).registration.getNotifications()).length);
+  ada.inWorker(
+    async () => (await (globalThis as unknown as { registration: ServiceWorkerRegistration }).registration.getNotifications()).length,
+  );
 
 const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
 const received = (text: string) => until(() => grace.timeline(id).entries.find((entry) => entry.body?.["text"] === text), `"${text}"`);
@@ -148,11 +150,16 @@ test("a notification comes once, however many tabs are open, and a click leads t
   expect(await shown()).toBe("Rear Admiral: are you there?\nRear Admiral in Harbour: @ada, your turn\n");
 
   await other.close();
-  const open = (tag: string) => ada.inWorker(async (tag) => {
-    const scope = globalThis as unknown as { registration: ServiceWorkerRegistration; dispatchEvent(event: Event): void; NotificationEvent: new (type: string, init: object) => Event };
-    const [notification] = await scope.registration.getNotifications({ tag });
-    scope.dispatchEvent(new scope.NotificationEvent("notificationclick", { notification }));
-  }, tag);
+  const open = (tag: string) =>
+    ada.inWorker(async (tag) => {
+      const scope = globalThis as unknown as {
+        registration: ServiceWorkerRegistration;
+        dispatchEvent(event: Event): void;
+        NotificationEvent: new (type: string, init: object) => Event;
+      };
+      const [notification] = await scope.registration.getNotifications({ tag });
+      scope.dispatchEvent(new scope.NotificationEvent("notificationclick", { notification }));
+    }, tag);
   await open(id);
   await page.getByRole("heading", { name: "Harbour", level: 1 }).waitFor();
   await ada.stored("your turn").waitFor();
@@ -167,9 +174,15 @@ test("who follows a thread is notified of replies in it, until they are read", a
   const { page } = ada;
   const root = grace.timeline(id).entries.find(({ kind, from }) => kind === "message" && from !== grace.me)!;
   await grace.rest.post(id, { kind: "reply", target: root.seq, body: inThread({ text: "in the thread" }) });
-  await until(() => page.evaluate(() => localStorage.getItem("shown")!.includes("Rear Admiral in Harbour: in the thread")), "the notification");
+  await until(
+    () => page.evaluate(() => localStorage.getItem("shown")!.includes("Rear Admiral in Harbour: in the thread")),
+    "the notification",
+  );
   await page.getByRole("button", { name: /^Threads.*1 unread/ }).click();
-  await page.getByRole("region", { name: "Threads" }).getByRole("button", { name: /in the thread/ }).click();
+  await page
+    .getByRole("region", { name: "Threads" })
+    .getByRole("button", { name: /in the thread/ })
+    .click();
   await page.getByRole("complementary", { name: "Thread" }).getByText("in the thread").waitFor();
   await until(async () => (await notifications()) === 0, "the end of the notification");
 });

@@ -5,12 +5,30 @@ import { chromium, type BrowserContext, type CDPSession, type Locator, type Page
 import { common, type Driver, type Options, type Point, type SavedFile } from "./driver.js";
 
 const FLAGS = [
-  "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync",
+  "--headless",
+  "--no-sandbox",
+  "--disable-gpu",
+  "--disable-quic",
+  "--no-first-run",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
   // The pages of the address bar take half of the CPU time of a start. This replaces Playwright's list, whose relevant part follows.
   `--disable-features=${[
-    "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "AimEnabled", "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "GlobalMediaControls",
-    "HttpsUpgrades", "LensOverlay", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints", "PaintHolding", "SpareRendererForSitePerProcess", "Translate",
+    "WebUIOmniboxPopup",
+    "WebUIOmniboxAimPopup",
+    "AimEnabled",
+    "AvoidUnnecessaryBeforeUnloadCheckSync",
+    "DestroyProfileOnBrowserClose",
+    "GlobalMediaControls",
+    "HttpsUpgrades",
+    "LensOverlay",
+    "MediaRouter",
+    "NetworkTimeServiceQuerying",
+    "OptimizationHints",
+    "PaintHolding",
+    "SpareRendererForSitePerProcess",
+    "Translate",
   ].join()}`,
   // It finds this machine alone: no test asks a push service.
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",
@@ -34,18 +52,23 @@ export class Chromium implements Driver {
   static async open(folder: string, options: Options): Promise<Chromium> {
     if (options.blockSiteData) {
       mkdirSync(join(folder, "Default"));
-      writeFileSync(join(folder, "Default", "Preferences"), JSON.stringify({ profile: { default_content_setting_values: { cookies: BLOCK } } }));
+      writeFileSync(
+        join(folder, "Default", "Preferences"),
+        JSON.stringify({ profile: { default_content_setting_values: { cookies: BLOCK } } }),
+      );
     }
-    return new Chromium(await chromium.launchPersistentContext(folder, {
-      ...common(options),
-      executablePath: executable(options),
-      args: FLAGS,
-      hasTouch: options.phone ?? false,
-      isMobile: options.phone ?? false,
-      colorScheme: options.dark ? "dark" : "light",
-      forcedColors: options.forcedColors ? "active" : "none",
-      reducedMotion: options.reducedMotion ? "reduce" : "no-preference",
-    }));
+    return new Chromium(
+      await chromium.launchPersistentContext(folder, {
+        ...common(options),
+        executablePath: executable(options),
+        args: FLAGS,
+        hasTouch: options.phone ?? false,
+        isMobile: options.phone ?? false,
+        colorScheme: options.dark ? "dark" : "light",
+        forcedColors: options.forcedColors ? "active" : "none",
+        reducedMotion: options.reducedMotion ? "reduce" : "no-preference",
+      }),
+    );
   }
 
   offline(isOffline: boolean): Promise<void> {
@@ -76,7 +99,9 @@ export class Chromium implements Driver {
   async touch(page: Page, points: Point[]): Promise<void> {
     const type = !points.length ? "touchEnd" : this.#fingers ? "touchMove" : "touchStart";
     this.#fingers = points.length;
-    await (await this.#session(page)).send("Input.dispatchTouchEvent", { type, touchPoints: points.map((point, id) => ({ ...point, id })) });
+    await (
+      await this.#session(page)
+    ).send("Input.dispatchTouchEvent", { type, touchPoints: points.map((point, id) => ({ ...point, id })) });
   }
 
   async tap(target: Locator): Promise<void> {
@@ -93,7 +118,11 @@ export class Chromium implements Driver {
       session.on("ServiceWorker.workerRegistrationUpdated", ({ registrations: [first] }) => first && resolve(first.registrationId));
       session.send("ServiceWorker.enable").catch(reject);
     });
-    await session.send("ServiceWorker.deliverPushMessage", { origin: new URL(page.url()).origin, registrationId: await this.#registration, data });
+    await session.send("ServiceWorker.deliverPushMessage", {
+      origin: new URL(page.url()).origin,
+      registrationId: await this.#registration,
+      data,
+    });
   }
 
   close(): Promise<void> {

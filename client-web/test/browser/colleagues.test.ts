@@ -37,7 +37,10 @@ test("people are listed before anything is typed, and the keyboard chooses among
 
   await grace.page.keyboard.press("Control+k");
   await grace.page.getByRole("option", { name: "Directory" }).click();
-  await grace.page.getByRole("dialog", { name: "Directory" }).getByRole("button", { name: /^Message bob/ }).click();
+  await grace.page
+    .getByRole("dialog", { name: "Directory" })
+    .getByRole("button", { name: /^Message bob/ })
+    .click();
   await grace.page.getByRole("textbox", { name: "Message to bob" }).waitFor();
 });
 

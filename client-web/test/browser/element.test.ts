@@ -30,16 +30,31 @@ let page: Page;
 
 beforeAll(async () => {
   shop = await new HostPage().listen();
-  server = await (await new Server({ ...WITHOUT_LIMITS, ROOKERY__LISTEN__ORIGINS: shop.url, ROOKERY__WEBHOOKS__ALLOWED_NETWORKS: "127.0.0.1/32" }).start()).serveDist();
+  server = await (
+    await new Server({ ...WITHOUT_LIMITS, ROOKERY__LISTEN__ORIGINS: shop.url, ROOKERY__WEBHOOKS__ALLOWED_NETWORKS: "127.0.0.1/32" }).start()
+  ).serveDist();
   shop.use(server);
   await shop.call("PUT", "users/sam", { name: "Sam", picture: `${shop.url}/picture.svg` });
-  for (const [user, name] of [["ada", "Ada"], ["bob", "Bob"]]) await shop.call("PUT", `users/${user}`, { name });
+  for (const [user, name] of [
+    ["ada", "Ada"],
+    ["bob", "Bob"],
+  ])
+    await shop.call("PUT", `users/${user}`, { name });
   person = await Person.arrive("ada", shop.url);
   page = person.page;
   await page.addInitScript(() => {
     const heard: object[] = [];
     Object.assign(window, { heard });
-    for (const type of ["rookery-message", "rookery-unread", "rookery-error", "rookery-edit", "rookery-room", "rookery-user", "rookery-open", "keydown"]) {
+    for (const type of [
+      "rookery-message",
+      "rookery-unread",
+      "rookery-error",
+      "rookery-edit",
+      "rookery-room",
+      "rookery-user",
+      "rookery-open",
+      "keydown",
+    ]) {
       addEventListener(type, (event) => heard.push({ type, ...(event instanceof CustomEvent && event.detail) }));
     }
   });
@@ -58,7 +73,8 @@ afterAll(async () => {
 
 const chat = (): Locator => page.locator("rookery-chat").first();
 const field = (within = chat()): Locator => within.getByRole("textbox");
-const heard = (type: string) => page.evaluate((type) => (window as unknown as { heard: Heard[] }).heard.filter((one) => one.type === type), type);
+const heard = (type: string) =>
+  page.evaluate((type) => (window as unknown as { heard: Heard[] }).heard.filter((one) => one.type === type), type);
 const createRoom = (room: string, members = ["ada", "sam"]) => shop.call("PUT", `rooms/${room}`, { name: `Order ${room}`, members });
 
 async function visit(room: string): Promise<void> {
@@ -80,18 +96,27 @@ async function act(text: string, button: string): Promise<void> {
 test("the element has a width in a flex row and in a dialog, and shrinks where there is less space", async () => {
   await createRoom("width");
   await visit("width");
-  const widths = await chat().evaluate((element) => ["display: flex", "width: fit-content", "width: fit-content; max-width: 300px"].map((style) => {
-    element.parentElement!.style.cssText = style;
-    return element.getBoundingClientRect().width;
-  }));
+  const widths = await chat().evaluate((element) =>
+    ["display: flex", "width: fit-content", "width: fit-content; max-width: 300px"].map((style) => {
+      element.parentElement!.style.cssText = style;
+      return element.getBoundingClientRect().width;
+    }),
+  );
   expect(widths).toEqual([402, 402, 300]);
 });
 
 test("a customer mentions others by their display names", async () => {
-  for (const [user, name] of [["tutor", "Samira Tutor"], ["li", "李明"]]) await shop.call("PUT", `users/${user}`, { name });
+  for (const [user, name] of [
+    ["tutor", "Samira Tutor"],
+    ["li", "李明"],
+  ])
+    await shop.call("PUT", `users/${user}`, { name });
   await createRoom("course", ["ada", "tutor", "li"]);
   await visit("course");
-  for (const [typed, name] of [["@Sam", "Samira Tutor"], ["@李", "李明"]] as const) {
+  for (const [typed, name] of [
+    ["@Sam", "Samira Tutor"],
+    ["@李", "李明"],
+  ] as const) {
     await field().pressSequentially(typed);
     await chat().getByRole("option", { name }).click();
   }
@@ -138,10 +163,16 @@ test("a customer writes, replies, reacts, edits and sends a picture, and the pag
   const own = await shop.say("1", "Where is it?", { from: "ada", data: { item: 7 } });
   await shop.say("1", "On its way", { from: "sam" });
   await visit("1");
-  const state = () => page.evaluate(async () => ({
-    href: location.href, title: document.title, history: [history.length, history.state], root: [...document.documentElement.attributes].map(({ name, value }) => name + value),
-    styles: document.styleSheets.length + document.adoptedStyleSheets.length, workers: (await navigator.serviceWorker.getRegistrations()).length, kept: localStorage.length,
-  }));
+  const state = () =>
+    page.evaluate(async () => ({
+      href: location.href,
+      title: document.title,
+      history: [history.length, history.state],
+      root: [...document.documentElement.attributes].map(({ name, value }) => name + value),
+      styles: document.styleSheets.length + document.adoptedStyleSheets.length,
+      workers: (await navigator.serviceWorker.getRegistrations()).length,
+      kept: localStorage.length,
+    }));
   const before = await state();
   expect(before).toMatchObject({ title: "Shop", root: ["langen"], styles: 1, workers: 0, kept: 0 });
   await person.hears("On its way");
@@ -156,7 +187,9 @@ test("a customer writes, replies, reacts, edits and sends a picture, and the pag
   await chat().getByRole("option").first().waitFor();
   expect(await chat().getByRole("listbox").innerText()).not.toContain("zz-");
   await say("/thanks");
-  await chat().getByRole("link", { name: /On its way/ }).click();
+  await chat()
+    .getByRole("link", { name: /On its way/ })
+    .click();
   await chat().locator("article.found").waitFor();
 
   await act("On its way", "React");
@@ -170,8 +203,18 @@ test("a customer writes, replies, reacts, edits and sends a picture, and the pag
   await chat().locator("input[type=file]").setInputFiles({ name: "lamp.png", mimeType: "image/png", buffer: PNG });
   await chat().locator("form").getByText("lamp.png").or(chat().locator("form img")).first().waitFor();
   await say("This one");
-  await chat().getByRole("button", { name: /lamp.png/ }).click();
-  await until(() => chat().getByRole("dialog").locator("img").last().evaluate((image: HTMLImageElement) => image.naturalWidth), "the picture");
+  await chat()
+    .getByRole("button", { name: /lamp.png/ })
+    .click();
+  await until(
+    () =>
+      chat()
+        .getByRole("dialog")
+        .locator("img")
+        .last()
+        .evaluate((image: HTMLImageElement) => image.naturalWidth),
+    "the picture",
+  );
   await page.keyboard.press("Escape");
   await chat().getByRole("dialog").waitFor({ state: "detached" });
   await person.isAccessible("the element");
@@ -183,7 +226,11 @@ test("it follows the page's colours and language, and counts what arrives while 
   await shop.say("2", "Hello", { from: "sam" });
   await visit("2");
   await person.hears("Hello");
-  const colour = () => person.stored("Hello").getByText("Hello").evaluate((text) => getComputedStyle(text).color);
+  const colour = () =>
+    person
+      .stored("Hello")
+      .getByText("Hello")
+      .evaluate((text) => getComputedStyle(text).color);
   expect(await colour()).toBe("rgb(43, 38, 32)");
   await page.evaluate(() => {
     document.body.className = "dark";
@@ -195,14 +242,19 @@ test("it follows the page's colours and language, and counts what arrives while 
   const unread = async (count: number) => until(async () => (await heard("rookery-unread")).at(-1)?.["count"] === count, `${count} unread`);
   await unread(0);
   // The element notices in the next frame.
-  await chat().evaluate((element: Chat) => new Promise((resolve) => {
-    element.hidden = true;
-    new IntersectionObserver(resolve).observe(element);
-  }));
+  await chat().evaluate(
+    (element: Chat) =>
+      new Promise((resolve) => {
+        element.hidden = true;
+        new IntersectionObserver(resolve).observe(element);
+      }),
+  );
   await shop.say("2", "Shipped", { trusted: { state: "shipped" } });
   await unread(1);
   await until(async () => (await heard("rookery-message")).length, "the event");
-  expect(await heard("rookery-message")).toMatchObject([{ room: "2", text: "Shipped", own: false, system: true, trusted: { state: "shipped" } }]);
+  expect(await heard("rookery-message")).toMatchObject([
+    { room: "2", text: "Shipped", own: false, system: true, trusted: { state: "shipped" } },
+  ]);
   expect(await chat().evaluate((element: Chat) => element.unread)).toBe(1);
   await chat().evaluate((element: Chat) => (element.hidden = false));
   await unread(0);
@@ -272,19 +324,25 @@ test("it says what is wrong, and opens a room that is created later", async () =
   await page.goto("about:blank");
   // The browser reports the refused requests, and the SDK the refused tokens. Of a logged error, Firefox reports only the type.
   const refusal = isFirefox ? /^error: Error http\S+\/embed\/client\.js/ : /Refusal/;
-  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED/.test(text) && !refusal.test(text))).toEqual([]);
+  expect(
+    person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED/.test(text) && !refusal.test(text)),
+  ).toEqual([]);
 });
 
 test("a draft that 0.2.0 has stored is in the field", async () => {
   const { room_id: room } = await shop.call<{ room_id: string }>("PUT", "rooms/released", { members: ["ada"] });
   const { user_id: user } = await shop.call<{ user_id: string }>("GET", "users/ada");
   await visit("released");
-  await page.evaluate((values) => void Object.assign(sessionStorage, values), releasedStorage("element", { server: server.page, user, room }));
+  await page.evaluate(
+    (values) => void Object.assign(sessionStorage, values),
+    releasedStorage("element", { server: server.page, user, room }),
+  );
   await page.reload();
   expect(await field().inputValue()).toBe("a draft of 0.2.0");
 });
 
-const hearsLast = (type: string, detail: object) => expect.poll(async () => (await heard(type)).at(-1), { timeout: 20_000 }).toMatchObject(detail);
+const hearsLast = (type: string, detail: object) =>
+  expect.poll(async () => (await heard(type)).at(-1), { timeout: 20_000 }).toMatchObject(detail);
 
 test("the page has its own texts, draws messages, and hears of each change of its data", async () => {
   await shop.call("PUT", "users/eva", { name: "Eva", trusted: { stars: 4 } });
@@ -299,7 +357,9 @@ test("the page has its own texts, draws messages, and hears of each change of it
     element.texts = { writeMessage: "Écrire", conversationClosed: "Terminé", happened: { closed: "{0} a fermé" } };
     element.renderMessage = ({ data, trusted, from }, { signal }) => {
       if (!trusted) return null;
-      const button = Object.assign(document.createElement("button"), { textContent: [data, trusted, from.trusted].flatMap((one) => Object.values(one ?? {})).join(" ") });
+      const button = Object.assign(document.createElement("button"), {
+        textContent: [data, trusted, from.trusted].flatMap((one) => Object.values(one ?? {})).join(" "),
+      });
       button.style.backgroundColor = "var(--accent)";
       signal.addEventListener("abort", () => (element.dataset["dropped"] = button.textContent));
       return button;
@@ -307,7 +367,10 @@ test("the page has its own texts, draws messages, and hears of each change of it
   });
   const drawn = (name: string) => chat().getByRole("button", { name, exact: true });
   await chat().getByRole("textbox", { name: "Écrire" }).waitFor();
-  expect(await drawn("lamp 10 4").evaluate((one) => [getComputedStyle(one).color, getComputedStyle(one).backgroundColor])).toEqual(["rgb(255, 0, 0)", "rgb(1, 2, 3)"]);
+  expect(await drawn("lamp 10 4").evaluate((one) => [getComputedStyle(one).color, getComputedStyle(one).backgroundColor])).toEqual([
+    "rgb(255, 0, 0)",
+    "rgb(1, 2, 3)",
+  ]);
   expect(await chat().locator("article").count()).toBe(2);
   expect(await chat().locator(".head time").first().innerText()).toMatch(/^\d+:\d\d$/);
 
@@ -379,7 +442,10 @@ test("a narrow inbox marks threads as read, translates an erased user, and shows
   expect(await refusal.getByRole("button").allTextContents()).toEqual(["Discard"]);
   await shop.call("PUT", "rooms/narrow", { archived: false });
   await refusal.getByRole("button", { name: "Send again" }).click();
-  await inbox.locator("[part=list]").getByText(/You: .?Too late/).waitFor({ state: "attached" });
+  await inbox
+    .locator("[part=list]")
+    .getByText(/You: .?Too late/)
+    .waitFor({ state: "attached" });
 
   await inbox.evaluate((element: Chat) => (element.lang = "de"));
   await inbox.getByText("(gelöscht)").last().waitFor();
@@ -399,9 +465,10 @@ async function chooseInHeader(item: string | RegExp, within = chat()): Promise<v
 }
 
 /** Adds an element with a connection of its own, which stands for another device of the user. */
-const addDevice = (room: string) => page.evaluate((room) => {
-  document.querySelector("#aside")!.append(Object.assign(document.createElement("rookery-chat"), { room, tokenUrl: "/token" }));
-}, room);
+const addDevice = (room: string) =>
+  page.evaluate((room) => {
+    document.querySelector("#aside")!.append(Object.assign(document.createElement("rookery-chat"), { room, tokenUrl: "/token" }));
+  }, room);
 
 test("a customer blocks the other party on all devices, gets nothing more of them, and unblocks them", async () => {
   shop.user = "mia";
@@ -420,12 +487,20 @@ test("a customer blocks the other party on all devices, gets nothing more of the
   await addDevice("bike");
   await chat().getByText("First insult").first().hover();
   await chat().getByRole("button", { name: "More", exact: true }).click();
-  await chat().getByRole("menuitem", { name: /Block .?Rex/ }).waitFor();
-  await chat().getByRole("menuitem", { name: /Report/ }).click();
-  await chat().getByRole("checkbox", { name: /Also block/ }).check();
+  await chat()
+    .getByRole("menuitem", { name: /Block .?Rex/ })
+    .waitFor();
+  await chat()
+    .getByRole("menuitem", { name: /Report/ })
+    .click();
+  await chat()
+    .getByRole("checkbox", { name: /Also block/ })
+    .check();
   await person.shot("element-report");
   await chat().getByRole("button", { name: "Report", exact: true }).click();
-  await chat().getByText(/You have blocked .?Rex/).waitFor();
+  await chat()
+    .getByText(/You have blocked .?Rex/)
+    .waitFor();
   await inbox.getByRole("button", { name: /Order bike/ }).click();
   await inbox.getByText(/You have blocked .?Rex/).waitFor();
 
@@ -478,12 +553,16 @@ test("a muted conversation is muted on all devices, and causes no `unread` event
 
   let cursor = "";
   const notified: string[] = [];
-  const hearsOf = (text: string) => until(async () => {
-    const feed = await shop.call<{ events: BackendEvent[]; cursor: string }>("GET", `feed?wait=1${cursor && `&after=${encodeURIComponent(cursor)}`}`);
-    cursor = feed.cursor;
-    notified.push(...feed.events.filter(({ type, user }) => type === "unread" && user === "noa").map(({ body }) => String(body?.text)));
-    return notified.includes(text);
-  }, `the event for "${text}"`);
+  const hearsOf = (text: string) =>
+    until(async () => {
+      const feed = await shop.call<{ events: BackendEvent[]; cursor: string }>(
+        "GET",
+        `feed?wait=1${cursor && `&after=${encodeURIComponent(cursor)}`}`,
+      );
+      cursor = feed.cursor;
+      notified.push(...feed.events.filter(({ type, user }) => type === "unread" && user === "noa").map(({ body }) => String(body?.text)));
+      return notified.includes(text);
+    }, `the event for "${text}"`);
   await shop.say("quiet", "Psst", { from: "sam" });
   await hearsLast("rookery-message", { text: "Psst", muted: true });
   await shop.say("loud", "Hello", { from: "sam" });
@@ -519,12 +598,22 @@ test("the page sends and prefills, also before the element has connected, and le
     return calls;
   });
   expect(early).toMatchObject([{ room: "ask", text: "One", verdict: "accepted" }, { seq: early[0].seq + 1 }, true]);
-  expect((await shop.call<{ items: unknown[] }>("GET", "rooms/ask/timeline")).items).toMatchObject([{ body: { text: "One", data: { item: 7 } } }, { body: { text: "Two" } }]);
+  expect((await shop.call<{ items: unknown[] }>("GET", "rooms/ask/timeline")).items).toMatchObject([
+    { body: { text: "One", data: { item: 7 } } },
+    { body: { text: "Two" } },
+  ]);
 
   const prefill = (text: string) => chat().evaluate((element: Chat, text) => element.prefill(text), text);
-  const send = (text: unknown, options = {}) => chat().evaluate((element: Chat, { text, options }) =>
-    element.send(text, options).catch(({ code, reason }: CallError) => ({ code, reason })), { text, options });
-  expect([await field().inputValue(), await prefill("About the lamp"), await field().inputValue()]).toEqual(["About the bike", true, "About the lamp"]);
+  const send = (text: unknown, options = {}) =>
+    chat().evaluate(
+      (element: Chat, { text, options }) => element.send(text, options).catch(({ code, reason }: CallError) => ({ code, reason })),
+      { text, options },
+    );
+  expect([await field().inputValue(), await prefill("About the lamp"), await field().inputValue()]).toEqual([
+    "About the bike",
+    true,
+    "About the lamp",
+  ]);
   await field().fill("My own words");
   expect(await prefill("About the bike")).toBe(false);
   expect(await send("replace")).toMatchObject({ verdict: "replaced", text: "***", reason: "No numbers" });
@@ -533,12 +622,20 @@ test("the page sends and prefills, also before the element has connected, and le
   expect(await field().inputValue()).toBe("My own words");
   await shop.call("PUT", "rooms/ask", { archived: true });
   await chat().getByText("This conversation is closed.").waitFor();
-  const failures = [await send("Late"), await send(" "), await send(7), await send("x".repeat(20_000), { room: "other" }), await send("Hi", { room: "missing" })];
+  const failures = [
+    await send("Late"),
+    await send(" "),
+    await send(7),
+    await send("x".repeat(20_000), { room: "other" }),
+    await send("Hi", { room: "missing" }),
+  ];
   expect(failures).toMatchObject(["closed", "invalid", "invalid", "too_large", "no_room"].map((code) => ({ code })));
   await chat().getByRole("button", { name: "Discard" }).click();
 
   shop.user = null;
-  expect(await chat().evaluate((element: Chat) => (element.restart(), element.send("Who am I?").catch(({ code }: CallError) => code)))).toBe("signed_out");
+  expect(
+    await chat().evaluate((element: Chat) => (element.restart(), element.send("Who am I?").catch(({ code }: CallError) => code))),
+  ).toBe("signed_out");
   // The element would go on asking for a token during the next test.
   await page.goto("about:blank");
   expect(person.complaints.splice(0).filter((text) => !/status of 40[134]/.test(text))).toEqual([]);
@@ -558,7 +655,10 @@ test("a bot is labelled, names a conversation only without a person, and can't b
   await shop.call("PUT", "rooms/help/members/sam", {});
   await shop.say("help", "I take over", { from: "sam" });
   await inbox.getByText(/^Read by .?Sam.?$/).waitFor();
-  await inbox.locator("[part=header]").getByText(/^.?Sam.?$/).waitFor();
+  await inbox
+    .locator("[part=header]")
+    .getByText(/^.?Sam.?$/)
+    .waitFor();
   await inbox.getByRole("button", { name: "Conversation options" }).click();
   await expect.poll(() => inbox.getByRole("menuitem", { name: /^Block / }).allTextContents()).toEqual([expect.stringContaining("Sam")]);
   await person.shot("element-bot");
@@ -568,7 +668,8 @@ test("an inbox loads its conversations in pages, finds and follows the others, a
   const count = process.env["ROOKERY_TEST_LONG"] ? 2_000 : 104;
   shop.user = "kim";
   for (const room of ["oldest", "older", "old"]) await createRoom(room, ["kim", "sam"]);
-  for (let at = 3; at < count; at += 10) await Promise.all(Array.from({ length: Math.min(10, count - at) }, (_, more) => createRoom(`k${at + more}`, ["kim", "bob"])));
+  for (let at = 3; at < count; at += 10)
+    await Promise.all(Array.from({ length: Math.min(10, count - at) }, (_, more) => createRoom(`k${at + more}`, ["kim", "bob"])));
   await page.goto(`${shop.url}/`);
   const inbox = page.locator("rookery-inbox");
   const rows = inbox.locator("[part=list] li button:visible");
@@ -576,7 +677,11 @@ test("an inbox loads its conversations in pages, finds and follows the others, a
   expect(await rows.count()).toBe(100);
 
   await shop.say("old", "Still there?", { from: "sam" });
-  await rows.first().filter({ hasText: /Sam.*Order old.*Still there\?.*1 unread/ }).locator('img[src$="/picture.svg"]').waitFor();
+  await rows
+    .first()
+    .filter({ hasText: /Sam.*Order old.*Still there\?.*1 unread/ })
+    .locator('img[src$="/picture.svg"]')
+    .waitFor();
   await hearsLast("rookery-message", { room: "old", text: "Still there?" });
   await hearsLast("rookery-unread", { count: 1 });
   await inbox.getByRole("button", { name: "Unread", exact: true }).click();

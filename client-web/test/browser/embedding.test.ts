@@ -29,7 +29,10 @@ const domain = createServer((request, response) => {
   const { pathname, searchParams } = new URL(request.url!, "http://localhost");
   if (pathname === "/favicon.ico") return void response.writeHead(204).end();
   if (pathname !== "/orders/17") {
-    return void forward(request, backend).then(({ status, headers, body }) => response.writeHead(status, headers).end(body), () => response.destroy());
+    return void forward(request, backend).then(
+      ({ status, headers, body }) => response.writeHead(status, headers).end(body),
+      () => response.destroy(),
+    );
   }
   const headers = { "content-type": "text/html; charset=utf-8", "set-cookie": `user=${searchParams.get("user")}; Path=/` };
   response.writeHead(200, headers).end(manual.page.replace(ADDRESS, server.page));
@@ -74,35 +77,46 @@ async function say(text: string): Promise<number> {
   return Number(await visitor.stored(text).first().getAttribute("data-seq"));
 }
 
-const ways: [Language, Source][] = [["Python", "a git URL"], ["TypeScript", "an archive"]];
+const ways: [Language, Source][] = [
+  ["Python", "a git URL"],
+  ["TypeScript", "an archive"],
+];
 // From a git URL, npm compiles the SDK again, which `integration/install.test.ts` already waits for in each run.
 if (process.env["ROOKERY_TEST_LONG"]) ways.push(["Python", "an archive"], ["TypeScript", "a git URL"]);
 
-test.each(ways)("backend and agent answer the customer, and a stranger stays out (%s from %s)", async (language, source) => {
-  const shop = await startShop(language, source);
-  const { page, complaints } = visitor;
-  complaints.length = 0;
-  await visitAs(CUSTOMER);
-  const seq = await say(`What is the status? (${language}, ${source})`);
-  await page.locator(`article[data-seq="${seq + 1}"]`).getByText("order-17 has been shipped").waitFor();
-  await until(() => shop.output.includes(`notified ${AGENT} of order-17`), "the agent's notification");
+test.each(ways)(
+  "backend and agent answer the customer, and a stranger stays out (%s from %s)",
+  async (language, source) => {
+    const shop = await startShop(language, source);
+    const { page, complaints } = visitor;
+    complaints.length = 0;
+    await visitAs(CUSTOMER);
+    const seq = await say(`What is the status? (${language}, ${source})`);
+    await page
+      .locator(`article[data-seq="${seq + 1}"]`)
+      .getByText("order-17 has been shipped")
+      .waitFor();
+    await until(() => shop.output.includes(`notified ${AGENT} of order-17`), "the agent's notification");
 
-  await visitAs(AGENT);
-  await visitor.hears(`(${language}, ${source})`);
-  const reply = `It left us today (${seq})`;
-  await say(reply);
-  await visitAs(CUSTOMER);
-  await visitor.stored(reply).getByText(`User ${AGENT}`, { exact: true }).first().waitFor();
-  expect(complaints).toEqual([]);
+    await visitAs(AGENT);
+    await visitor.hears(`(${language}, ${source})`);
+    const reply = `It left us today (${seq})`;
+    await say(reply);
+    await visitAs(CUSTOMER);
+    await visitor.stored(reply).getByText(`User ${AGENT}`, { exact: true }).first().waitFor();
+    expect(complaints).toEqual([]);
 
-  const refusedWith = (change: string) => page.evaluate(`new Promise((resolve) => {
+    const refusedWith = (change: string) =>
+      page.evaluate(`new Promise((resolve) => {
     const chat = document.querySelector("rookery-chat");
     chat.addEventListener("rookery-error", ({ detail }) => resolve(detail.code));
     ${change};
   })`);
-  await page.evaluate(`document.cookie = "user=${STRANGER}; Path=/"`);
-  expect(await refusedWith("chat.restart()")).toBe("signed_out");
-  expect(await refusedWith('chat.tokenUrl = "/orders/18/chat-token"')).toBe("no_room");
-  expect(await visitor.stored(reply).count()).toBe(0);
-  await page.goto("about:blank");
-}, 300_000);
+    await page.evaluate(`document.cookie = "user=${STRANGER}; Path=/"`);
+    expect(await refusedWith("chat.restart()")).toBe("signed_out");
+    expect(await refusedWith('chat.tokenUrl = "/orders/18/chat-token"')).toBe("no_room");
+    expect(await visitor.stored(reply).count()).toBe(0);
+    await page.goto("about:blank");
+  },
+  300_000,
+);

@@ -54,7 +54,10 @@ async function read(place: Id, { seq, files }: Message, thumbnail = false): Prom
 }
 
 const showsWidth = (picture: Locator, width: number): Promise<unknown> =>
-  until(() => picture.evaluateAll((all, width) => all.some((one) => (one as HTMLImageElement).naturalWidth === width), width), `a picture of ${width} pixels`);
+  until(
+    () => picture.evaluateAll((all, width) => all.some((one) => (one as HTMLImageElement).naturalWidth === width), width),
+    `a picture of ${width} pixels`,
+  );
 
 async function forward(text: string, to: string): Promise<void> {
   await ada.stored(text).first().hover();
@@ -68,8 +71,13 @@ test("the page says so if the operator forbids files in encrypted rooms", async 
   await page.route(/uploads\?encrypted/, (route) => route.fulfill({ status: 403, json: { code: "forbidden" } }));
   // On a busy machine the page may not wait for the response, and keep the file: so this chooses it until it is refused.
   await until(async () => {
-    await page.locator(".composer input[type=file]").setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("plan") });
-    const [refusal, chosen] = [page.getByText("This server allows no files in encrypted rooms."), page.getByRole("button", { name: "Remove plan.txt" })];
+    await page
+      .locator(".composer input[type=file]")
+      .setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("plan") });
+    const [refusal, chosen] = [
+      page.getByText("This server allows no files in encrypted rooms."),
+      page.getByRole("button", { name: "Remove plan.txt" }),
+    ];
     await refusal.or(chosen).waitFor();
     return (await refusal.isVisible()) || chosen.click();
   }, "the refusal");
@@ -78,24 +86,37 @@ test("the page says so if the operator forbids files in encrypted rooms", async 
 
 test("a photo is sent without its location, and shown from its own thumbnail; the server learns nothing of it", async () => {
   const { page } = ada;
-  const drawn = Buffer.from(await page.evaluate(() => {
-    const canvas = Object.assign(document.createElement("canvas"), { width: 1_600, height: 1_200 });
-    const brush = canvas.getContext("2d")!;
-    for (let at = 0; at < 40; at++) Object.assign(brush, { fillStyle: `hsl(${at * 9} 70% 55%)` }).fillRect(at * 40, at * 15, 1_600, 1_200);
-    return canvas.toDataURL("image/jpeg").split(",")[1]!;
-  }), "base64");
+  const drawn = Buffer.from(
+    await page.evaluate(() => {
+      const canvas = Object.assign(document.createElement("canvas"), { width: 1_600, height: 1_200 });
+      const brush = canvas.getContext("2d")!;
+      for (let at = 0; at < 40; at++)
+        Object.assign(brush, { fillStyle: `hsl(${at * 9} 70% 55%)` }).fillRect(at * 40, at * 15, 1_600, 1_200);
+      return canvas.toDataURL("image/jpeg").split(",")[1]!;
+    }),
+    "base64",
+  );
   // Exif data that turns the photo by a quarter, followed by the location.
   const exif = Buffer.from(`\xff\xe1\0\0Exif\0\0MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0${LOCATION}`, "latin1");
   exif.writeUint16BE(exif.length - 2, 2);
-  await page.locator(".composer input[type=file]").setInputFiles({ name: PHOTO, mimeType: "image/jpeg", buffer: Buffer.concat([drawn.subarray(0, 2), exif, drawn.subarray(2)]) });
+  await page
+    .locator(".composer input[type=file]")
+    .setInputFiles({ name: PHOTO, mimeType: "image/jpeg", buffer: Buffer.concat([drawn.subarray(0, 2), exif, drawn.subarray(2)]) });
   await page.getByRole("button", { name: `Remove ${PHOTO}` }).waitFor();
   await ada.say("Our place");
 
   const message = await gracesCopy(room, /Our place/);
-  expect(message.files).toMatchObject([{ name: PHOTO, width: 1_200, height: 1_600, preview: expect.any(String), encrypted: { thumbnail: { type: "image/webp" } } }]);
+  expect(message.files).toMatchObject([
+    { name: PHOTO, width: 1_200, height: 1_600, preview: expect.any(String), encrypted: { thumbnail: { type: "image/webp" } } },
+  ]);
   cleaned = await read(room, message);
   expect([cleaned.includes(LOCATION), cleaned.includes(drawn.subarray(-5_000))]).toEqual([false, true]);
-  const secrets = { name: "hideout at dawn", location: LOCATION, bytes: cleaned.subarray(-5_000, -4_900), thumbnail: (await read(room, message, true)).subarray(100, 148) };
+  const secrets = {
+    name: "hideout at dawn",
+    location: LOCATION,
+    bytes: cleaned.subarray(-5_000, -4_900),
+    thumbnail: (await read(room, message, true)).subarray(100, 148),
+  };
   expect(leaked(server, traffic, secrets)).toEqual([]);
 
   // Without the copy that the sender's page has made.
@@ -142,7 +163,8 @@ test("an altered file is not opened, and the page says why", async () => {
   const { seq, files } = await gracesCopy(room, /Altered/);
   const link = await grace.rookery.files.link({ room, seq: seq!, file: files[0]!.id });
   const ciphertext = Buffer.from(await (await fetch(link!.url)).arrayBuffer());
-  for (const [path, bytes] of dataFiles(server)) if (path.includes("contents") && bytes.equals(ciphertext)) writeFileSync(path, bytes.fill(0, 100, 116));
+  for (const [path, bytes] of dataFiles(server))
+    if (path.includes("contents") && bytes.equals(ciphertext)) writeFileSync(path, bytes.fill(0, 100, 116));
   await openRoom(ada, room);
   await ada.stored("Altered").getByText("Altered or incomplete").click();
   await dialog(ada, "Pictures").getByText("This file was altered or is incomplete").waitFor();
@@ -169,5 +191,7 @@ test("an iPhone gets an icon for its Home Screen, and a warning that Safari dele
   await press(page, "Got it");
   await warning.waitFor({ state: "detached" });
   const icon = page.locator("link[rel=apple-touch-icon]");
-  expect(await icon.evaluate(async ({ href }: HTMLLinkElement) => (await createImageBitmap(await (await fetch(href)).blob())).width)).toBe(180);
+  expect(await icon.evaluate(async ({ href }: HTMLLinkElement) => (await createImageBitmap(await (await fetch(href)).blob())).width)).toBe(
+    180,
+  );
 });

@@ -6,7 +6,8 @@ import type { Person } from "./person.js";
 export const ENCRYPT = "Encrypt end to end (beta)";
 
 export const dialog = ({ page }: Person, name: string | RegExp): Locator => page.getByRole("dialog", { name });
-export const press = (within: Pick<Locator, "getByRole">, name: string | RegExp): Promise<void> => within.getByRole("button", { name, exact: true }).first().click();
+export const press = (within: Pick<Locator, "getByRole">, name: string | RegExp): Promise<void> =>
+  within.getByRole("button", { name, exact: true }).first().click();
 
 async function finish(open: Locator, button: string): Promise<void> {
   await press(open, button);

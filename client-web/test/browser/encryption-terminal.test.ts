@@ -97,7 +97,14 @@ test("they exchange files", async () => {
   const path = join(server.folder, "sunrise.png");
   writeFileSync(path, sunrise());
   await ada.run(["send", room, "A picture", "--file", path]);
-  await until(() => grace.stored("A picture").locator("img").evaluateAll((all) => all.some((one) => (one as HTMLImageElement).naturalWidth === 900)), "the picture");
+  await until(
+    () =>
+      grace
+        .stored("A picture")
+        .locator("img")
+        .evaluateAll((all) => all.some((one) => (one as HTMLImageElement).naturalWidth === 900)),
+    "the picture",
+  );
 
   const buffer = randomBytes(200_000);
   await page.locator(".composer input[type=file]").setInputFiles({ name: "plan.bin", mimeType: "application/octet-stream", buffer });

@@ -9,8 +9,23 @@ import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill, PASSWORD } from "../users.js";
 import type { Options } from "./driver.js";
 import {
-  compareNumbers, confirmDevice, createRoomToEncrypt, dialog, ENCRYPT, invite, letIn, makeNewKeys, openRoom, press, saveCode, setUp, signIn,
-  signOutLostDevice, switchOn, unlockWithCode, unlockWithDevice,
+  compareNumbers,
+  confirmDevice,
+  createRoomToEncrypt,
+  dialog,
+  ENCRYPT,
+  invite,
+  letIn,
+  makeNewKeys,
+  openRoom,
+  press,
+  saveCode,
+  setUp,
+  signIn,
+  signOutLostDevice,
+  switchOn,
+  unlockWithCode,
+  unlockWithDevice,
 } from "./encrypting.js";
 import { isFirefox, Person } from "./person.js";
 
@@ -36,7 +51,8 @@ afterAll(async () => {
   await server.stop();
 });
 afterEach(async ({ task }) => {
-  if (task.result?.state === "fail") for (const [name, person] of Object.entries({ ada, grace, phone })) await person.shot(`failed-encryption-${name}`);
+  if (task.result?.state === "fail")
+    for (const [name, person] of Object.entries({ ada, grace, phone })) await person.shot(`failed-encryption-${name}`);
   expect(people.flatMap((person) => person.complaints.splice(0)).filter((text) => !EXPECTED.test(text))).toEqual([]);
   expect(sent.filter((text) => /secret|🦉/.test(text))).toEqual([]);
 });
@@ -65,20 +81,23 @@ async function choose(person: Person, message: string, item: RegExp): Promise<vo
 }
 
 /** All that a page has in `localStorage`, and the records in IndexedDB with the names of their databases. `removals` has only hashes. */
-const storedBy = (page: Page): Promise<string> => page.evaluate(async () => {
-  const result = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
-  const all: unknown[] = Object.entries(localStorage);
-  for (const { name } of await indexedDB.databases()) {
-    const database = await result(indexedDB.open(name!));
-    for (const table of database.objectStoreNames) {
-      const store = database.transaction(table).objectStore(table);
-      const [keys, records] = await Promise.all([result(store.getAllKeys()), result(store.getAll())]);
-      all.push(records.map((record, at) => (String(keys[at]).endsWith(",removals") ? "removals" : [name, ArrayBuffer.isView(record) || record])));
+const storedBy = (page: Page): Promise<string> =>
+  page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const all: unknown[] = Object.entries(localStorage);
+    for (const { name } of await indexedDB.databases()) {
+      const database = await result(indexedDB.open(name!));
+      for (const table of database.objectStoreNames) {
+        const store = database.transaction(table).objectStore(table);
+        const [keys, records] = await Promise.all([result(store.getAllKeys()), result(store.getAll())]);
+        all.push(
+          records.map((record, at) => (String(keys[at]).endsWith(",removals") ? "removals" : [name, ArrayBuffer.isView(record) || record])),
+        );
+      }
+      database.close();
     }
-    database.close();
-  }
-  return JSON.stringify(all);
-});
+    return JSON.stringify(all);
+  });
 
 async function signOutLast(person: Person): Promise<void> {
   await person.page.evaluate(() => (location.hash = "#/"));
@@ -134,10 +153,13 @@ test("sending takes one write and waits for no lock, unless another tab has chan
       if (this.name === "sends") sessionStorage["writes"] += row[0].sealed ? "sealed;" : "plain;";
       return put.apply(this, row);
     };
-    return new Promise<void>((held) => void navigator.locks.request(`rookery.keys ${localStorage["rookery.keys"]}`, () => {
-      held();
-      return new Promise((release) => addEventListener("release", release));
-    }));
+    return new Promise<void>(
+      (held) =>
+        void navigator.locks.request(`rookery.keys ${localStorage["rookery.keys"]}`, () => {
+          held();
+          return new Promise((release) => addEventListener("release", release));
+        }),
+    );
   });
   const writes = () => page.evaluate(() => sessionStorage["writes"]);
   await grace.say("secret at once");
@@ -172,7 +194,8 @@ test("encrypted rooms are searched on the device, and the server receives only t
   const [field, hits] = [panel.getByRole("searchbox"), panel.getByRole("list", { name: "Found messages" }).getByRole("button")];
   const askServer = panel.getByRole("button", { name: "Search these rooms" });
   /** Timers fire in order, so this one follows those after which the page would ask the server. */
-  const typeAndPause = (into: Locator, text: string) => into.fill(text).then(() => page.evaluate(() => new Promise((over) => setTimeout(over, 260))));
+  const typeAndPause = (into: Locator, text: string) =>
+    into.fill(text).then(() => page.evaluate(() => new Promise((over) => setTimeout(over, 260))));
 
   await page.keyboard.press("Control+k");
   await typeAndPause(page.getByRole("searchbox"), "secret answ");
@@ -221,7 +244,10 @@ test("a report shows what it reveals, and the room's administrators read all ver
   await ada.hears("kind remark");
   await choose(ada, "kind remark", /^Report/);
   const form = dialog(ada, /^Report/);
-  await form.getByRole("listitem").filter({ hasText: /Version 1.*rude remark/s }).waitFor();
+  await form
+    .getByRole("listitem")
+    .filter({ hasText: /Version 1.*rude remark/s })
+    .waitFor();
   await look(ada, "All other messages stay encrypted", "report");
   await press(form, "Report");
   await form.waitFor({ state: "detached" });
@@ -270,7 +296,14 @@ test("a lost device is signed out in all rooms, and keeps only the drafts of oth
   await phone.page.goto(server.page);
   await phone.page.getByLabel("Password", { exact: true }).waitFor();
   // The page reloads meanwhile.
-  await until(() => storedBy(phone.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
+  await until(
+    () =>
+      storedBy(phone.page).then(
+        (all) => !/rookery\.keys|secret/.test(all),
+        () => false,
+      ),
+    "the deletion",
+  );
   expect(await until(() => storedBy(phone.page).catch(() => ""), "the storage")).toContain("plain draft");
 });
 
@@ -304,7 +337,14 @@ longTest("a device that is signed out keeps no draft of an encrypted room, also 
   await laptop.page.addInitScript(() => void (location.host && indexedDB.deleteDatabase("rookery.cache")));
   await laptop.page.goto(server.page);
   await laptop.page.getByLabel("Password", { exact: true }).waitFor();
-  await until(() => storedBy(laptop.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
+  await until(
+    () =>
+      storedBy(laptop.page).then(
+        (all) => !/rookery\.keys|secret/.test(all),
+        () => false,
+      ),
+    "the deletion",
+  );
 });
 
 longTest("a thread has its replies and their edits", async () => {
@@ -382,11 +422,15 @@ longTest("new keys open what follows when a member lets them in, and the history
 
 longTest("somebody with keys who is missing from the members is pointed out", async () => {
   // Only administrators can tell them from people who are invited.
-  for (const [person, text] of [[ada, "is not in its list of members"], [grace, "but has not joined it"]] as const) {
+  for (const [person, text] of [
+    [ada, "is not in its list of members"],
+    [grace, "but has not joined it"],
+  ] as const) {
     const { page } = person;
     await page.addInitScript(() => {
       const { fetch } = window;
-      window.fetch = async (url, init) => (String(url).includes("/members?") && sessionStorage["hides"] ? Response.json({ items: [] }) : fetch(url, init));
+      window.fetch = async (url, init) =>
+        String(url).includes("/members?") && sessionStorage["hides"] ? Response.json({ items: [] }) : fetch(url, init);
     });
     await page.evaluate(() => sessionStorage.setItem("hides", "yes"));
     await page.reload();
@@ -398,7 +442,8 @@ longTest("somebody with keys who is missing from the members is pointed out", as
 longTest("a text that the server has put in place of a message is hidden", async () => {
   await ada.page.evaluate(() => {
     const { parse } = JSON;
-    JSON.parse = (text) => parse(text.includes?.('"type":"entries"') ? text.replace(/"body":\{[^{}]*"sealed"[^{}]*\}/, '"body":{"text":"planted"}') : text);
+    JSON.parse = (text) =>
+      parse(text.includes?.('"type":"entries"') ? text.replace(/"body":\{[^{}]*"sealed"[^{}]*\}/, '"body":{"text":"planted"}') : text);
   });
   await grace.say("secret original");
   await look(ada, "A message is hidden", "rejected");

@@ -32,7 +32,8 @@ const sidebar = () => ada.page.getByRole("navigation", { name: "Rooms" });
 const listed = (name: string) => sidebar().getByRole("link", { name });
 const post = async (room: Id, text: string): Promise<Seq> => (await grace.rest.post(room, { kind: "message", body: { text } })).seq;
 const change = (room: Id, kind: string, target: Seq, body = {}) => grace.rest.post(room, { kind, target, body });
-const said = async (room: Id) => (await grace.rest.entries(room)).entries.filter(({ from, target, kind }) => from !== grace.me && (kind === "message" || target));
+const said = async (room: Id) =>
+  (await grace.rest.entries(room)).entries.filter(({ from, target, kind }) => from !== grace.me && (kind === "message" || target));
 const shows = (element: Locator, text: string) => until(async () => (await element.allTextContents()).join() === text, `"${text}"`);
 const box = async (element: Locator) => (await element.boundingBox())!;
 
@@ -61,7 +62,10 @@ async function choose(text: string, item: string): Promise<void> {
 
 /** A key as other keyboards report it. Returns whether the page has taken it. */
 const sendKey = (element: Locator, init: { key: string; code?: string; ctrlKey?: boolean; keyCode?: number }): Promise<boolean> =>
-  element.evaluate((target, init) => !target.dispatchEvent(new KeyboardEvent("keydown", { bubbles: true, cancelable: true, ...init })), init);
+  element.evaluate(
+    (target, init) => !target.dispatchEvent(new KeyboardEvent("keydown", { bubbles: true, cancelable: true, ...init })),
+    init,
+  );
 
 describe("writing", () => {
   let room: Id;
@@ -87,7 +91,10 @@ describe("writing", () => {
     await open("Desk");
     await field().press("Enter");
     await ada.hears(/a better answer\s*\(edited\)/);
-    expect((await said(room)).map(({ kind, target }) => [kind, target])).toEqual([["reply", question], ["edit", question + 1]]);
+    expect((await said(room)).map(({ kind, target }) => [kind, target])).toEqual([
+      ["reply", question],
+      ["edit", question + 1],
+    ]);
     expect(await field().inputValue()).toBe("the next one");
   });
 
@@ -246,9 +253,17 @@ describe("the present", () => {
     const seq = await post(room, "at nine");
     await choose("at nine", "Pin to this room");
     await choose("at nine", "Save for later");
-    await fill(grace, room, Array.from({ length: 300 }, (_, at) => `filler ${at}`));
+    await fill(
+      grace,
+      room,
+      Array.from({ length: 300 }, (_, at) => `filler ${at}`),
+    );
     await change(room, "edit", seq, { text: "at ten" });
-    await fill(grace, room, Array.from({ length: 120 }, (_, at) => `more ${at}`));
+    await fill(
+      grace,
+      room,
+      Array.from({ length: 120 }, (_, at) => `more ${at}`),
+    );
     const reply = await change(room, "reply", seq, { text: "agreed" });
     const page = await ada.context.newPage();
     await page.goto(`${server.page}/#/room/${room}/${reply.seq}`);
@@ -300,11 +315,12 @@ describe("reading", () => {
   beforeAll(async () => void (room = await newRoom("غرفة الفريق")));
 
   test("Arabic names stand beside their signs, and no button covers the beginning of Arabic texts", async () => {
-    const textBox = (element: Locator) => element.evaluate((one) => {
-      const range = document.createRange();
-      range.selectNodeContents(one);
-      return range.getBoundingClientRect().toJSON() as DOMRect;
-    });
+    const textBox = (element: Locator) =>
+      element.evaluate((one) => {
+        const range = document.createRange();
+        range.selectNodeContents(one);
+        return range.getBoundingClientRect().toJSON() as DOMRect;
+      });
     const title = ada.page.getByRole("heading", { level: 1 });
     expect((await textBox(title)).left - (await box(title)).x).toBeLessThan(2);
     await post(room, "first");
@@ -349,7 +365,8 @@ test("with forced colours one sees what is chosen and where the focus is, and Ge
   try {
     const { page } = person;
     const style = (element: Locator, name: string) => element.evaluate((one, name) => getComputedStyle(one).getPropertyValue(name), name);
-    const differs = async (chosen: Locator, other: Locator) => expect(await style(chosen, "background-color")).not.toBe(await style(other, "background-color"));
+    const differs = async (chosen: Locator, other: Locator) =>
+      expect(await style(chosen, "background-color")).not.toBe(await style(other, "background-color"));
     await person.createRoom("Black");
     await person.createRoom("White");
     await differs(page.getByRole("link", { name: "White" }), page.getByRole("link", { name: "Black" }));
@@ -378,7 +395,9 @@ test("an open room follows a mute on another device, and the erasure of an autho
   await ada.stored("My address").getByText("eve").first().waitFor();
   await phone.signIn("ada", PASSWORD);
   await phone.rest.setRoomNotifications(room, { level: "nothing", muted_until: null });
-  await sidebar().getByRole("link", { name: /^Watched.*No notifications/ }).waitFor();
+  await sidebar()
+    .getByRole("link", { name: /^Watched.*No notifications/ })
+    .waitFor();
   server.admin(["erase-user", "eve", "--yes"]);
   await ada.stored("My address").waitFor({ state: "detached" });
 });

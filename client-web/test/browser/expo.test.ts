@@ -21,7 +21,8 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
   let folder: string, page: string, server: Server, backend: Backend, browser: Chromium | undefined, env: Record<string, string>;
   const children: ChildProcess[] = [];
 
-  const run = (script: string, ...args: string[]) => promisify(execFile)(process.execPath, [join("node_modules", script), ...args], { cwd: APP, env, timeout: BUILD_MS });
+  const run = (script: string, ...args: string[]) =>
+    promisify(execFile)(process.execPath, [join("node_modules", script), ...args], { cwd: APP, env, timeout: BUILD_MS });
 
   /** Starts a program, and returns the URL that it prints. */
   async function serve(program: string, args: string[], cwd: string, more: Record<string, string> = {}): Promise<string> {
@@ -39,7 +40,12 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     const key = String(server.admin(["create-key", "shop"])[0]!["key"]);
     backend = new Backend(server.url, key);
     env["EXPO_PUBLIC_ROOKERY_URL"] = server.url;
-    env["EXPO_PUBLIC_BACKEND_URL"] = await serve(process.execPath, ["backend.mts"], APP, { ROOKERY_URL: server.url, ROOKERY_KEY: key, PORT: "0", APP_ORIGIN: page });
+    env["EXPO_PUBLIC_BACKEND_URL"] = await serve(process.execPath, ["backend.mts"], APP, {
+      ROOKERY_URL: server.url,
+      ROOKERY_KEY: key,
+      PORT: "0",
+      APP_ORIGIN: page,
+    });
     await run("expo/bin/cli", "export", "--platform", "all", "--output-dir", join(folder, "built"));
   }, BUILD_MS);
 
@@ -50,9 +56,18 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("its types fit those of React Native and of Expo's modules", async () => {
-    expect(await run("typescript/bin/tsc").then(() => "", ({ stdout, message }: Error & { stdout: string }) => stdout || message)).toBe("");
-  }, BUILD_MS);
+  test(
+    "its types fit those of React Native and of Expo's modules",
+    async () => {
+      expect(
+        await run("typescript/bin/tsc").then(
+          () => "",
+          ({ stdout, message }: Error & { stdout: string }) => stdout || message,
+        ),
+      ).toBe("");
+    },
+    BUILD_MS,
+  );
 
   test.each(["android", "ios"])("its bundle for %s is Hermes bytecode with the SDK", (platform) => {
     const bundles = join(folder, "built/_expo/static/js", platform);
@@ -66,7 +81,8 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     const tab = await browser.context.newPage();
     const errors: string[] = [];
     tab.on("pageerror", (error) => errors.push(error.message));
-    const isStored = (text: string) => expect.poll(() => tab.evaluate(() => Object.entries(sessionStorage).join()), PATIENCE).toContain(text);
+    const isStored = (text: string) =>
+      expect.poll(() => tab.evaluate(() => Object.entries(sessionStorage).join()), PATIENCE).toContain(text);
     const launch = async (): Promise<void> => {
       await tab.goto(page);
       await tab.getByRole("button", { name: "Your order" }).click();
@@ -77,7 +93,10 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     await isStored("It is on its way.");
 
     // The app's own code stays available, as on a phone.
-    await browser.context.route((url) => url.protocol === "http:" && url.origin !== page, (route) => route.abort());
+    await browser.context.route(
+      (url) => url.protocol === "http:" && url.origin !== page,
+      (route) => route.abort(),
+    );
     await launch();
     await tab.getByText("It is on its way.").waitFor();
     await tab.getByLabel("Message").fill("Please ring twice.");

@@ -34,19 +34,23 @@ const field = (person: Person) => person.page.getByRole("textbox", { name: /^Mes
 
 /** A picture that looks like something, as PNG. */
 async function draw(page: Page, width: number, height: number, hue: number): Promise<Buffer> {
-  const base64 = await page.evaluate(([width, height, hue]) => {
-    const canvas = document.createElement("canvas");
-    [canvas.width, canvas.height] = [width!, height!];
-    const brush = canvas.getContext("2d")!;
-    const sky = brush.createLinearGradient(0, 0, 0, height!);
-    sky.addColorStop(0, `hsl(${hue} 70% 75%)`);
-    sky.addColorStop(1, `hsl(${hue! + 40} 60% 45%)`);
-    brush.fillStyle = sky;
-    brush.fillRect(0, 0, width!, height!);
-    brush.fillStyle = `hsl(${hue! + 180} 40% 25%)`;
-    for (let at = 0; at < 9; at++) brush.fillRect((at * width!) / 9, height! * (0.55 + 0.3 * Math.abs(Math.sin(at * 2))), width! / 10, height!);
-    return canvas.toDataURL("image/png").split(",")[1]!;
-  }, [width, height, hue]);
+  const base64 = await page.evaluate(
+    ([width, height, hue]) => {
+      const canvas = document.createElement("canvas");
+      [canvas.width, canvas.height] = [width!, height!];
+      const brush = canvas.getContext("2d")!;
+      const sky = brush.createLinearGradient(0, 0, 0, height!);
+      sky.addColorStop(0, `hsl(${hue} 70% 75%)`);
+      sky.addColorStop(1, `hsl(${hue! + 40} 60% 45%)`);
+      brush.fillStyle = sky;
+      brush.fillRect(0, 0, width!, height!);
+      brush.fillStyle = `hsl(${hue! + 180} 40% 25%)`;
+      for (let at = 0; at < 9; at++)
+        brush.fillRect((at * width!) / 9, height! * (0.55 + 0.3 * Math.abs(Math.sin(at * 2))), width! / 10, height!);
+      return canvas.toDataURL("image/png").split(",")[1]!;
+    },
+    [width, height, hue],
+  );
   return Buffer.from(base64, "base64");
 }
 
@@ -69,11 +73,15 @@ async function choose(person: Person, ...files: { name: string; mimeType: string
 
 /** Drops files on the room, as from the desktop. */
 async function drop(person: Person, ...files: { name: string; mimeType: string; buffer: Buffer }[]): Promise<void> {
-  const dataTransfer = await person.page.evaluateHandle((files) => {
-    const transfer = new DataTransfer();
-    for (const { name, type, base64 } of files) transfer.items.add(new File([Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))], name, { type }));
-    return transfer;
-  }, files.map(({ name, mimeType, buffer }) => ({ name, type: mimeType, base64: buffer.toString("base64") })));
+  const dataTransfer = await person.page.evaluateHandle(
+    (files) => {
+      const transfer = new DataTransfer();
+      for (const { name, type, base64 } of files)
+        transfer.items.add(new File([Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))], name, { type }));
+      return transfer;
+    },
+    files.map(({ name, mimeType, buffer }) => ({ name, type: mimeType, base64: buffer.toString("base64") })),
+  );
   const room = person.page.getByRole("log");
   await room.dispatchEvent("dragover", { dataTransfer });
   await person.page.getByText("Drop files here to send them").waitFor();
@@ -94,9 +102,15 @@ function tone(): Buffer {
 }
 
 /** Whether the pictures of a message are loaded. */
-const isSeen = (person: Person, text: string) => until(
-  () => person.stored(text).locator("img").evaluateAll((all) => all.length > 0 && all.every((one) => (one as HTMLImageElement).naturalWidth > 0)), "the pictures",
-);
+const isSeen = (person: Person, text: string) =>
+  until(
+    () =>
+      person
+        .stored(text)
+        .locator("img")
+        .evaluateAll((all) => all.length > 0 && all.every((one) => (one as HTMLImageElement).naturalWidth > 0)),
+    "the pictures",
+  );
 
 test("a pasted screenshot is there at once on the other side, can be opened, and is gone everywhere when it is deleted", async () => {
   await pasteScreenshot(ada);
@@ -110,7 +124,10 @@ test("a pasted screenshot is there at once on the other side, can be opened, and
 
   await grace.stored("Look at this").getByRole("button", { name: "Open the picture image.png" }).click();
   const viewer = grace.page.getByRole("dialog", { name: "Pictures" });
-  await until(() => viewer.getByRole("img", { name: "image.png" }).evaluate((one) => (one as HTMLImageElement).naturalWidth === 800), "the large picture");
+  await until(
+    () => viewer.getByRole("img", { name: "image.png" }).evaluate((one) => (one as HTMLImageElement).naturalWidth === 800),
+    "the large picture",
+  );
   await grace.isAccessible("an open picture");
   await grace.shot("files-viewer-phone");
   await grace.back();
@@ -163,7 +180,13 @@ test("an upload goes on where a lost server has interrupted it, and the message 
 });
 
 test("a message that waits for its pictures survives a reload, and arrives once", async () => {
-  const pictures = await Promise.all([20, 120, 280].map(async (hue, at) => ({ name: `${at}.png`, mimeType: "image/png", buffer: await draw(ada.page, 360, 240 + 120 * at, hue) })));
+  const pictures = await Promise.all(
+    [20, 120, 280].map(async (hue, at) => ({
+      name: `${at}.png`,
+      mimeType: "image/png",
+      buffer: await draw(ada.page, 360, 240 + 120 * at, hue),
+    })),
+  );
   const refuse = (route: Route) => (route.request().method() === "PATCH" ? route.abort("connectionreset") : route.continue());
   await ada.page.route(/\/v1\/uploads/, refuse);
   await drop(ada, ...pictures);
@@ -195,15 +218,19 @@ test("a message that waits for its pictures survives a reload, and arrives once"
 
 test("pictures that were seen are there without a connection", async () => {
   // What the page keeps for the next visit is written every few seconds.
-  await until(() => grace.page.evaluate(async () => {
-    const opening = indexedDB.open("rookery.cache");
-    const database = await new Promise<IDBDatabase>((resolve) => (opening.onsuccess = () => resolve(opening.result)));
-    const asked = database.transaction("copies").objectStore("copies").get("last");
-    const copy = await new Promise((resolve) => (asked.onsuccess = () => resolve(asked.result)));
-    database.close();
-    const kept = await (await caches.open("rookery.thumbnails")).keys();
-    return JSON.stringify(copy).includes("Three of them") && kept.length >= 3;
-  }), "the copy");
+  await until(
+    () =>
+      grace.page.evaluate(async () => {
+        const opening = indexedDB.open("rookery.cache");
+        const database = await new Promise<IDBDatabase>((resolve) => (opening.onsuccess = () => resolve(opening.result)));
+        const asked = database.transaction("copies").objectStore("copies").get("last");
+        const copy = await new Promise((resolve) => (asked.onsuccess = () => resolve(asked.result)));
+        database.close();
+        const kept = await (await caches.open("rookery.thumbnails")).keys();
+        return JSON.stringify(copy).includes("Three of them") && kept.length >= 3;
+      }),
+    "the copy",
+  );
   await server.kill();
   await grace.page.reload();
   await isSeen(grace, "Three of them");
@@ -213,7 +240,11 @@ test("pictures that were seen are there without a connection", async () => {
 
 test("sound and video play in place, and too large files are refused before the upload", async () => {
   const film = await recordFilm(ada.page);
-  await choose(ada, { name: "tone.wav", mimeType: "audio/wav", buffer: tone() }, film, { name: "nothing.txt", mimeType: "text/plain", buffer: Buffer.alloc(0) });
+  await choose(ada, { name: "tone.wav", mimeType: "audio/wav", buffer: tone() }, film, {
+    name: "nothing.txt",
+    mimeType: "text/plain",
+    buffer: Buffer.alloc(0),
+  });
   await ada.page.getByRole("alert").getByText("nothing.txt is empty.").waitFor();
   await ada.page.getByRole("list", { name: "2 files" }).waitFor();
   await ada.say("Listen");
@@ -223,7 +254,10 @@ test("sound and video play in place, and too large files are refused before the 
   const saved = await ada.download(() => ada.page.getByRole("button", { name: "Download film.webm" }).click());
   expect(saved.bytes.equals(film.buffer)).toBe(true);
   for (const name of ["film.webm", "tone.wav"]) {
-    await grace.stored("Listen").getByRole("button", { name: `Play ${name}` }).click();
+    await grace
+      .stored("Listen")
+      .getByRole("button", { name: `Play ${name}` })
+      .click();
     const player = grace.stored("Listen").locator(name === "tone.wav" ? "audio" : "video[controls]");
     await until(() => player.evaluate((one) => (one as HTMLMediaElement).currentTime > 0), name);
   }
@@ -233,7 +267,11 @@ test("sound and video play in place, and too large files are refused before the 
 
 test("a HEIC photo is sent without its location, and a raw photo with a warning", async () => {
   const buffer = await readFile(new URL("../fixtures/located.heic", import.meta.url));
-  await choose(ada, { name: "home.heic", mimeType: "image/heic", buffer }, { name: "home.dng", mimeType: "image/tiff", buffer: Buffer.from("II*\0raw") });
+  await choose(
+    ada,
+    { name: "home.heic", mimeType: "image/heic", buffer },
+    { name: "home.dng", mimeType: "image/tiff", buffer: Buffer.from("II*\0raw") },
+  );
   await ada.page.getByRole("alert").getByText("The location can't be removed from home.dng.").waitFor();
   await ada.shot("files-location");
   await ada.say("At home");
@@ -254,7 +292,12 @@ test("as long as the server takes no files, the page says so and keeps what was 
   const { page } = ada;
   const heard = ada.complaints.length;
   // As while the servers of a cluster are updated one after the other.
-  const refuse = (route: Route) => route.fulfill({ status: 503, contentType: "application/problem+json", body: JSON.stringify({ code: "unavailable", detail: "not yet", retry_after_ms: 60_000 }) });
+  const refuse = (route: Route) =>
+    route.fulfill({
+      status: 503,
+      contentType: "application/problem+json",
+      body: JSON.stringify({ code: "unavailable", detail: "not yet", retry_after_ms: 60_000 }),
+    });
   await page.route(/\/v1\/rooms\/\w+\/uploads/, refuse);
   await page.reload();
   await ada.ready();
@@ -274,9 +317,10 @@ test("as long as the server takes no files, the page says so and keeps what was 
 test("a refused message is edited after a reload, and keeps its file", async () => {
   const { page } = ada;
   const heard = ada.complaints.length;
-  const refuse = (route: Route) => route.request().method() === "POST"
-    ? route.fulfill({ status: 422, contentType: "application/problem+json", body: JSON.stringify({ code: "invalid", detail: "no" }) })
-    : route.continue();
+  const refuse = (route: Route) =>
+    route.request().method() === "POST"
+      ? route.fulfill({ status: 422, contentType: "application/problem+json", body: JSON.stringify({ code: "invalid", detail: "no" }) })
+      : route.continue();
   await page.route(/\/v1\/rooms\/\w+\/uploads/, refuse);
   await choose(ada, { name: "second.txt", mimeType: "text/plain", buffer: Buffer.from("once more") });
   await page.getByRole("list", { name: "File" }).getByText("second.txt").waitFor();
@@ -306,10 +350,27 @@ test("a picture of oneself is cut to a square, shown to others, and removed", as
   await ada.isAccessible("the cutting of a picture");
   await crop.getByRole("button", { name: "Save" }).click();
   await crop.waitFor({ state: "detached" });
-  await until(() => ada.page.locator(".me img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0 && (one as HTMLImageElement).naturalWidth === (one as HTMLImageElement).naturalHeight), "the picture");
+  await until(
+    () =>
+      ada.page
+        .locator(".me img")
+        .evaluate(
+          (one) =>
+            (one as HTMLImageElement).naturalWidth > 0 &&
+            (one as HTMLImageElement).naturalWidth === (one as HTMLImageElement).naturalHeight,
+        ),
+    "the picture",
+  );
   await ada.shot("avatar-profile");
   await grace.page.reload();
-  await until(() => grace.page.locator("article .gutter img").first().evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture on the other side");
+  await until(
+    () =>
+      grace.page
+        .locator("article .gutter img")
+        .first()
+        .evaluate((one) => (one as HTMLImageElement).naturalWidth > 0),
+    "the picture on the other side",
+  );
   await grace.shot("avatar-phone");
   await ada.page.getByRole("button", { name: "Remove picture" }).click();
   await ada.page.locator(".me img").waitFor({ state: "detached" });
@@ -322,7 +383,9 @@ test("on a phone, files come from the camera, the gallery or elsewhere", async (
   await grace.shot("files-menu-phone");
   const chooser = grace.page.waitForEvent("filechooser");
   await menu.getByRole("menuitem", { name: "Camera" }).click();
-  expect(await (await chooser).element().evaluate((input) => ["accept", "capture"].map((name) => (input as Element).getAttribute(name)))).toEqual(["image/*", "environment"]);
+  expect(
+    await (await chooser).element().evaluate((input) => ["accept", "capture"].map((name) => (input as Element).getAttribute(name))),
+  ).toEqual(["image/*", "environment"]);
 });
 
 test("files of a message that is not written yet survive a reload, and are gone after signing out", async () => {
@@ -332,18 +395,24 @@ test("files of a message that is not written yet survive a reload, and are gone 
   const chosen = page.getByRole("list", { name: /files?$/i });
   const names = () => chosen.getByRole("button").evaluateAll((all) => all.map((one) => one.getAttribute("aria-label")));
   const picture = await draw(page, 360, 240, 60);
-  await choose(ada, { name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("our plan") }, { name: "wrong.txt", mimeType: "text/plain", buffer: Buffer.from("no") }, { name: "map.png", mimeType: "image/png", buffer: picture });
+  await choose(
+    ada,
+    { name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("our plan") },
+    { name: "wrong.txt", mimeType: "text/plain", buffer: Buffer.from("no") },
+    { name: "map.png", mimeType: "image/png", buffer: picture },
+  );
   await chosen.getByRole("img", { name: "map.png" }).waitFor();
   await page.getByRole("button", { name: "Remove wrong.txt" }).click();
   // Large files take a moment to be stored, so the page asks what is.
-  const stored = () => page.evaluate(async () => {
-    const opening = indexedDB.open("rookery.drafts");
-    const database = await new Promise<IDBDatabase>((resolve) => (opening.onsuccess = () => resolve(opening.result)));
-    const asked = database.transaction("copies").objectStore("copies").count();
-    const count = await new Promise<number>((resolve) => (asked.onsuccess = () => resolve(asked.result)));
-    database.close();
-    return count;
-  });
+  const stored = () =>
+    page.evaluate(async () => {
+      const opening = indexedDB.open("rookery.drafts");
+      const database = await new Promise<IDBDatabase>((resolve) => (opening.onsuccess = () => resolve(opening.result)));
+      const asked = database.transaction("copies").objectStore("copies").count();
+      const count = await new Promise<number>((resolve) => (asked.onsuccess = () => resolve(asked.result)));
+      database.close();
+      return count;
+    });
   await until(async () => (await stored()) === 2, "the files in storage");
   await page.reload();
   await chosen.getByRole("img", { name: "map.png" }).waitFor();

@@ -67,7 +67,10 @@ test("with the keyboard alone one registers, finds a room, writes, reacts and re
   await person.hears("written without a mouse");
 
   await keyboard.press("Shift+Tab");
-  await until(async () => { await keyboard.press("ArrowUp"); return page.evaluate(() => document.activeElement?.textContent?.includes("without a mouse")); }, "the message");
+  await until(async () => {
+    await keyboard.press("ArrowUp");
+    return page.evaluate(() => document.activeElement?.textContent?.includes("without a mouse"));
+  }, "the message");
   await keyboard.press("Enter");
   await keyboard.press("Enter");
   await person.stored("written without").getByRole("button", { name: /👍 1/ }).waitFor();
@@ -75,7 +78,10 @@ test("with the keyboard alone one registers, finds a room, writes, reacts and re
   await keyboard.press("Enter");
   await keyboard.type("and answered");
   await keyboard.press("Enter");
-  await person.stored("and answered").getByRole("link", { name: /written without a mouse/ }).waitFor();
+  await person
+    .stored("and answered")
+    .getByRole("link", { name: /written without a mouse/ })
+    .waitFor();
   writer.learnRoom(await writer.rest.room(room.id));
 });
 
@@ -97,7 +103,13 @@ test("many unread rooms never scroll the page, and favourites have an order of t
   const nav = page.getByRole("navigation", { name: "Rooms" });
   await nav.getByRole("link", { name: /^Room 40 .*unread/ }).waitFor();
   await nav.getByRole("link").last().focus();
-  expect(await page.evaluate(() => [document.documentElement.scrollTop, document.body.scrollTop, document.documentElement.scrollHeight - innerHeight])).toEqual([0, 0, 0]);
+  expect(
+    await page.evaluate(() => [
+      document.documentElement.scrollTop,
+      document.body.scrollTop,
+      document.documentElement.scrollHeight - innerHeight,
+    ]),
+  ).toEqual([0, 0, 0]);
   await person.shot("rooms-many");
 
   for (const name of ["Room 3", "Room 7"]) {
@@ -105,7 +117,12 @@ test("many unread rooms never scroll the page, and favourites have an order of t
     await page.getByRole("heading", { name, level: 1 }).waitFor();
     await page.getByRole("button", { name: "Add to favourites" }).click();
   }
-  const names = () => nav.locator("ul").first().getByRole("link").evaluateAll((all) => all.map((one) => /^\s*Room \d+/.exec(one.textContent!)?.[0].trim()));
+  const names = () =>
+    nav
+      .locator("ul")
+      .first()
+      .getByRole("link")
+      .evaluateAll((all) => all.map((one) => /^\s*Room \d+/.exec(one.textContent!)?.[0].trim()));
   expect(await names()).toEqual(["Room 3", "Room 7"]);
   await nav.getByRole("link", { name: /^Room 7/ }).press("Alt+Shift+ArrowUp");
   await until(async () => (await names()).join() === "Room 7,Room 3", "the new order");
@@ -136,8 +153,12 @@ test("on a phone, Back closes what is open on top", async () => {
   await writer.rest.createRoom({ name: "Platform", visibility: "public" });
   await page.evaluate(() => {
     const back = history.back.bind(history);
-    const answered = new Promise((resolve) => new MutationObserver(() => document.querySelector("nav")!.textContent.includes("Platform") && resolve(null))
-      .observe(document.body, { subtree: true, childList: true }));
+    const answered = new Promise((resolve) =>
+      new MutationObserver(() => document.querySelector("nav")!.textContent.includes("Platform") && resolve(null)).observe(document.body, {
+        subtree: true,
+        childList: true,
+      }),
+    );
     history.back = () => void answered.then(back);
     addEventListener("popstate", () => (document.body.dataset["back"] = "done"));
   });

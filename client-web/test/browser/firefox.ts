@@ -101,20 +101,26 @@ export class Firefox implements Driver {
   #fingers = 0;
   #evaluations = 0;
 
-  private constructor(readonly context: BrowserContext, private readonly proxy: LoopbackProxy) {}
+  private constructor(
+    readonly context: BrowserContext,
+    private readonly proxy: LoopbackProxy,
+  ) {}
 
   static async open(folder: string, options: Options): Promise<Firefox> {
     const proxy = await new LoopbackProxy().listen();
     const sound = join(folder, "alsa.conf");
     writeFileSync(sound, "pcm.default { type null }");
-    const driver = new Firefox(await firefox.launchPersistentContext(folder, {
-      ...common(options),
-      channel: "moz-firefox",
-      executablePath: process.env["FIREFOX"] ?? "/usr/bin/firefox-esr",
-      env: { ...process.env, ALSA_CONFIG_PATH: sound },
-      args: ["--remote-allow-system-access"],
-      firefoxUserPrefs: { ...behind(proxy), ...preferences(options) },
-    }), proxy);
+    const driver = new Firefox(
+      await firefox.launchPersistentContext(folder, {
+        ...common(options),
+        channel: "moz-firefox",
+        executablePath: process.env["FIREFOX"] ?? "/usr/bin/firefox-esr",
+        env: { ...process.env, ALSA_CONFIG_PATH: sound },
+        args: ["--remote-allow-system-access"],
+        firefoxUserPrefs: { ...behind(proxy), ...preferences(options) },
+      }),
+      proxy,
+    );
     await driver.#inBrowser(DESKTOP + DISMISS_FILE_DIALOGS);
     await driver.context.addInitScript(keepClipboardData);
     return driver;
@@ -142,7 +148,10 @@ export class Firefox implements Driver {
   async doubleClick(target: Locator, delay: number, options: { position?: Point }): Promise<void> {
     await target.hover(options);
     const bidi = session(target.page());
-    const click = [{ type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }];
+    const click = [
+      { type: "pointerDown", button: 0 },
+      { type: "pointerUp", button: 0 },
+    ];
     await bidi.send("input.performActions", {
       context: bidi.sessionId,
       actions: [{ type: "pointer", id: "pw_mouse", actions: [...click, { type: "pause", duration: delay }, ...click] }],
@@ -151,11 +160,14 @@ export class Firefox implements Driver {
 
   /** Playwright reports no download of a blob, so this reads Firefox's own list. */
   async download(_: Page, start: () => Promise<unknown>): Promise<SavedFile> {
-    const finished = async () => JSON.parse(await this.#inBrowser(`
+    const finished = async () =>
+      JSON.parse(
+        await this.#inBrowser(`
       const { Downloads } = ChromeUtils.importESModule("resource://gre/modules/Downloads.sys.mjs");
       const all = await (await Downloads.getList(Downloads.ALL)).getAll();
       return JSON.stringify(all.filter((one) => one.succeeded).map(({ source, target }) => ({ url: source.url, path: target.path })));
-    `)) as { url: string; path: string }[];
+    `),
+      ) as { url: string; path: string }[];
     const { length } = await finished();
     await start();
     const { url, path } = await until(async () => (await finished())[length], "the download");
@@ -179,7 +191,11 @@ export class Firefox implements Driver {
     await target.click({ trial: true });
     const [{ x, y, width, height }, page] = [(await target.boundingBox())!, target.page()];
     // In one request, so that a slow machine does not make it a long press.
-    const actions = [{ type: "pointerMove", x: x + width / 2, y: y + height / 2 }, { type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }];
+    const actions = [
+      { type: "pointerMove", x: x + width / 2, y: y + height / 2 },
+      { type: "pointerDown", button: 0 },
+      { type: "pointerUp", button: 0 },
+    ];
     await session(page).send("input.performActions", {
       context: session(page).sessionId,
       actions: [{ type: "pointer", id: "finger 0", parameters: { pointerType: "touch" }, actions }],
@@ -191,7 +207,10 @@ export class Firefox implements Driver {
     const outcome = `globalThis.outcome${this.#evaluations++}`;
     await this.#inConsole(`void (async () => ${expression})()
       .then((value) => ({ value }), (error) => ({ error: String(error) })).then((one) => (${outcome} = JSON.stringify(one)))`);
-    const { value, error } = JSON.parse(await until(() => this.#inConsole(`${outcome} ?? ""`), "the worker's answer")) as { value?: unknown; error?: string };
+    const { value, error } = JSON.parse(await until(() => this.#inConsole(`${outcome} ?? ""`), "the worker's answer")) as {
+      value?: unknown;
+      error?: string;
+    };
     if (error) throw new Error(error);
     return value;
   }
@@ -231,10 +250,14 @@ export class Firefox implements Driver {
   /** Runs the body of a function in Firefox's own window, and gives the text that it returns. */
   async #inBrowser(body: string): Promise<string> {
     const bidi = session(this.context.pages()[0]!);
-    const { contexts } = await bidi.send<{ contexts: { context: string; url: string }[] }>("browsingContext.getTree", { "moz:scope": "chrome", maxDepth: 0 });
+    const { contexts } = await bidi.send<{ contexts: { context: string; url: string }[] }>("browsingContext.getTree", {
+      "moz:scope": "chrome",
+      maxDepth: 0,
+    });
     const { context } = contexts.find(({ url }) => url.endsWith("/browser.xhtml"))!;
     const { result, exceptionDetails } = await bidi.send<{ result: { value: string }; exceptionDetails?: { text: string } }>(
-      "script.evaluate", { expression: `(async () => { ${body} })()`, target: { context }, awaitPromise: true },
+      "script.evaluate",
+      { expression: `(async () => { ${body} })()`, target: { context }, awaitPromise: true },
     );
     if (exceptionDetails) throw new Error(exceptionDetails.text);
     return result.value;

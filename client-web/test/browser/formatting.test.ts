@@ -4,26 +4,38 @@ import { expect, onTestFinished, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { Person } from "./person.js";
 
-const select = (field: Locator, words: string): Promise<void> => field.evaluate((area: HTMLTextAreaElement, words) => {
-  area.focus();
-  area.setSelectionRange(area.value.indexOf(words), area.value.indexOf(words) + words.length);
-}, words);
+const select = (field: Locator, words: string): Promise<void> =>
+  field.evaluate((area: HTMLTextAreaElement, words) => {
+    area.focus();
+    area.setSelectionRange(area.value.indexOf(words), area.value.indexOf(words) + words.length);
+  }, words);
 
 test("the toolbar and its keys format messages, edits and replies in threads, and Undo reverts each step", async () => {
   const server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
   onTestFinished(() => server.stop());
-  const [ada, grace] = await Promise.all([Person.arrive("ada", server.page), Person.arrive("grace", server.page, { phone: true, dark: true })]);
+  const [ada, grace] = await Promise.all([
+    Person.arrive("ada", server.page),
+    Person.arrive("grace", server.page, { phone: true, dark: true }),
+  ]);
   for (const person of [ada, grace]) onTestFinished(() => person.leave());
   const room = await (await ada.register()).createRoom("Launch");
   await (await grace.register()).joinRoom("Launch");
-  const { page, page: { keyboard } } = ada;
+  const {
+    page,
+    page: { keyboard },
+  } = ada;
   const field = page.getByRole("textbox", { name: /^Message to/ });
 
   await field.fill("Read the plan today");
   await select(field, "today");
   await page.getByRole("button", { name: "Bold", pressed: false }).click();
   await page.getByRole("button", { name: "Bold", pressed: true }).waitFor();
-  for (const [key, word] of [["i", "***today***"], ["z", "**today**"], ["z", "today"], ["Shift+Z", "**today**"]]) {
+  for (const [key, word] of [
+    ["i", "***today***"],
+    ["z", "**today**"],
+    ["z", "today"],
+    ["Shift+Z", "**today**"],
+  ]) {
     await keyboard.press(`Control+${key}`);
     expect(await field.inputValue()).toBe(`Read the plan ${word}`);
   }
@@ -38,7 +50,20 @@ test("the toolbar and its keys format messages, edits and replies in threads, an
   await until(async () => (await field.inputValue()).includes("example.org"), "the link");
   await keyboard.press("Control+z");
   expect(await field.inputValue()).toBe("Read the plan **today**");
-  for (const key of ["Control+Shift+Z", "End", "Shift+Enter", "Control+Shift+Digit8", "a", "Shift+Enter", "Control+i", "b", "Control+i", "!", "Enter"]) await keyboard.press(key);
+  for (const key of [
+    "Control+Shift+Z",
+    "End",
+    "Shift+Enter",
+    "Control+Shift+Digit8",
+    "a",
+    "Shift+Enter",
+    "Control+i",
+    "b",
+    "Control+i",
+    "!",
+    "Enter",
+  ])
+    await keyboard.press(key);
   const message = grace.stored("the plan").first();
   expect(await message.getByRole("link", { name: "the plan" }).getAttribute("href")).toBe("https://example.org/plan");
   expect(await message.locator(".text :is(strong, li, em)").allTextContents()).toEqual(["today", "a", "b!", "b"]);

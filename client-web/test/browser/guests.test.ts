@@ -56,7 +56,13 @@ async function createKey(): Promise<string> {
 }
 
 const statusWith = async (key: string): Promise<number> =>
-  (await fetch(`${server.url}/v1/backend/users/42`, { method: "PUT", headers: { authorization: `Bearer ${key}`, "content-type": "application/json" }, body: "{}" })).status;
+  (
+    await fetch(`${server.url}/v1/backend/users/42`, {
+      method: "PUT",
+      headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
+      body: "{}",
+    })
+  ).status;
 
 test("an administrator creates, replaces and revokes the key of a backend", async () => {
   await page.goto(`${server.page}/#/admin/backends`);
@@ -94,7 +100,12 @@ test("an administrator makes a guest and back, and the activity log says so", as
     await dialog().waitFor({ state: "detached" });
   }
   await page.getByRole("link", { name: "Activity", exact: true }).click();
-  for (const sentence of ["Ada made Gil a guest.", "Ada made the guest Gil an ordinary user.", "Ada revoked an API key of the backend shop."]) await page.getByText(sentence).first().waitFor();
+  for (const sentence of [
+    "Ada made Gil a guest.",
+    "Ada made the guest Gil an ordinary user.",
+    "Ada revoked an API key of the backend shop.",
+  ])
+    await page.getByText(sentence).first().waitFor();
   await page.goto(`${server.page}/#/room/${room}`);
   await press("Members");
   await page.getByRole("button", { name: /Gil.*Guest/ }).waitFor();
@@ -116,7 +127,11 @@ test("a guest is offered nothing that the server refuses", async () => {
 
   await press("About this room");
   await dialog().getByLabel("Show link previews").and(page.locator(":enabled")).waitFor();
-  expect(await dialog().getByRole("button", { name: /Webhooks/ }).count()).toBe(0);
+  expect(
+    await dialog()
+      .getByRole("button", { name: /Webhooks/ })
+      .count(),
+  ).toBe(0);
   expect(await dialog().locator("#visibility").isDisabled()).toBe(true);
   await page.keyboard.press("Escape");
   await person.openSettings("Notifications");
@@ -126,7 +141,9 @@ test("a guest is offered nothing that the server refuses", async () => {
   await page.locator("dialog").waitFor({ state: "detached" });
   await page.keyboard.press("Control+k");
   await dialog().getByRole("searchbox").fill("welcome");
-  await dialog().getByRole("option", { name: /welcome/ }).click();
+  await dialog()
+    .getByRole("option", { name: /welcome/ })
+    .click();
   await page.locator("mark").first().waitFor();
 
   await person.stored("Welcome").getByRole("button", { name: "Ada", exact: true }).click();

@@ -44,7 +44,11 @@ export class HostPage {
   /** Calls the backend's API. */
   async call<T = { seq: number }>(method: string, path: string, body?: object): Promise<T> {
     const headers = { authorization: `Bearer ${this.key}`, "content-type": "application/json" };
-    const response = await fetch(`${this.#server.url}/v1/backend/${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+    const response = await fetch(`${this.#server.url}/v1/backend/${path}`, {
+      method,
+      headers,
+      ...(body && { body: JSON.stringify(body) }),
+    });
     if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`);
     return (response.status === 204 ? undefined : await response.json()) as T;
   }
@@ -63,19 +67,31 @@ export class HostPage {
     const { pathname, searchParams } = new URL(url, this.url);
     const send = (type: string, body: string) => void response.setHeader("content-type", type).end(body);
     const user = searchParams.get("user") ?? this.user;
-    if (pathname === "/token") return user ? send("application/json", JSON.stringify({ token: this.token(user) })) : void response.writeHead(401).end();
+    if (pathname === "/token")
+      return user ? send("application/json", JSON.stringify({ token: this.token(user) })) : void response.writeHead(401).end();
     if (pathname === "/styles.css") return send("text/css", STYLES);
     if (pathname === "/picture.svg") return send("image/svg+xml", PICTURE);
     const chat = this.#server.page;
     const room = searchParams.get("room");
-    const element = room ? `<rookery-chat room="${room}" token-url="/token"></rookery-chat>` : '<rookery-inbox token-url="/token"></rookery-inbox>';
+    const element = room
+      ? `<rookery-chat room="${room}" token-url="/token"></rookery-chat>`
+      : '<rookery-inbox token-url="/token"></rookery-inbox>';
     const policy = [
-      "default-src 'none'", `script-src ${chat}`, "style-src 'self'", `connect-src 'self' ${chat} ${chat.replace("http", "ws")}`,
-      `img-src 'self' ${chat} blob: data:`, `media-src ${chat}`, "require-trusted-types-for 'script'", "trusted-types 'none'",
+      "default-src 'none'",
+      `script-src ${chat}`,
+      "style-src 'self'",
+      `connect-src 'self' ${chat} ${chat.replace("http", "ws")}`,
+      `img-src 'self' ${chat} blob: data:`,
+      `media-src ${chat}`,
+      "require-trusted-types-for 'script'",
+      "trusted-types 'none'",
     ];
     response.setHeader("content-security-policy", policy.join("; "));
-    send("text/html", `<!doctype html><html lang="en"><title>Shop</title><meta name="viewport" content="width=device-width"><link rel="icon" href="/picture.svg">
+    send(
+      "text/html",
+      `<!doctype html><html lang="en"><title>Shop</title><meta name="viewport" content="width=device-width"><link rel="icon" href="/picture.svg">
       <link rel="stylesheet" href="/styles.css"><script type="module" src="${chat}/embed/chat.js"></script>
-      <main><h1>Your order</h1><input aria-label="Search">${element}<div id="aside"></div></main>`);
+      <main><h1>Your order</h1><input aria-label="Search">${element}<div id="aside"></div></main>`,
+    );
   }
 }

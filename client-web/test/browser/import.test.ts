@@ -7,7 +7,8 @@ import { Server, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
-const claimLink = (server: Server, name: string) => `${server.page}/${new URL(String(server.admin(["claim-links", name])[0]!["url"])).hash}`;
+const claimLink = (server: Server, name: string) =>
+  `${server.page}/${new URL(String(server.admin(["claim-links", name])[0]!["url"])).hash}`;
 
 test("a colleague claims their account, sees original times, and downloads their data", async () => {
   const folder = mkdtempSync(join(tmpdir(), "rookery-export-"));
@@ -32,7 +33,10 @@ test("a colleague claims their account, sees original times, and downloads their
   await moss.hears("Brötchen!");
   await moss.say("We have moved");
 
-  writeFileSync(join(folder, "küche", "2026-03-30.json"), JSON.stringify([{ user: "U0FERN", ts: "1774861200.000100", text: "Still over there" }]));
+  writeFileSync(
+    join(folder, "küche", "2026-03-30.json"),
+    JSON.stringify([{ user: "U0FERN", ts: "1774861200.000100", text: "Still over there" }]),
+  );
   server.admin(["import", folder]);
   expect(await moss.stored("Still over there").locator("time").first().getAttribute("datetime")).toBe("2026-03-30T09:00:00.000Z");
   await moss.shot("imported-later");
@@ -60,12 +64,22 @@ test("a room opens after its imported history, at the first message that is unre
     { type: "archive", version: 1, source: "forum" },
     ...["ada", "bob", "cleo"].map((id) => ({ type: "user", id, name: id })),
     { type: "room", id: 1, name: "plans", members: [{ user: "ada" }, { user: "bob" }] },
-    ...Array.from({ length: 400 }, (_, id) => ({ type: "message", id, room: 1, from: "cleo", at: 1_700_000_000_000 + id, text: `Old ${id}` })),
+    ...Array.from({ length: 400 }, (_, id) => ({
+      type: "message",
+      id,
+      room: 1,
+      from: "cleo",
+      at: 1_700_000_000_000 + id,
+      text: `Old ${id}`,
+    })),
   ];
   writeFileSync(join(folder, "rookery.jsonl"), records.map((record) => JSON.stringify(record)).join("\n"));
   server.admin(["import", folder]);
 
-  for (const [name, person, lines] of [["ada", ada, 0], ["bob", bob, 1]] as const) {
+  for (const [name, person, lines] of [
+    ["ada", ada, 0],
+    ["bob", bob, 1],
+  ] as const) {
     const { page } = person;
     await page.goto(claimLink(server, name));
     await page.getByLabel("New password").fill(PASSWORD);

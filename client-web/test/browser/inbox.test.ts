@@ -33,7 +33,8 @@ afterAll(async () => {
   expect(complaints).toEqual([]);
 });
 
-const counts = (count: number) => until(async () => Number(/^\((\d+)\)/.exec(await ada.page.title())?.[1] ?? 0) === count, `${count} in the title`);
+const counts = (count: number) =>
+  until(async () => Number(/^\((\d+)\)/.exec(await ada.page.title())?.[1] ?? 0) === count, `${count} in the title`);
 const announces = (text: string) => ada.page.locator("[data-announcer]", { hasText: text }).waitFor({ state: "attached" });
 const hasDot = async () => (await ada.page.locator('link[rel="icon"]').getAttribute("href"))!.startsWith("data:image/png");
 const inbox = () => ada.page.getByRole("region", { name: "Inbox" });
@@ -65,7 +66,13 @@ test("the inbox is worked through by keyboard, and all devices agree on what is 
   const { page } = ada;
   await page.keyboard.press("Control+j");
   const items = inbox().locator(".item");
-  const order = [/invites you.*Cellar/s, /reacted with 👍/, /Do you have a minute/, /mentioned you.*are you in/s, /replied to you.*Who has the key.*under the mat/s];
+  const order = [
+    /invites you.*Cellar/s,
+    /reacted with 👍/,
+    /Do you have a minute/,
+    /mentioned you.*are you in/s,
+    /replied to you.*Who has the key.*under the mat/s,
+  ];
   await items.nth(order.length - 1).waitFor();
   expect(await items.allTextContents()).toEqual(order.map((text) => expect.stringMatching(text)));
   await ada.isAccessible("the inbox");
@@ -87,9 +94,13 @@ test("the inbox is worked through by keyboard, and all devices agree on what is 
   otherDevice.close();
   await page.reload();
   await ada.ready();
-  await inbox().getByRole("button", { name: /reacted with/ }).waitFor();
+  await inbox()
+    .getByRole("button", { name: /reacted with/ })
+    .waitFor();
   expect(await inbox().getByRole("button", { name: /^New:/ }).count()).toBe(0);
-  await inbox().getByRole("button", { name: /are you in/ }).click();
+  await inbox()
+    .getByRole("button", { name: /are you in/ })
+    .click();
   await page.getByRole("complementary", { name: "Thread" }).getByText("are you in?").waitFor();
   await page.getByRole("link", { name: /^Elsewhere/ }).click();
   await page.getByRole("heading", { name: "Elsewhere", level: 1 }).waitFor();
@@ -127,14 +138,24 @@ describe("an item has a state of its own", () => {
   let shed: Id;
   let otherDevice: Rookery;
   const changes: string[] = [];
-  const post = async (text: string, users: Id[] = []) => (await linus.rest.post(shed, { kind: "message", body: withMentions(text, { users }) })).seq;
+  const post = async (text: string, users: Id[] = []) =>
+    (await linus.rest.post(shed, { kind: "message", body: withMentions(text, { users }) })).seq;
   const chatter = () => Promise.all(Array.from({ length: 40 }, (_, at) => post(`Small talk ${at}`)));
   const row = (text: string) => inbox().getByRole("listitem").filter({ hasText: text });
   const isNew = (text: string) => row(text).getByRole("button", { name: /^New:/ }).waitFor();
-  const stored = (...states: [string, boolean][]) => expect.poll(async () => {
-    const { items } = await otherDevice.rest.inboxStates();
-    return items.filter(({ room }) => room === shed).map(({ entry, unread }) => [textOf(entry), unread]).sort();
-  }, { timeout: 20_000 }).toEqual(states);
+  const stored = (...states: [string, boolean][]) =>
+    expect
+      .poll(
+        async () => {
+          const { items } = await otherDevice.rest.inboxStates();
+          return items
+            .filter(({ room }) => room === shed)
+            .map(({ entry, unread }) => [textOf(entry), unread])
+            .sort();
+        },
+        { timeout: 20_000 },
+      )
+      .toEqual(states);
   const isRead = () => until(async () => !(await otherDevice.rest.room(shed)).unread, "the read mark");
 
   beforeAll(async () => {
@@ -144,7 +165,10 @@ describe("an item has a state of its own", () => {
     await otherDevice.rest.join(shed);
     await ada.page.keyboard.press("Shift+Escape");
     await counts(0);
-    ada.page.on("request", (request) => void (request.method() === "PATCH" && request.url().endsWith("/inbox") && changes.push(request.postData()!)));
+    ada.page.on(
+      "request",
+      (request) => void (request.method() === "PATCH" && request.url().endsWith("/inbox") && changes.push(request.postData()!)),
+    );
   });
   afterAll(() => otherDevice.close());
 
@@ -235,7 +259,13 @@ describe("an item has a state of its own", () => {
   test("a due reminder is one item, which shows its message", async () => {
     const { scheduled } = otherDevice.rest;
     const id = "a1".repeat(16);
-    await scheduled.create(id, { type: "reminder", room: shed, target: await post("Who books the train?"), note: "Ask Grace", at: Date.now() + 3_600_000 });
+    await scheduled.create(id, {
+      type: "reminder",
+      room: shed,
+      target: await post("Who books the train?"),
+      note: "Ask Grace",
+      at: Date.now() + 3_600_000,
+    });
     await scheduled.change(id, { at: 0 });
     await counts(2);
     await ada.page.keyboard.press("Control+j");
@@ -249,7 +279,8 @@ describe("an item has a state of its own", () => {
 
   test("opening a later mention of a thread leaves the earlier one new", async () => {
     const target = await post("Plans for the move");
-    const reply = (text: string, users: Id[] = []) => linus.rest.post(shed, { kind: "reply", target, body: inThread(withMentions(text, { users })) });
+    const reply = (text: string, users: Id[] = []) =>
+      linus.rest.post(shed, { kind: "reply", target, body: inThread(withMentions(text, { users })) });
     await reply("rent a van", [adaId]);
     await Promise.all(Array.from({ length: 40 }, (_, at) => reply(`Box ${at}`)));
     await reply("bring gloves", [adaId]);
@@ -267,7 +298,9 @@ describe("an item has a state of its own", () => {
         for (const release of held) release();
       };
     });
-    await row("bring gloves").getByRole("button", { name: /^New:.*mentioned you/ }).click();
+    await row("bring gloves")
+      .getByRole("button", { name: /^New:.*mentioned you/ })
+      .click();
     await ada.page.getByRole("complementary", { name: "Thread" }).getByText("bring gloves").waitFor();
     await openRoom.evaluate((release) => release());
     await stored(["rent a van", true], ["the roof leaks", true]);
@@ -300,8 +333,13 @@ test.skipIf(isFirefox)("the test button says what blocks notifications, and a me
     };
   });
   // Messages stay silent for two seconds after a sound, which the previous test may have caused.
-  await expect.poll(async () => {
-    await grace.say("Listen");
-    return page.locator("body[data-sounded]").count();
-  }, { interval: 1_000, timeout: 20_000 }).toBe(1);
+  await expect
+    .poll(
+      async () => {
+        await grace.say("Listen");
+        return page.locator("body[data-sounded]").count();
+      },
+      { interval: 1_000, timeout: 20_000 },
+    )
+    .toBe(1);
 });

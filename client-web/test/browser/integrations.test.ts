@@ -13,14 +13,22 @@ import { Person } from "./person.js";
 
 /** As Alertmanager 0.25 posts it. */
 const ALERT = {
-  channel: "#kitchen", username: "Alertmanager",
-  attachments: [{
-    title: "[FIRING:2] OvenTooHot (critical)", title_link: "http://alerts.example:9093/#/alerts?receiver=ok",
-    text: "*Oven 1 is > 250 °C & rising*\n<!here> see <https://grafana.example/d/oven|the dashboard>\n*Oven 2 is > 250 °C*\nno dashboard\n",
-    fallback: "[FIRING:2] OvenTooHot (critical) | http://alerts.example:9093/#/alerts?receiver=ok", callback_id: "",
-    fields: [{ title: "Severity", value: "critical", short: false }], actions: [{ type: "button", text: "Runbook", url: "https://wiki.example/runbooks/oven?a=1&b=2" }],
-    footer: "", color: "danger", mrkdwn_in: ["fallback", "pretext", "text"],
-  }],
+  channel: "#kitchen",
+  username: "Alertmanager",
+  attachments: [
+    {
+      title: "[FIRING:2] OvenTooHot (critical)",
+      title_link: "http://alerts.example:9093/#/alerts?receiver=ok",
+      text: "*Oven 1 is > 250 °C & rising*\n<!here> see <https://grafana.example/d/oven|the dashboard>\n*Oven 2 is > 250 °C*\nno dashboard\n",
+      fallback: "[FIRING:2] OvenTooHot (critical) | http://alerts.example:9093/#/alerts?receiver=ok",
+      callback_id: "",
+      fields: [{ title: "Severity", value: "critical", short: false }],
+      actions: [{ type: "button", text: "Runbook", url: "https://wiki.example/runbooks/oven?a=1&b=2" }],
+      footer: "",
+      color: "danger",
+      mrkdwn_in: ["fallback", "pretext", "text"],
+    },
+  ],
 };
 const SECRET = `whsec_${btoa("a secret of more than 24 bytes")}`;
 const MEMBERS = /\/v1\/rooms\/\w+\/members(\?.*)?$/;
@@ -41,20 +49,23 @@ const signed = new Set<string>();
 /** What the page has asked other hosts for. */
 const foreign: string[] = [];
 
-const receiver = createServer((asked, answer) => void readText(asked).then((body) => {
-  const signature = createHmac("sha256", SECRET).update(`v0:${asked.headers["x-slack-request-timestamp"]}:${body}`).digest("hex");
-  if (asked.headers["x-slack-signature"] === `v0=${signature}`) signed.add(asked.url!);
-  if (asked.url!.startsWith("/events")) {
-    events.push(body);
-    return answer.writeHead(eventStatus).end("noted");
-  }
-  const form = new URLSearchParams(body);
-  runs.push(form);
-  const text = form.get("text");
-  if (text === "fail") return answer.writeHead(500).end();
-  const said = { text: `Deploying ${text}`, response_type: text === "loudly" ? "in_channel" : "ephemeral" };
-  return answer.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(said));
-}));
+const receiver = createServer(
+  (asked, answer) =>
+    void readText(asked).then((body) => {
+      const signature = createHmac("sha256", SECRET).update(`v0:${asked.headers["x-slack-request-timestamp"]}:${body}`).digest("hex");
+      if (asked.headers["x-slack-signature"] === `v0=${signature}`) signed.add(asked.url!);
+      if (asked.url!.startsWith("/events")) {
+        events.push(body);
+        return answer.writeHead(eventStatus).end("noted");
+      }
+      const form = new URLSearchParams(body);
+      runs.push(form);
+      const text = form.get("text");
+      if (text === "fail") return answer.writeHead(500).end();
+      const said = { text: `Deploying ${text}`, response_type: text === "loudly" ? "in_channel" : "ephemeral" };
+      return answer.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(said));
+    }),
+);
 
 beforeAll(async () => {
   await once(receiver.listen(0, "127.0.0.1"), "listening");
@@ -82,7 +93,8 @@ afterAll(async () => {
   receiver.close();
 });
 
-const post = (url: string, body: object) => fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+const post = (url: string, body: object) =>
+  fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
 const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
 const press = (within: Locator, name: string) => within.getByRole("button", { name, exact: true }).click();
 const texts = async () => (await bob.rest.entries(room)).entries.map(({ body }) => body?.["text"]);
@@ -148,7 +160,11 @@ test("an alert that is posted to a new webhook appears as a card, and the addres
   expect(await section.getByRole("textbox", { name: "Address for GitHub" }).inputValue()).toBe(`${url}/github`);
   await ada.isAccessible("the webhooks");
   expect(await (await post(url, ALERT)).text()).toBe("ok");
-  await post(url, { username: "Jenkins", icon_url: "https://ci.example/me.png", attachments: [{ text: "Build failed", image_url: "https://ci.example/trend.png" }] });
+  await post(url, {
+    username: "Jenkins",
+    icon_url: "https://ci.example/me.png",
+    attachments: [{ text: "Build failed", image_url: "https://ci.example/trend.png" }],
+  });
 
   await press(section, "Renew address: Alerts");
   await press(ada.page.getByRole("dialog", { name: "Renew the address of Alerts?" }), "Renew address");
@@ -159,10 +175,14 @@ test("an alert that is posted to a new webhook appears as a card, and the addres
   await ada.page.setViewportSize(size);
 
   const alert = ada.page.getByRole("article", { name: /^Alertmanager, Bot, via Alerts/ });
-  expect(await alert.locator(".card").getByRole("link", { name: "[FIRING:2] OvenTooHot (critical)" }).getAttribute("href")).toBe(ALERT.attachments[0]!.title_link);
+  expect(await alert.locator(".card").getByRole("link", { name: "[FIRING:2] OvenTooHot (critical)" }).getAttribute("href")).toBe(
+    ALERT.attachments[0]!.title_link,
+  );
   expect(await alert.getByRole("link", { name: "Runbook" }).getAttribute("href")).toBe("https://wiki.example/runbooks/oven?a=1&b=2");
   expect(await alert.locator("strong").allTextContents()).toEqual(["Alertmanager", "Oven 1 is > 250 °C & rising", "Oven 2 is > 250 °C"]);
-  expect(await alert.locator(".card").evaluate((card) => getComputedStyle(card, "::before").backgroundColor)).toMatch(/^rgb\((1[5-9]|2\d)\d, \d\d?, \d\d?\)$/);
+  expect(await alert.locator(".card").evaluate((card) => getComputedStyle(card, "::before").backgroundColor)).toMatch(
+    /^rgb\((1[5-9]|2\d)\d, \d\d?, \d\d?\)$/,
+  );
   await ada.stored("Build failed").getByRole("button", { name: "Profile of Jenkins" }).click();
   await ada.page.getByRole("dialog", { name: "Profile" }).getByRole("heading", { name: "Alerts Bot" }).waitFor();
   await ada.page.keyboard.press("Escape");
@@ -259,7 +279,10 @@ test("the lists say that a webhook's bot was removed or a command's bot is muted
   await commands.getByText("its bot is muted").waitFor();
   await ada.isAccessible("bots that can't post");
   await ada.shot("integrations-restore");
-  for (const [section, name] of [[hooks, "Gate"], [commands, "/open"]] as const) {
+  for (const [section, name] of [
+    [hooks, "Gate"],
+    [commands, "/open"],
+  ] as const) {
     await section.getByRole("button", { name: `Restore: ${name}` }).press("Enter");
     await section.getByRole("status").getByText(`${name} can post again.`).waitFor();
     await section.locator(".heading:focus").waitFor();
@@ -275,7 +298,10 @@ test("a command and an outgoing webhook sign with a secret that their program ha
   await ada.createRoom("Cellar");
   const commands = await openSection("Commands");
   await create(commands, "New command", { Name: "stock", Address: `${receiverUrl}/stock`, "Existing secret": ` ${SECRET} ` });
-  await create(ada.page.getByRole("region", { name: "Outgoing webhooks" }), "New outgoing webhook", { Address: `${receiverUrl}/events/cellar`, "Existing secret": SECRET });
+  await create(ada.page.getByRole("region", { name: "Outgoing webhooks" }), "New outgoing webhook", {
+    Address: `${receiverUrl}/events/cellar`,
+    "Existing secret": SECRET,
+  });
   expect(await ada.page.getByRole("textbox", { name: "Signing secret" }).count()).toBe(0);
   expect(await stored()).not.toContain(SECRET);
   await closeDialogs();
@@ -338,7 +364,10 @@ test("a command that is used in a thread is answered there, and its program repl
   const thread = ada.page.getByRole("complementary", { name: "Thread" });
   const answersInRoom = () => ada.page.getByRole("region", { name: "Kitchen" }).getByRole("log").getByText("Deploying").count();
   const before = await answersInRoom();
-  for (const [text, response_type] of [["loudly", "in_channel"], ["softly", "ephemeral"]] as const) {
+  for (const [text, response_type] of [
+    ["loudly", "in_channel"],
+    ["softly", "ephemeral"],
+  ] as const) {
     await thread.getByRole("textbox").fill(`/deploy ${text}`);
     await ada.page.keyboard.press("Enter");
     await thread.getByText(`Deploying ${text}`, { exact: true }).waitFor();
@@ -358,7 +387,9 @@ test("a command that is used in a thread is answered there, and its program repl
 test("mentions are highlighted in a webhook's cards, and bots don't keep members from mentioning the room", async () => {
   const hall = await visitRoom("Hall");
   const hook = await bob.rest.incomingHooks.create(hall, "Pager");
-  await post(hook.url, { attachments: [{ text: `<!here> and <!channel>: <@${adaId}> is on duty`, fields: [{ title: "Backup", value: "<@bob>" }] }] });
+  await post(hook.url, {
+    attachments: [{ text: `<!here> and <!channel>: <@${adaId}> is on duty`, fields: [{ title: "Backup", value: "<@bob>" }] }],
+  });
   const card = ada.stored("is on duty").locator(".card");
   await card.locator(".mention").getByText("@bob").waitFor();
   expect(await card.locator(".mention.me").allTextContents()).toEqual(["@here", "@channel", "@ada"]);
@@ -389,7 +420,14 @@ test("built-in commands work, an unknown one is sent only on request, and paths 
   await ada.say("/topic Bread and butter");
   await ada.page.getByText("ada set the topic: Bread and butter").waitFor();
   await ada.say("/mute");
-  await until(() => ada.page.getByRole("navigation").getByRole("link", { name: /Kitchen.*No notifications/ }).count(), "the muted room");
+  await until(
+    () =>
+      ada.page
+        .getByRole("navigation")
+        .getByRole("link", { name: /Kitchen.*No notifications/ })
+        .count(),
+    "the muted room",
+  );
 
   await ada.say("/depoly secret");
   await ada.page.getByText("/depoly is not a command here").waitFor();
@@ -403,7 +441,12 @@ test("built-in commands work, an unknown one is sent only on request, and paths 
   await ada.say("/tmp is full");
   await ada.page.getByRole("button", { name: "Send as a message" }).click();
   await ada.hears("/tmp is full");
-  expect((await texts()).filter((text) => String(text).startsWith("/"))).toEqual(["/etc/hosts is broken", "/leave now", "/leave", "/tmp is full"]);
+  expect((await texts()).filter((text) => String(text).startsWith("/"))).toEqual([
+    "/etc/hosts is broken",
+    "/leave now",
+    "/leave",
+    "/tmp is full",
+  ]);
 });
 
 test("an outgoing webhook shows its deliveries, ends at 410, and can be resumed", async () => {
@@ -441,7 +484,12 @@ test("previews of pages are asked for what is on the screen, and leave the line 
   const waiting: Route[] = [];
   await ada.page.goto(`${server.page}/#/`);
   await ada.page.getByRole("log").waitFor({ state: "detached" });
-  const first = (await fill(bob, room, Array.from({ length: 90 }, (_, at) => (at % 5 === 0 ? `page https://bakery.example/${at}` : `line ${at}.`)))) - 89;
+  const first =
+    (await fill(
+      bob,
+      room,
+      Array.from({ length: 90 }, (_, at) => (at % 5 === 0 ? `page https://bakery.example/${at}` : `line ${at}.`)),
+    )) - 89;
   await ada.page.route(PREVIEWS, (route) => void waiting.push(route));
   // Firefox does not show the bodies of requests to a route, so the page notes them.
   const bodies = await ada.page.evaluateHandle(() => {
@@ -460,12 +508,23 @@ test("previews of pages are asked for what is on the screen, and leave the line 
   await until(async () => (await asked()).includes(first + 40) && waiting.length === (await bodies.jsonValue()).length, "the request");
   const before = (await line.boundingBox())!.y;
   for (const route of waiting) {
-    const previews = [{ type: "page", url: "https://bakery.example/", title: "Fresh bread", text: "Baked today", picture: { url: "https://bakery.example/a.png" } }];
+    const previews = [
+      {
+        type: "page",
+        url: "https://bakery.example/",
+        title: "Fresh bread",
+        text: "Baked today",
+        picture: { url: "https://bakery.example/a.png" },
+      },
+    ];
     await route.fulfill({ json: { items: (await asked()).map((seq) => ({ seq, previews, pictures: {} })) } });
   }
   await ada.stored("bakery.example/40").getByRole("link", { name: "bakery.example Fresh bread Baked today" }).waitFor();
   expect(Math.abs((await line.boundingBox())!.y - before)).toBeLessThanOrEqual(1);
-  expect((await asked()).map((seq) => seq - first).filter((at) => at % 5 !== 0 || at < 25 || at > 70), "without links, or off the screen").toEqual([]);
+  expect(
+    (await asked()).map((seq) => seq - first).filter((at) => at % 5 !== 0 || at < 25 || at > 70),
+    "without links, or off the screen",
+  ).toEqual([]);
   await ada.shot("integrations-previews");
   await ada.page.unroute(PREVIEWS);
 });

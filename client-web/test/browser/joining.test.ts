@@ -24,10 +24,21 @@ let room: Id;
 beforeAll(async () => {
   [provider, mails] = await Promise.all([new Provider().start(), new MailServer().start()]);
   for (const name of ["ada", "kim", "lee"]) {
-    await provider.account(name, { preferred_username: name, name, email: `${name}@example.org`, email_verified: true, groups: name === "ada" ? ["chiefs"] : [] });
+    await provider.account(name, {
+      preferred_username: name,
+      name,
+      email: `${name}@example.org`,
+      email_verified: true,
+      groups: name === "ada" ? ["chiefs"] : [],
+    });
   }
   const port = await freePort();
-  const settings = { ...WITHOUT_LIMITS, ...provider.settings("acme"), ...mails.settings(`http://127.0.0.1:${port}`), ROOKERY__SSO__ACME__ADMIN_GROUPS: "chiefs" };
+  const settings = {
+    ...WITHOUT_LIMITS,
+    ...provider.settings("acme"),
+    ...mails.settings(`http://127.0.0.1:${port}`),
+    ROOKERY__SSO__ACME__ADMIN_GROUPS: "chiefs",
+  };
   server = await (await new Server(settings, port).start()).serveDistAtPublicUrl();
   await provider.client(server.page, "acme");
   [ada, kim, lee] = [client(), client(), client()];

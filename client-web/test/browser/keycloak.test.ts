@@ -28,7 +28,10 @@ let browser: Person;
 let root: Session;
 
 function request(method: string, path: string, session?: Session, body?: object): Promise<Response> {
-  const headers = { ...(body && { "content-type": "application/json" }), ...(session && { authorization: `Bearer ${session.access_token}` }) };
+  const headers = {
+    ...(body && { "content-type": "application/json" }),
+    ...(session && { authorization: `Bearer ${session.access_token}` }),
+  };
   return fetch(`${server.url}/v1${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
 }
 
@@ -75,7 +78,12 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
     const url = `http://127.0.0.1:${port}`;
     Object.assign(settings, { ROOKERY__LISTEN__PUBLIC_URL: url }, await keycloak.addClient(url, NAME));
     server = await new Server(settings, port).start();
-    root = await ask("POST", "/accounts", undefined, { name: "founder", password: PASSWORD, setup_token: await server.setupToken(), client: "sdk" });
+    root = await ask("POST", "/accounts", undefined, {
+      name: "founder",
+      password: PASSWORD,
+      setup_token: await server.setupToken(),
+      client: "sdk",
+    });
     browser = await Person.arrive("browser", url);
   }, START_MS);
   afterAll(async () => {
@@ -87,7 +95,9 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
     test("the test of the configuration finds no error", async () => {
       const checks = await testConfiguration();
       expect(withOutcome(checks, "error")).toEqual([]);
-      expect(withOutcome(checks, "ok").map(({ name }) => name)).toEqual(expect.arrayContaining(["discovery", "keys", "client", "redirect_uri"]));
+      expect(withOutcome(checks, "ok").map(({ name }) => name)).toEqual(
+        expect.arrayContaining(["discovery", "keys", "client", "redirect_uri"]),
+      );
     });
 
     test("the test of the configuration names a wrong secret", async () => {
@@ -97,14 +107,19 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
 
     test("the test of the configuration names a redirect URI that is not registered", async () => {
       const checks = await keycloak.withClient({ redirectUris: [`${server.url}/elsewhere`] }, testConfiguration);
-      expect(withOutcome(checks, "error")).toMatchObject([{ name: "redirect_uri", detail: expect.stringContaining(`/v1/sso/${NAME}/callback`) }]);
+      expect(withOutcome(checks, "error")).toMatchObject([
+        { name: "redirect_uri", detail: expect.stringContaining(`/v1/sso/${NAME}/callback`) },
+      ]);
     });
 
     test("the first sign-in creates an account, and the second finds it", async () => {
       await keycloak.addUser("ada", "Ada", "Lovelace");
       const first = await signIn("ada");
       expect(first.user).toMatchObject({ name: "ada", display_name: "Ada Lovelace", email: "ada@example.com" });
-      expect(await ask("GET", "/me/sign-in", first)).toMatchObject({ password: false, identities: [{ provider: NAME, issuer: keycloak.issuer }] });
+      expect(await ask("GET", "/me/sign-in", first)).toMatchObject({
+        password: false,
+        identities: [{ provider: NAME, issuer: keycloak.issuer }],
+      });
       expect((await signIn("ada")).user.id).toBe(first.user.id);
     });
 
@@ -151,7 +166,9 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
       await keycloak.addGroup("operators");
       ({ id: room } = await ask<{ id: string }>("POST", "/rooms", root, { name: "operations", visibility: "private" }));
       Object.assign(settings, {
-        ROOKERY__SSO__KEYCLOAK__ADMIN_GROUPS: "operators", ROOKERY__SSO__KEYCLOAK__ROOMS: `operators=${room}`, ROOKERY__AUTH__PROVIDER_CHECK_S: "1",
+        ROOKERY__SSO__KEYCLOAK__ADMIN_GROUPS: "operators",
+        ROOKERY__SSO__KEYCLOAK__ROOMS: `operators=${room}`,
+        ROOKERY__AUTH__PROVIDER_CHECK_S: "1",
       });
       await server.kill("SIGTERM");
       await server.start();
@@ -186,7 +203,12 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
       const session = await signInOperator("radia", "Radia", "Perlman");
       const createLink = () => request("POST", `/admin/users/${root.user.id}/reset-link`, session, {});
       expect(await (await createLink()).json()).toMatchObject({ code: "invalid", fields: [{ field: "password" }] });
-      await ask("POST", "/me/sso/responses", session, await authorize("radia", `/me/sso/${NAME}/authorizations`, session, { purpose: "confirm" }));
+      await ask(
+        "POST",
+        "/me/sso/responses",
+        session,
+        await authorize("radia", `/me/sso/${NAME}/authorizations`, session, { purpose: "confirm" }),
+      );
       expect((await createLink()).status).toBe(201);
     });
 

@@ -20,7 +20,8 @@ const requests: string[] = [];
 const count = (part: string) => requests.filter((url) => url.includes(part)).length;
 const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
 const press = (name: string) => ada.page.getByRole("button", { name, exact: true }).last().click();
-const stored = (text: string) => until(async () => (await bob.rest.timeline(room, { replies: true })).items.find((item) => textOf(item).includes(text)), text);
+const stored = (text: string) =>
+  until(async () => (await bob.rest.timeline(room, { replies: true })).items.find((item) => textOf(item).includes(text)), text);
 
 beforeAll(async () => {
   server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
@@ -28,21 +29,37 @@ beforeAll(async () => {
   ada = await (await Person.arrive("ada", server.page)).register();
   const users = Array.from({ length: SIZE }, (_, n) => `user${100 + n}`);
   const archive = join(server.folder, "rookery.jsonl");
-  writeFileSync(archive, [
-    { type: "archive", version: 1, source: "forum" },
-    ...["ada", ...users].map((id) => ({ type: "user", id, name: id })),
-    { type: "room", id: 1, kind: "public", name: "everybody", members: [{ user: "ada", role: "owner" }, ...users.map((user) => ({ user }))] },
-    { type: "message", id: 1, room: 1, from: "ada", at: Date.now() - 1000, text: "Friday is free", reactions: [{ emoji: "👍", users }] },
-  ].map((record) => JSON.stringify(record)).join("\n"));
+  writeFileSync(
+    archive,
+    [
+      { type: "archive", version: 1, source: "forum" },
+      ...["ada", ...users].map((id) => ({ type: "user", id, name: id })),
+      {
+        type: "room",
+        id: 1,
+        kind: "public",
+        name: "everybody",
+        members: [{ user: "ada", role: "owner" }, ...users.map((user) => ({ user }))],
+      },
+      { type: "message", id: 1, room: 1, from: "ada", at: Date.now() - 1000, text: "Friday is free", reactions: [{ emoji: "👍", users }] },
+    ]
+      .map((record) => JSON.stringify(record))
+      .join("\n"),
+  );
   server.admin(["import", archive, "--map", "ada=ada"]);
   room = (await bob.rest.publicRooms("everybody")).items[0]!.id;
-  strangers = (await bob.rest.members(room, "c".padEnd(32, "0"))).items.map(({ user }) => user).filter(({ name }) => /^user[23]/.test(name));
+  strangers = (await bob.rest.members(room, "c".padEnd(32, "0"))).items
+    .map(({ user }) => user)
+    .filter(({ name }) => /^user[23]/.test(name));
   for (let n = 0; n < 30; n++) await bob.rest.join(room).then(() => bob.rest.leave(room));
   await bob.rest.join(room);
   await ada.page.goto("about:blank");
   ada.page.on("request", (request) => requests.push(request.url()));
   await ada.page.goto(server.page);
-  await ada.page.getByRole("link", { name: /everybody/ }).first().click();
+  await ada.page
+    .getByRole("link", { name: /everybody/ })
+    .first()
+    .click();
 });
 
 afterAll(async () => {

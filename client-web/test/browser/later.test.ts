@@ -113,7 +113,10 @@ test("a reminder arrives as a notice, and is snoozed and completed", async () =>
   await row("the train").waitFor();
   await makeDue();
   await row("Due since").waitFor();
-  await ada.page.getByRole("navigation").getByRole("link", { name: /notices/i }).click();
+  await ada.page
+    .getByRole("navigation")
+    .getByRole("link", { name: /notices/i })
+    .click();
   await ada.stored("You asked to be reminded").getByText("Who books the train?").waitFor();
   await ada.page.getByRole("link", { name: "Open the message" }).click();
   await field().waitFor();
@@ -139,7 +142,10 @@ test("a message that may no longer be posted keeps its text, and a reply in a th
   await ada.page.keyboard.press("Escape");
   await makeDue();
   await row("the tickets").getByText("You were not allowed to post this").waitFor();
-  await ada.page.getByRole("navigation").getByRole("link", { name: /notices/i }).click();
+  await ada.page
+    .getByRole("navigation")
+    .getByRole("link", { name: /notices/i })
+    .click();
   await ada.stored("A scheduled message was not sent").getByRole("link", { name: "Show in Later" }).click();
   await row("the tickets").waitFor();
   await ada.isAccessible("the list of scheduled messages");

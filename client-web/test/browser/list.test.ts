@@ -40,7 +40,8 @@ async function room(name: string): Promise<Id> {
   return id;
 }
 
-const lines = (from: number, upto: number) => Array.from({ length: upto - from + 1 }, (_, at) => `line ${from + at}: ${"word ".repeat((from + at) % 40)}`);
+const lines = (from: number, upto: number) =>
+  Array.from({ length: upto - from + 1 }, (_, at) => `line ${from + at}: ${"word ".repeat((from + at) % 40)}`);
 const log = () => ada.page.getByRole("log");
 const toEnd = () => ada.page.getByRole("button", { name: /new$|Jump to newest/ });
 const headOf = async (id: Id) => (await account.rest.room(id)).head!;
@@ -48,16 +49,19 @@ const readMark = async (id: Id) => (await account.rest.room(id)).read_seq!;
 
 /** The first message on the screen and how far below the upper edge it is, once the list rests. */
 async function place(): Promise<string> {
-  const look = () => log().evaluate((box) => {
-    const edge = box.getBoundingClientRect().top;
-    const first = [...box.querySelectorAll("[data-seq]")].find((one) => one.getBoundingClientRect().bottom > edge + 1)!;
-    return `${first?.getAttribute("data-seq")} ${Math.round(first?.getBoundingClientRect().top - edge)}`;
-  });
+  const look = () =>
+    log().evaluate((box) => {
+      const edge = box.getBoundingClientRect().top;
+      const first = [...box.querySelectorAll("[data-seq]")].find((one) => one.getBoundingClientRect().bottom > edge + 1)!;
+      return `${first?.getAttribute("data-seq")} ${Math.round(first?.getBoundingClientRect().top - edge)}`;
+    });
   let before = "";
   return until(async () => {
     const now = await look();
     // Two frames and a task: everything that was asked for has been drawn.
-    await ada.page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(resolve, 200)))));
+    await ada.page.evaluate(
+      () => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(resolve, 200)))),
+    );
     const rests = now === before;
     before = now;
     return rests ? now : null;
@@ -76,7 +80,10 @@ test("a room opens at the first unread message, and what was seen is read", asyn
   await ada.page.goto(`${server.page}/#/`);
   await log().waitFor({ state: "detached" });
   await fill(writer, id, lines(31, MANY));
-  await ada.page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /Unread/ }).click();
+  await ada.page
+    .getByRole("navigation", { name: "Rooms" })
+    .getByRole("link", { name: /Unread/ })
+    .click();
 
   await ada.hears("line 31:");
   await ada.page.getByText("New messages", { exact: true }).waitFor();
@@ -84,7 +91,10 @@ test("a room opens at the first unread message, and what was seen is read", asyn
   expect(first).toBeGreaterThan(head - 20);
   expect(first).toBeLessThanOrEqual(head + 1);
   expect(await ada.stored(`line ${MANY}:`).count()).toBe(0);
-  const seen = await until(async () => { const mark = await readMark(id); return mark > head && mark; }, "the read mark");
+  const seen = await until(async () => {
+    const mark = await readMark(id);
+    return mark > head && mark;
+  }, "the read mark");
   expect(seen, "what is below the screen is unread").toBeLessThan(head + 60);
   await ada.shot("list-unread");
 
@@ -125,7 +135,10 @@ test("a room that opens with a few unread messages stays at the first when many 
   await until(() => writer.connection.state === "ready", "the writer's return");
   await ada.page.evaluate(() => dispatchEvent(new Event("focus")));
   await fill(writer, id, lines(32, 120));
-  await ada.page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /Behind/ }).click();
+  await ada.page
+    .getByRole("navigation", { name: "Rooms" })
+    .getByRole("link", { name: /Behind/ })
+    .click();
   await ada.hears("line 31:");
   await ada.offline(false);
 
@@ -140,7 +153,10 @@ test("nothing moves what one reads, and at the end one stays at the end", async 
   const id = await room("Steady");
   await fill(writer, id, lines(1, MANY));
   await ada.joinRoom("Steady");
-  await toEnd().or(ada.stored(`line ${MANY}:`)).first().waitFor();
+  await toEnd()
+    .or(ada.stored(`line ${MANY}:`))
+    .first()
+    .waitFor();
   if (await toEnd().count()) await toEnd().click();
   await ada.hears(`line ${MANY}:`);
 
@@ -153,7 +169,10 @@ test("nothing moves what one reads, and at the end one stays at the end", async 
     await ada.page.setViewportSize(size);
     await fill(writer, id, ["something new"]);
     // As a picture would that arrives late.
-    await log().evaluate((box) => { const [first] = box.querySelectorAll<HTMLElement>("article .text"); first!.style.minHeight = "180px"; });
+    await log().evaluate((box) => {
+      const [first] = box.querySelectorAll<HTMLElement>("article .text");
+      first!.style.minHeight = "180px";
+    });
   };
   await place();
   await disturb();
@@ -170,12 +189,21 @@ test("nothing moves what one reads, and at the end one stays at the end", async 
 
   // Up to the beginning, through all pages: each message once and in order.
   const seqs = new Set<number>();
-  const collect = async () => { for (const seq of await ada.page.locator("article[data-seq]").evaluateAll((all) => all.map((one) => Number((one as HTMLElement).dataset["seq"])))) seqs.add(seq); };
-  await until(async () => {
-    await log().evaluate((box) => box.scrollBy({ top: -700 }));
-    await collect();
-    return (await ada.stored("line 1:").count()) > 0;
-  }, "the beginning", 60_000);
+  const collect = async () => {
+    for (const seq of await ada.page
+      .locator("article[data-seq]")
+      .evaluateAll((all) => all.map((one) => Number((one as HTMLElement).dataset["seq"]))))
+      seqs.add(seq);
+  };
+  await until(
+    async () => {
+      await log().evaluate((box) => box.scrollBy({ top: -700 }));
+      await collect();
+      return (await ada.stored("line 1:").count()) > 0;
+    },
+    "the beginning",
+    60_000,
+  );
   await collect();
   expect(Math.min(...seqs)).toBeLessThan(5);
   expect([...seqs].sort((a, b) => a - b)).toEqual(Array.from({ length: seqs.size }, (_, at) => Math.min(...seqs) + at));
@@ -227,7 +255,9 @@ test("the keyboard goes through the list with one stop of the Tab key, and is ne
   await ada.hears("example.org/last");
   await place();
   await ada.page.mouse.move(5, 5);
-  const stops = await log().evaluate((box) => [...box.querySelectorAll<HTMLElement>("a, button, [tabindex]")].filter((one) => one.tabIndex >= 0).length);
+  const stops = await log().evaluate(
+    (box) => [...box.querySelectorAll<HTMLElement>("a, button, [tabindex]")].filter((one) => one.tabIndex >= 0).length,
+  );
   expect(stops).toBe(0);
   await log().focus();
   for (let i = 0; i < 70; i++) await ada.page.keyboard.press("ArrowUp");

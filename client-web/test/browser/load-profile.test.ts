@@ -7,13 +7,23 @@ import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser } from "../users.js";
 import { isFirefox, Person } from "./person.js";
 
-const profile = JSON.parse(readFileSync(new URL("../../../tests/load/web-client.json", import.meta.url), "utf8")) as Record<string, string[]>;
+const profile = JSON.parse(readFileSync(new URL("../../../tests/load/web-client.json", import.meta.url), "utf8")) as Record<
+  string,
+  string[]
+>;
 /** Longer than the delays of read marks and previews, and less than the time for which the page waits for a `pong`. */
 const TIMERS_MS = 5_000;
 /** The response to this request shows that Playwright has reported everything that the page sent before. */
 const MARKER = "/v1/gateway?marker";
 /** The frames whose responses a step waits for. */
-const RESPONSES: Record<string, string> = { identify: "welcome", open: "opened", send: "ack", read: "read_mark", history: "page", ping: "pong" };
+const RESPONSES: Record<string, string> = {
+  identify: "welcome",
+  open: "opened",
+  send: "ack",
+  read: "read_mark",
+  history: "page",
+  ping: "pong",
+};
 /** They name the users that the page has found so far, so their number depends on the order of responses. */
 const BATCHED = ["watch", "POST /v1/users/query"];
 
@@ -48,7 +58,9 @@ function record(page: Page): { sent: string[]; running: Set<unknown> } {
     const parse = (payload: string | Buffer) => JSON.parse(String(payload)) as { type: string } & Record<string, unknown>;
     socket.on("framesent", ({ payload }) => {
       const frame = parse(payload);
-      const features = Object.keys(frame).filter((key) => frame[key] === true).sort();
+      const features = Object.keys(frame)
+        .filter((key) => frame[key] === true)
+        .sort();
       if (frame.type !== "ping") sent.push([frame.type, ...features].join(" "));
       if (frame.type in RESPONSES) running.add(RESPONSES[frame.type]);
     });

@@ -109,9 +109,12 @@ test("header and messages have one left edge, and compact shows a third more", a
 
 test("Arabic is laid out from the right, and a phone scrolls tables", async () => {
   await post("@ada مرحبا بالجميع\n- البند الأول\n> اقتباس");
-  await post("| Region | January | February | September | November | December |\n|-|-|-|-|-|-|\n| Scandinavia | 1250 | 1310 | 1475 | 1520 | 1610 |");
+  await post(
+    "| Region | January | February | September | November | December |\n|-|-|-|-|-|-|\n| Scandinavia | 1250 | 1310 | 1475 | 1520 | 1610 |",
+  );
   const message = ada.stored("مرحبا");
-  for (const part of [".text > p", ".text li", "blockquote"]) expect(await message.locator(part).evaluate((one) => getComputedStyle(one).direction)).toBe("rtl");
+  for (const part of [".text > p", ".text li", "blockquote"])
+    expect(await message.locator(part).evaluate((one) => getComputedStyle(one).direction)).toBe("rtl");
   expect(await overflows(phone.stored("1250").locator("table"))).toBe(true);
   await ada.shot("looks-desktop");
   await phone.shot("looks-phone");

@@ -28,18 +28,20 @@ const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
 const stored = () => ada.page.evaluate(() => JSON.stringify(localStorage)).catch(() => "rookery.keys");
 
 /** From now on, the page's open IndexedDB connections fail, without an event. `reopens`: new ones work. */
-const breakStorage = (reopens: boolean) => ada.page.evaluate((reopens) => {
-  const [{ transaction }, { open }, opened] = [IDBDatabase.prototype, IDBFactory.prototype, new Set<IDBOpenDBRequest>()];
-  IDBFactory.prototype.open = function (...parameters) {
-    const request = open.apply(this, parameters);
-    if (reopens) request.addEventListener("success", () => opened.add(request));
-    return request;
-  };
-  IDBDatabase.prototype.transaction = function (...parameters) {
-    if (![...opened].some(({ result }) => result === this)) throw new DOMException("Connection to Indexed Database server lost", "UnknownError");
-    return transaction.apply(this, parameters);
-  };
-}, reopens);
+const breakStorage = (reopens: boolean) =>
+  ada.page.evaluate((reopens) => {
+    const [{ transaction }, { open }, opened] = [IDBDatabase.prototype, IDBFactory.prototype, new Set<IDBOpenDBRequest>()];
+    IDBFactory.prototype.open = function (...parameters) {
+      const request = open.apply(this, parameters);
+      if (reopens) request.addEventListener("success", () => opened.add(request));
+      return request;
+    };
+    IDBDatabase.prototype.transaction = function (...parameters) {
+      if (![...opened].some(({ result }) => result === this))
+        throw new DOMException("Connection to Indexed Database server lost", "UnknownError");
+      return transaction.apply(this, parameters);
+    };
+  }, reopens);
 
 /** With an unsaved recovery code, on the narrowest screen. */
 async function expectNothingCoveredOnPhone(): Promise<void> {
@@ -51,10 +53,13 @@ async function expectNothingCoveredOnPhone(): Promise<void> {
   await page.getByRole("button", { name: /^Find/ }).click({ trial: true, timeout: 5_000 });
   await ada.shot("code-reminder-phone");
   await openRoom(ada, room);
-  const isCut = await page.locator("main header").getByText("Encrypted").evaluate((word) => {
-    const [own, line] = [word.getBoundingClientRect(), word.closest("p")!.getBoundingClientRect()];
-    return own.top < line.bottom - 2 && own.right > line.right;
-  });
+  const isCut = await page
+    .locator("main header")
+    .getByText("Encrypted")
+    .evaluate((word) => {
+      const [own, line] = [word.getBoundingClientRect(), word.closest("p")!.getBoundingClientRect()];
+      return own.top < line.bottom - 2 && own.right > line.right;
+    });
   expect(isCut).toBe(false);
   await ada.shot("encrypted-header-phone");
   await page.setViewportSize(size);
@@ -97,40 +102,46 @@ test("storage whose connection has died is opened again, and keeps what is writt
   await ada.hears("from a tunnel");
 });
 
-test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the restore of a backup that lacks its new recovery code", async () => {
-  room = await createRoomToEncrypt(ada, "Vault");
-  await switchOn(ada);
-  await saveCode(ada);
-  await ada.say("secret plan");
-  await ada.hears("secret plan");
-  await field().fill("secret draft");
-  const restore = server.backUp();
-  await ada.openSettings("Account");
-  for (const button of ["I have lost my recovery code", "Get a new code"]) await press(ada.page, button);
-  const code = await dialog(ada, "Your recovery code").locator("code").innerText();
-  await restore();
-  await ada.page.getByText("this device is still unlocked").waitFor();
-  await signIn(ada);
-  await expectNothingCoveredOnPhone();
-  await openRoom(ada, plainRoom);
-  await press(ada.page, "Show recovery code");
-  expect(await saveCode(ada)).toBe(code);
-  await openRoom(ada, room);
-  await ada.hears("secret plan");
-  expect(await field().inputValue()).toBe("secret draft");
-});
+test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])(
+  "a device reads on after the restore of a backup that lacks its new recovery code",
+  async () => {
+    room = await createRoomToEncrypt(ada, "Vault");
+    await switchOn(ada);
+    await saveCode(ada);
+    await ada.say("secret plan");
+    await ada.hears("secret plan");
+    await field().fill("secret draft");
+    const restore = server.backUp();
+    await ada.openSettings("Account");
+    for (const button of ["I have lost my recovery code", "Get a new code"]) await press(ada.page, button);
+    const code = await dialog(ada, "Your recovery code").locator("code").innerText();
+    await restore();
+    await ada.page.getByText("this device is still unlocked").waitFor();
+    await signIn(ada);
+    await expectNothingCoveredOnPhone();
+    await openRoom(ada, plainRoom);
+    await press(ada.page, "Show recovery code");
+    expect(await saveCode(ada)).toBe(code);
+    await openRoom(ada, room);
+    await ada.hears("secret plan");
+    expect(await field().inputValue()).toBe("secret draft");
+  },
+);
 
-test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a new password asks first on a device without keys, and then deletes those of the others", async () => {
-  await signIn(phone);
-  await openRoom(phone, room);
-  await phone.page.getByText("can't read your encrypted messages yet").waitFor();
-  await phone.openSettings("Account");
-  await phone.page.locator("summary", { hasText: "Change password" }).click();
-  await phone.page.getByLabel("Current password").last().fill(PASSWORD);
-  await phone.page.getByLabel("New password").fill(`${PASSWORD}!`);
-  await phone.page.getByLabel("New password").press("Enter");
-  expect(await stored()).toMatch(/rookery\.keys.*secret draft|secret draft.*rookery\.keys/);
-  await press(dialog(phone, "Do you have your recovery code?"), "Change password");
-  await until(async () => !/rookery\.keys|secret/.test(await stored()), "the deletion");
-  await ada.page.getByText("You have been signed out.").waitFor();
-});
+test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])(
+  "a new password asks first on a device without keys, and then deletes those of the others",
+  async () => {
+    await signIn(phone);
+    await openRoom(phone, room);
+    await phone.page.getByText("can't read your encrypted messages yet").waitFor();
+    await phone.openSettings("Account");
+    await phone.page.locator("summary", { hasText: "Change password" }).click();
+    await phone.page.getByLabel("Current password").last().fill(PASSWORD);
+    await phone.page.getByLabel("New password").fill(`${PASSWORD}!`);
+    await phone.page.getByLabel("New password").press("Enter");
+    expect(await stored()).toMatch(/rookery\.keys.*secret draft|secret draft.*rookery\.keys/);
+    await press(dialog(phone, "Do you have your recovery code?"), "Change password");
+    await until(async () => !/rookery\.keys|secret/.test(await stored()), "the deletion");
+    await ada.page.getByText("You have been signed out.").waitFor();
+  },
+);

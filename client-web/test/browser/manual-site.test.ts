@@ -20,7 +20,10 @@ describe.runIf(process.env["ROOKERY_TEST_SITE"])("the manual's site", () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "rookery-site-"));
     symlinkSync(SITE, join(folder, "manual"));
-    server = spawn("python3", ["-u", "-m", "http.server", "0", "--bind", "127.0.0.1"], { cwd: folder, stdio: ["ignore", "pipe", "ignore"] });
+    server = spawn("python3", ["-u", "-m", "http.server", "0", "--bind", "127.0.0.1"], {
+      cwd: folder,
+      stdio: ["ignore", "pipe", "ignore"],
+    });
     url = `${/http:\/\/[\d.:]+/.exec(String(await once(server.stdout!, "data")))![0]}/manual/`;
     browser = await Chromium.open(join(folder, "profile"), {});
     browser.context.on("request", (request) => void (request.url().startsWith(url) || complaints.push(request.url())));

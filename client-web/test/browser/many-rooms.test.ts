@@ -13,7 +13,8 @@ let admin: Rookery;
 let grace: Rookery;
 let ada: Person;
 
-const post = (room: string, users: Id[]) => grace.rest.post(rooms.get(room)!, { kind: "message", body: { text: "Hello", mentions: { users } } });
+const post = (room: string, users: Id[]) =>
+  grace.rest.post(rooms.get(room)!, { kind: "message", body: { text: "Hello", mentions: { users } } });
 const list = () => ada.page.getByRole("navigation", { name: "Rooms" });
 const link = (name: string) => list().getByRole("link", { name: new RegExp(`^${name}`) });
 const badge = (count: number) => until(async () => (await ada.page.title()).startsWith(`(${count}) `), `the badge ${count}`);

@@ -16,7 +16,11 @@ beforeAll(async () => {
 afterAll(() => Promise.all([sam?.leave(), market.stop()]));
 
 test("the backend has at most 60 lines", () => {
-  expect(readFileSync(new URL("../../../examples/marketplace/backend.ts", import.meta.url), "utf8").trimEnd().split("\n").length).toBeLessThanOrEqual(60);
+  expect(
+    readFileSync(new URL("../../../examples/marketplace/backend.ts", import.meta.url), "utf8")
+      .trimEnd()
+      .split("\n").length,
+  ).toBeLessThanOrEqual(60);
 });
 
 test("a seller's messages are checked and read, and the seller accepts an offer", async () => {
@@ -39,7 +43,8 @@ test("a seller's messages are checked and read, and the seller accepts an offer"
   expect(JSON.stringify(entries)).not.toMatch(/7700 900123|gift/);
 
   const { seq } = entries.find(({ text }) => text === "Offer: €240")!;
-  for (const user of ["ada", "mei"]) expect((await fetch(`${market.url}/accept?user=${user}&room=bike-ada&seq=${seq}`, { method: "POST" })).status).toBe(400);
+  for (const user of ["ada", "mei"])
+    expect((await fetch(`${market.url}/accept?user=${user}&room=bike-ada&seq=${seq}`, { method: "POST" })).status).toBe(400);
   await page.getByRole("button", { name: "Accept" }).press("Enter");
   await ada.bringToFront();
   await ada.locator(".offer").filter({ hasText: "Accepted" }).waitFor();

@@ -43,10 +43,20 @@ test("a bot that poses as a person is named as a bot, also in the quotation of a
   const bot = await bob.rest.bots.create({ name: "helper" });
   await bob.rest.bots.addTo(bot.id, room);
   const { token } = await bob.rest.botTokens.create(bot.id, { scopes: ["write"] });
-  const { seq } = await new Rookery({ server: server.url, token }).rest.post(room, { kind: "message", body: { text: "Pay the invoice", sender: { name: "ada" } } });
-  await ada.page.getByRole("article", { name: /^ada, Bot, via helper/ }).getByText("via helper").waitFor();
+  const { seq } = await new Rookery({ server: server.url, token }).rest.post(room, {
+    kind: "message",
+    body: { text: "Pay the invoice", sender: { name: "ada" } },
+  });
+  await ada.page
+    .getByRole("article", { name: /^ada, Bot, via helper/ })
+    .getByText("via helper")
+    .waitFor();
   bob.send(room, { text: "> **ada** I approve" }, { target: seq });
-  await ada.stored("I approve").getByRole("link", { name: /helper \(Bot\)/ }).locator("svg").waitFor();
+  await ada
+    .stored("I approve")
+    .getByRole("link", { name: /helper \(Bot\)/ })
+    .locator("svg")
+    .waitFor();
 });
 
 test("a topic does not read as a second event", async () => {

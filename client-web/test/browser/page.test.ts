@@ -75,12 +75,15 @@ test("the example page signs in, shows a room, and sends what was written offlin
 test("the examples for pages in the SDK's README do what they say", async () => {
   const ada = await Person.arrive("ada", origin);
   // The browser's push service is replaced: tests reach none.
-  await ada.context.addInitScript((subscription) => {
-    if ("PushManager" in globalThis) Object.assign(PushManager.prototype, { subscribe: async () => ({ toJSON: () => subscription }) });
-  }, {
-    endpoint: `${server.url.replace("http:", "https:")}/push`,
-    keys: { p256dh: Buffer.concat([Buffer.of(4), randomBytes(64)]).toString("base64url"), auth: randomBytes(16).toString("base64url") },
-  });
+  await ada.context.addInitScript(
+    (subscription) => {
+      if ("PushManager" in globalThis) Object.assign(PushManager.prototype, { subscribe: async () => ({ toJSON: () => subscription }) });
+    },
+    {
+      endpoint: `${server.url.replace("http:", "https:")}/push`,
+      keys: { p256dh: Buffer.concat([Buffer.of(4), randomBytes(64)]).toString("base64url"), auth: randomBytes(16).toString("base64url") },
+    },
+  );
   const { page } = ada;
   const printed: string[] = [];
   page.on("console", (message) => message.type() === "log" && printed.push(message.text()));
@@ -102,10 +105,14 @@ test("an origin that the server does not allow is named in the error and in the 
   const visitor = await Person.arrive("visitor", origin);
   try {
     await visitor.page.goto(`${origin}/empty.html`);
-    const signIn = () => visitor.page.evaluate<{ code: string; message: string }>(`import("/client-web/sdk/dist/index.js")
+    const signIn = () =>
+      visitor.page.evaluate<{ code: string; message: string }>(`import("/client-web/sdk/dist/index.js")
       .then(({ Rookery }) => new Rookery({ server: "${strict.url}" }).signIn("ada", "${PASSWORD}"))
       .catch(({ code, message }) => ({ code, message }))`);
-    expect(await signIn()).toEqual({ code: "origin_refused", message: expect.stringContaining(`add ${origin} to the server's listen.origins`) });
+    expect(await signIn()).toEqual({
+      code: "origin_refused",
+      message: expect.stringContaining(`add ${origin} to the server's listen.origins`),
+    });
     const logged = () => strict.output.split("\n").filter((line) => line.includes("listen.origins") && line.includes(origin));
     await until(() => logged().length, "the line of the log");
     await strict.kill();
@@ -122,7 +129,9 @@ test("the storage of keys reads large records, which browsers keep in files of t
   const sizes = [100, 100_000, 3_000_000];
   const ada = await Person.arrive("ada", origin);
   await ada.page.goto(`${origin}/empty.html`);
-  const read = await ada.page.evaluate(`(async () => {
+  const read = await ada.page
+    .evaluate(
+      `(async () => {
     const { IndexedDbKeys } = await import("/client-web/sdk/dist/encryption/indexeddb.js");
     const [writer, reader] = [new IndexedDbKeys("keys", false), new IndexedDbKeys("keys", false)];
     const failed = new Promise((_, reject) => addEventListener("error", ({ error }) => reject(error)));
@@ -130,6 +139,8 @@ test("the storage of keys reads large records, which browsers keep in files of t
       await writer.store("device", String(size), new Uint8Array(size).map(() => Math.random() * 256));
       return (await reader.load("device", String(size))).length;
     }))]);
-  })()`).finally(() => ada.leave());
+  })()`,
+    )
+    .finally(() => ada.leave());
   expect(read).toEqual(sizes);
 });

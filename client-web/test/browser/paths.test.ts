@@ -29,11 +29,12 @@ afterEach(async ({ task }) => {
 });
 
 /** Waits for the service worker that keeps this page. */
-const kept = (page: Page): Promise<string> => page.evaluate(async () => {
-  const { scope, active } = await navigator.serviceWorker.ready;
-  while (active?.state !== "activated") await new Promise((resolve) => active!.addEventListener("statechange", resolve, { once: true }));
-  return new URL(scope).pathname;
-});
+const kept = (page: Page): Promise<string> =>
+  page.evaluate(async () => {
+    const { scope, active } = await navigator.serviceWorker.ready;
+    while (active?.state !== "activated") await new Promise((resolve) => active!.addEventListener("statechange", resolve, { once: true }));
+    return new URL(scope).pathname;
+  });
 
 test("pages under different paths share nothing, and each opens offline", async () => {
   ada = await Person.arrive("ada", `${proxy.url}/`);
@@ -54,7 +55,12 @@ test("pages under different paths share nothing, and each opens offline", async 
     await ada.ready(page);
     await ada.hears(`under ${path}/`, page);
     expect(await page.getByRole("textbox", { name: /^Message to/ }).inputValue()).toBe(`draft of ${path}/`);
-    expect(await page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /^Room of/ }).count()).toBe(1);
+    expect(
+      await page
+        .getByRole("navigation", { name: "Rooms" })
+        .getByRole("link", { name: /^Room of/ })
+        .count(),
+    ).toBe(1);
   }
   // Signing out of one leaves the others alone.
   const [top, ...others] = pages as [Page, Page, Page];

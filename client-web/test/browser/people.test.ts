@@ -92,7 +92,10 @@ test("several people talk in a conversation, add somebody, name it and leave it"
   await details.getByRole("button", { name: "Leave" }).click();
   await conversation(grace, /Picnic/).waitFor({ state: "detached" });
   await ada.page.getByText("grace left").waitFor();
-  await until(async () => !(await ada.page.getByRole("main").locator("header p").textContent())!.includes("grace"), "the list without grace");
+  await until(
+    async () => !(await ada.page.getByRole("main").locator("header p").textContent())!.includes("grace"),
+    "the list without grace",
+  );
 });
 
 test("a status text, and that somebody is away, are seen by others", async () => {
@@ -183,13 +186,19 @@ test("a thread is read beside the room, and its followers hear of replies", asyn
   // Who has begun the thread follows it.
   const threads = page.getByRole("button", { name: /^Threads.*1 unread/ });
   await threads.waitFor();
-  await grace.stored("Who brings").getByRole("button", { name: /^1 reply/ }).waitFor();
+  await grace
+    .stored("Who brings")
+    .getByRole("button", { name: /^1 reply/ })
+    .waitFor();
   expect(await grace.stored("I do").count(), "replies in the room").toBe(0);
   await accessible(grace, "a room with a thread");
   await threads.click();
   await accessible(grace, "the list of threads");
   await grace.shot("threads");
-  await page.getByRole("region", { name: "Threads" }).getByRole("button", { name: /Who brings the sails/ }).click();
+  await page
+    .getByRole("region", { name: "Threads" })
+    .getByRole("button", { name: /Who brings the sails/ })
+    .click();
   await panel(grace).getByText("I do").waitFor();
   await page.getByRole("button", { name: /^Threads$/ }).waitFor();
   await page.getByRole("button", { name: "Close “Threads”" }).click();

@@ -77,7 +77,10 @@ test("in an announcement room, a member keeps a draft, edits, reacts and replies
 
   const announcement = bob.stored("We move in May");
   await announcement.hover();
-  await announcement.getByRole("button", { name: /^React with/ }).first().click();
+  await announcement
+    .getByRole("button", { name: /^React with/ })
+    .first()
+    .click();
   expect(await button(bob, "Reply").count()).toBe(0);
   await announcement.getByRole("button", { name: "Thread", exact: true }).click();
   const thread = bob.page.getByRole("complementary", { name: "Thread" });

@@ -19,7 +19,8 @@ const results = fileURLToPath(new URL("../../test-results/", import.meta.url));
 mkdirSync(results, { recursive: true });
 
 /** What a browser says by itself when a server goes away; no fault of the page's. */
-const NETWORK = /establish a connection|was interrupted|NetworkError|ERR_CONNECTION|ERR_INTERNET_DISCONNECTED|ERR_FAILED|ERR_SOCKET|ERR_EMPTY_RESPONSE|ERR_NETWORK|WebSocket connection to/;
+const NETWORK =
+  /establish a connection|was interrupted|NetworkError|ERR_CONNECTION|ERR_INTERNET_DISCONNECTED|ERR_FAILED|ERR_SOCKET|ERR_EMPTY_RESPONSE|ERR_NETWORK|WebSocket connection to/;
 
 /** What a browser says by itself when a server without files answers the question what may be uploaded. */
 const WITHOUT_FILES = /status of 404.*\/v1\/rooms\/\w+\/uploads/;
@@ -36,7 +37,13 @@ export class Person {
   networkMayFail = false;
   readonly context: BrowserContext;
 
-  private constructor(readonly name: string, readonly url: string, private readonly driver: Driver, readonly page: Page, private readonly folder: string) {
+  private constructor(
+    readonly name: string,
+    readonly url: string,
+    private readonly driver: Driver,
+    readonly page: Page,
+    private readonly folder: string,
+  ) {
     this.context = driver.context;
     this.context.on("page", (page) => this.#listen(page));
     this.#listen(page);
@@ -62,11 +69,13 @@ export class Person {
       if (["error", "warning"].includes(message.type())) this.#complain(`${message.type()}: ${message.text()} ${message.location().url}`);
     });
     // Chromium reports refused requests by itself.
-    if (isFirefox) page.on("response", (answer) => answer.status() >= 400 && this.#complain(`error: status of ${answer.status()} ${answer.url()}`));
+    if (isFirefox)
+      page.on("response", (answer) => answer.status() >= 400 && this.#complain(`error: status of ${answer.status()} ${answer.url()}`));
   }
 
   #complain(text: string): void {
-    if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, SCREENSHOT, BLOCKED].some((known) => known.test(text))) this.complaints.push(text);
+    if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, SCREENSHOT, BLOCKED].some((known) => known.test(text)))
+      this.complaints.push(text);
   }
 
   /** Creates an account, and dismisses the welcome. */
@@ -123,13 +132,19 @@ export class Person {
     for (const name of names) {
       await dialog.getByRole("searchbox").fill(name);
       // Among the results. The list before them has the person, too, but a click may miss when it is replaced.
-      await dialog.locator("ul[aria-live=polite]").getByRole("button", { name: new RegExp(`^Choose ${name}`) }).click();
+      await dialog
+        .locator("ul[aria-live=polite]")
+        .getByRole("button", { name: new RegExp(`^Choose ${name}`) })
+        .click();
     }
     await dialog.getByRole("button", { name: "Write a message" }).click();
   }
 
   /** Opens a section of the settings through the menu behind the person's name. */
-  async openSettings(section: "Profile" | "Appearance" | "Notifications" | "Account" | "Bots" = "Profile", page = this.page): Promise<void> {
+  async openSettings(
+    section: "Profile" | "Appearance" | "Notifications" | "Account" | "Bots" = "Profile",
+    page = this.page,
+  ): Promise<void> {
     await page.getByRole("button", { name: /profile and settings/ }).click();
     await page.getByRole("menuitem", { name: "Settings" }).click();
     await page.getByRole("tab", { name: section }).click();
@@ -152,10 +167,12 @@ export class Person {
 
   /** Whether a message is wholly inside the visible part of its list. */
   isInSight(message: Locator): Promise<boolean> {
-    return message.evaluateAll((all) => all.some((one) => {
-      const [own, list] = [one.getBoundingClientRect(), one.closest("[role=log]")!.getBoundingClientRect()];
-      return own.top >= list.top - 1 && own.bottom <= Math.min(list.bottom, innerHeight) + 1;
-    }));
+    return message.evaluateAll((all) =>
+      all.some((one) => {
+        const [own, list] = [one.getBoundingClientRect(), one.closest("[role=log]")!.getBoundingClientRect()];
+        return own.top >= list.top - 1 && own.bottom <= Math.min(list.bottom, innerHeight) + 1;
+      }),
+    );
   }
 
   /** Waits until the copy with which a page opens offline has this text. */
@@ -167,9 +184,15 @@ export class Person {
         const opening = indexedDB.open(database);
         opening.onsuccess = () => {
           const { result } = opening;
-          if (!result.objectStoreNames.contains("copies")) { result.close(); return resolve(false); }
+          if (!result.objectStoreNames.contains("copies")) {
+            result.close();
+            return resolve(false);
+          }
           const reading = result.transaction("copies").objectStore("copies").get("last");
-          reading.onsuccess = () => { result.close(); resolve(JSON.stringify(reading.result ?? "").includes(text)); };
+          reading.onsuccess = () => {
+            result.close();
+            resolve(JSON.stringify(reading.result ?? "").includes(text));
+          };
         };
       });
     };
@@ -241,7 +264,9 @@ export class Person {
     const found = await this.page.evaluate(async () => {
       // All rules run, but axe does not describe each element that passes them.
       const { violations } = await (window as unknown as { axe: typeof Axe }).axe.run({ resultTypes: ["violations"] });
-      return violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => `${node.html.slice(0, 160)} ${node.failureSummary ?? ""}`).join(" | ")}`);
+      return violations.map(
+        ({ id, nodes }) => `${id}: ${nodes.map((node) => `${node.html.slice(0, 160)} ${node.failureSummary ?? ""}`).join(" | ")}`,
+      );
     });
     // Measurements use this file, too, without the test runner.
     deepStrictEqual(found, [], `${what} is not accessible: ${found.join("\n")}`);

@@ -15,7 +15,11 @@ const lookAway = ({ page }: Person) => page.evaluate(() => dispatchEvent(new Eve
 test("a phone has a wide field, and drafts follow between devices without losing a text", async () => {
   const server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
   onTestFinished(() => server.stop());
-  const [desk, phone, grace] = await Promise.all([Person.arrive("ada", server.page), Person.arrive("ada", server.page, { phone: true, dark: true }), connectUser(server, "grace")]);
+  const [desk, phone, grace] = await Promise.all([
+    Person.arrive("ada", server.page),
+    Person.arrive("ada", server.page, { phone: true, dark: true }),
+    connectUser(server, "grace"),
+  ]);
   for (const person of [desk, phone]) onTestFinished(() => person.leave());
   onTestFinished(() => grace.close());
   const saved: string[] = [];
@@ -71,7 +75,10 @@ test("a phone has a wide field, and drafts follow between devices without losing
   await press(desk.page, /^Drafts/);
   await desk.page.getByRole("button", { name: /The secret plan.*Only on this device/ }).waitFor();
   await desk.shot("drafts");
-  await Promise.all([desk.page.waitForResponse("**/draft?*"), press(desk.page.getByRole("listitem").filter({ hasText: "Running ten" }), "Discard the draft")]);
+  await Promise.all([
+    desk.page.waitForResponse("**/draft?*"),
+    press(desk.page.getByRole("listitem").filter({ hasText: "Running ten" }), "Discard the draft"),
+  ]);
   expect(saved.join()).not.toContain("secret");
   await desk.page.reload();
   await desk.ready();

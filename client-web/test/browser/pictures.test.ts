@@ -45,38 +45,83 @@ function film(width: number, height: number, colours: number[]): Buffer {
     // Codes of 8 bits: the table is emptied before it needs longer ones.
     const codes = Array.from({ length: width * height }, (_, at) => (at % 100 ? [colour] : [128, colour])).flat();
     codes.push(129);
-    const blocks = Array.from({ length: Math.ceil(codes.length / 255) }, (_, at) => codes.slice(at * 255, (at + 1) * 255)).flatMap((block) => [block.length, ...block]);
+    const blocks = Array.from({ length: Math.ceil(codes.length / 255) }, (_, at) => codes.slice(at * 255, (at + 1) * 255)).flatMap(
+      (block) => [block.length, ...block],
+    );
     return [0x21, 0xf9, 4, 4, ...word(10), 0, 0, 0x2c, 0, 0, 0, 0, ...word(width), ...word(height), 0, 7, ...blocks, 0];
   });
   return Buffer.from([
-    ...Buffer.from("GIF89a"), ...word(width), ...word(height), 0xf6, 0, 0, ...palette,
-    0x21, 0xff, 11, ...Buffer.from("NETSCAPE2.0"), 3, 1, 0, 0, 0, 0x21, 0xfe, comment.length, ...comment, 0, ...frames, 0x3b,
+    ...Buffer.from("GIF89a"),
+    ...word(width),
+    ...word(height),
+    0xf6,
+    0,
+    0,
+    ...palette,
+    0x21,
+    0xff,
+    11,
+    ...Buffer.from("NETSCAPE2.0"),
+    3,
+    1,
+    0,
+    0,
+    0,
+    0x21,
+    0xfe,
+    comment.length,
+    ...comment,
+    0,
+    ...frames,
+    0x3b,
   ]);
 }
 
 /** A picture of one colour. */
-const draw = async (width: number, height: number, colour: string, type = "image/png"): Promise<Buffer> => Buffer.from(await ada.page.evaluate(([width, height, colour, type]) => {
-  const canvas = document.createElement("canvas");
-  [canvas.width, canvas.height] = [Number(width), Number(height)];
-  const brush = canvas.getContext("2d")!;
-  brush.fillStyle = String(colour);
-  brush.fillRect(0, 0, canvas.width, canvas.height);
-  return canvas.toDataURL(String(type)).split(",")[1]!;
-}, [width, height, colour, type]), "base64");
+const draw = async (width: number, height: number, colour: string, type = "image/png"): Promise<Buffer> =>
+  Buffer.from(
+    await ada.page.evaluate(
+      ([width, height, colour, type]) => {
+        const canvas = document.createElement("canvas");
+        [canvas.width, canvas.height] = [Number(width), Number(height)];
+        const brush = canvas.getContext("2d")!;
+        brush.fillStyle = String(colour);
+        brush.fillRect(0, 0, canvas.width, canvas.height);
+        return canvas.toDataURL(String(type)).split(",")[1]!;
+      },
+      [width, height, colour, type],
+    ),
+    "base64",
+  );
 
 async function send(text: string, ...files: { name: string; mimeType: string; buffer: Buffer }[]): Promise<void> {
   const chooser = ada.page.waitForEvent("filechooser");
   await ada.page.getByRole("button", { name: "Attach files" }).click();
   await (await chooser).setFiles(files);
-  await ada.page.getByRole("list", { name: /file/i }).getByText(files.at(-1)!.name).or(ada.page.getByRole("img", { name: files.at(-1)!.name })).first().waitFor();
+  await ada.page
+    .getByRole("list", { name: /file/i })
+    .getByText(files.at(-1)!.name)
+    .or(ada.page.getByRole("img", { name: files.at(-1)!.name }))
+    .first()
+    .waitFor();
   await ada.say(text);
   await grace.hears(text);
 }
 
-const isLoaded = (picture: Locator, what: string) => until(() => picture.first().evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), what);
+const isLoaded = (picture: Locator, what: string) =>
+  until(() => picture.first().evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), what);
 
 test("pictures come from the host name of files, where the application is not", async () => {
-  await send("Three colours", ...(await Promise.all(["red", "green", "blue"].map(async (colour) => ({ name: `${colour}.png`, mimeType: "image/png", buffer: await draw(1600, 900, colour) })))));
+  await send(
+    "Three colours",
+    ...(await Promise.all(
+      ["red", "green", "blue"].map(async (colour) => ({
+        name: `${colour}.png`,
+        mimeType: "image/png",
+        buffer: await draw(1600, 900, colour),
+      })),
+    )),
+  );
   const pictures = grace.stored("Three colours").locator("img");
   await isLoaded(pictures, "the pictures");
   const sources = await pictures.evaluateAll((all) => all.map((one) => (one as HTMLImageElement).src));
@@ -114,7 +159,10 @@ test("keys lead through open pictures and enlarge them", async () => {
   await page.getByRole("status").getByText("This is the last one.").waitFor();
   await page.keyboard.press("Escape");
   await viewer.waitFor({ state: "detached" });
-  await until(() => page.evaluate(() => document.activeElement?.getAttribute("aria-label")?.startsWith("Open the picture")), "the focus where it was");
+  await until(
+    () => page.evaluate(() => document.activeElement?.getAttribute("aria-label")?.startsWith("Open the picture")),
+    "the focus where it was",
+  );
 });
 
 test("on a phone, fingers lead through open pictures, enlarge and close them", async () => {
@@ -126,7 +174,12 @@ test("on a phone, fingers lead through open pictures, enlarge and close them", a
     for (let at = 1; at <= 5; at++) await grace.touch({ x: from.x + ((to.x - from.x) * at) / 5, y: from.y + ((to.y - from.y) * at) / 5 });
     await grace.touch();
   };
-  const [left, right, middle, below] = [{ x: 60, y: 390 }, { x: 330, y: 390 }, { x: 195, y: 390 }, { x: 195, y: 620 }];
+  const [left, right, middle, below] = [
+    { x: 60, y: 390 },
+    { x: 330, y: 390 },
+    { x: 195, y: 390 },
+    { x: 195, y: 620 },
+  ];
   await grace.stored("Three colours").getByRole("button", { name: "Open the picture red.png" }).click();
   await isLoaded(viewer.getByRole("img", { name: "red.png" }), "the first picture");
   await swipe(right, left);
@@ -175,20 +228,26 @@ async function webpFilm(width: number, height: number, colours: string[]): Promi
     return Buffer.concat([Buffer.from(kind), number(content.length, 4), content, Buffer.alloc(content.length % 2)]);
   };
   const size = [number(width - 1, 3), number(height - 1, 3)];
-  const frames = await Promise.all(colours.map(async (colour) => {
-    const still = await draw(width, height, colour, "image/webp");
-    return chunk("ANMF", Buffer.alloc(6), ...size, number(100, 3), number(2, 1), still.subarray(still.indexOf("VP8 ")));
-  }));
+  const frames = await Promise.all(
+    colours.map(async (colour) => {
+      const still = await draw(width, height, colour, "image/webp");
+      return chunk("ANMF", Buffer.alloc(6), ...size, number(100, 3), number(2, 1), still.subarray(still.indexOf("VP8 ")));
+    }),
+  );
   return chunk("RIFF", Buffer.from("WEBP"), chunk("VP8X", number(2, 4), ...size), chunk("ANIM", Buffer.alloc(6)), ...frames);
 }
 
 async function moves(picture: Locator, what: string): Promise<void> {
   const seen = new Set<string>();
-  await until(async () => seen.add((await picture.screenshot()).toString("base64")).size > 1 || pause(30, false), `another frame of ${what}`);
+  await until(
+    async () => seen.add((await picture.screenshot()).toString("base64")).size > 1 || pause(30, false),
+    `another frame of ${what}`,
+  );
 }
 
 /** Whether an element shows the bytes of a file as they were sent. Only these move; their addresses begin with a zero. */
-const showsOriginal = (where: Locator): Promise<boolean> => where.evaluate((one) => [...one.querySelectorAll("img")].some(({ src }) => /\/v1\/files\/A[A-P]/.test(src)));
+const showsOriginal = (where: Locator): Promise<boolean> =>
+  where.evaluate((one) => [...one.querySelectorAll("img")].some(({ src }) => /\/v1\/files\/A[A-P]/.test(src)));
 
 test("a large WebP moves in the list and when it is opened", async () => {
   await send("Large and moving", { name: "large.webp", mimeType: "image/webp", buffer: await webpFilm(1700, 900, ["red", "blue"]) });
@@ -211,7 +270,10 @@ test("with reduced motion, pictures stand still until one plays them", async () 
   const calm = await (await Person.arrive("calm", server.page, { reducedMotion: true })).register();
   try {
     await calm.joinRoom("Gallery");
-    for (const [text, name] of [["Small and moving", "small.gif"], ["Large and moving", "large.webp"]] as const) {
+    for (const [text, name] of [
+      ["Small and moving", "small.gif"],
+      ["Large and moving", "large.webp"],
+    ] as const) {
       const message = calm.stored(text);
       const play = message.getByRole("button", { name: `Play ${name}` });
       await play.waitFor();
@@ -238,7 +300,10 @@ test("nothing blurred stays behind a transparent picture", async () => {
   for (const person of [ada, grace]) {
     const picture = person.stored("Like glass").locator("img");
     await isLoaded(picture, "the picture");
-    await until(() => picture.evaluate((one) => getComputedStyle(one.parentElement!).backgroundImage === "none"), "the end of the blurred one");
+    await until(
+      () => picture.evaluate((one) => getComputedStyle(one.parentElement!).backgroundImage === "none"),
+      "the end of the blurred one",
+    );
   }
 });
 

@@ -21,7 +21,11 @@ beforeAll(async () => {
   await ada.say("The yard is open.");
   await ada.hears("The yard is open.");
   await bob.rest.join(yard);
-  await fill(bob, yard, Array.from({ length: 250 }, (_, at) => `line ${at + 1}.`));
+  await fill(
+    bob,
+    yard,
+    Array.from({ length: 250 }, (_, at) => `line ${at + 1}.`),
+  );
   await sees("line 250.");
 });
 afterAll(async () => {
@@ -95,7 +99,10 @@ test("a draft and its files are there in another tab, also right after typing in
   await open("Desk", second);
   await ada.page.bringToFront();
   await field().fill("the draft");
-  await ada.page.locator("form input[type=file]").first().setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("plan") });
+  await ada.page
+    .locator("form input[type=file]")
+    .first()
+    .setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("plan") });
   await second.bringToFront();
   await open("Yard", second);
   await until(async () => (await field(second).inputValue()) === "the draft", "the draft");

@@ -13,15 +13,26 @@ const option = (poll: Locator, name: string, pressed: boolean): Locator => poll.
 test("two people create polls and vote, by keyboard and touch, in a room, a thread and an encrypted room", async () => {
   const server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
   onTestFinished(() => server.stop());
-  const [ada, grace] = await Promise.all([Person.arrive("ada", server.page), Person.arrive("grace", server.page, { phone: true, dark: true })]);
+  const [ada, grace] = await Promise.all([
+    Person.arrive("ada", server.page),
+    Person.arrive("grace", server.page, { phone: true, dark: true }),
+  ]);
   for (const person of [ada, grace]) onTestFinished(() => person.leave());
   const room = await (await ada.register()).createRoom("Lunch");
   await (await grace.register()).joinRoom("Lunch");
-  const { page, page: { keyboard } } = ada;
+  const {
+    page,
+    page: { keyboard },
+  } = ada;
 
   await press(page, "Create a poll");
   await dialog(ada, "Create a poll").waitFor();
-  for (const text of ["Where do we eat on Friday, after the release has gone out?", "Pizza", "Soup at https://example.org/the-little-place-behind-the-station", "Salad"]) {
+  for (const text of [
+    "Where do we eat on Friday, after the release has gone out?",
+    "Pizza",
+    "Soup at https://example.org/the-little-place-behind-the-station",
+    "Salad",
+  ]) {
     await keyboard.insertText(text);
     await keyboard.press("Enter");
   }
@@ -56,7 +67,11 @@ test("two people create polls and vote, by keyboard and touch, in a room, a thre
   await Promise.all([ada.shot("poll"), grace.shot("poll-phone"), ada.isAccessible("a poll"), grace.isAccessible("a poll on a phone")]);
 
   // Beyond 30 reactions, a page only counts them. The later votes are far from the poll.
-  await fill(bob, room, Array.from({ length: 120 }, (_, at) => `filler ${at}`));
+  await fill(
+    bob,
+    room,
+    Array.from({ length: 120 }, (_, at) => `filler ${at}`),
+  );
   for (const emoji of "😀😁😂😃😄😅😆😇😈😉😊😋😌😍😎😏😐😑😒😓😔😕😖😗😘😙😚😛😜😝") await react(bob, emoji);
   await react(bob, "3️⃣");
   await grace.page.goto(`${server.page}/#/room/${room}/thread/${seq}`);

@@ -19,20 +19,28 @@ beforeAll(async () => {
   server = await (await new Server().start()).serveDist();
   ada = await Person.arrive("ada", server.page, { fullBrowser: true });
   await ada.context.grantPermissions(["notifications"]);
-  await ada.context.addInitScript(({ endpoint, keys }) => {
-    if (!("PushManager" in globalThis)) return;
-    const key = "subscribed";
-    const subscription = { endpoint, options: {}, toJSON: () => ({ endpoint, keys }), unsubscribe: async () => localStorage.removeItem(key) };
-    const get = async () => (localStorage.getItem(key) ? subscription : null);
-    const subscribe = async ({ applicationServerKey }: { applicationServerKey: string }) => {
-      localStorage.setItem(key, applicationServerKey);
-      return subscription;
-    };
-    Object.assign(PushManager.prototype, { getSubscription: get, subscribe });
-  }, {
-    endpoint: `${server.url.replace("http:", "https:")}/push`,
-    keys: { p256dh: Buffer.concat([Buffer.of(4), randomBytes(64)]).toString("base64url"), auth: randomBytes(16).toString("base64url") },
-  });
+  await ada.context.addInitScript(
+    ({ endpoint, keys }) => {
+      if (!("PushManager" in globalThis)) return;
+      const key = "subscribed";
+      const subscription = {
+        endpoint,
+        options: {},
+        toJSON: () => ({ endpoint, keys }),
+        unsubscribe: async () => localStorage.removeItem(key),
+      };
+      const get = async () => (localStorage.getItem(key) ? subscription : null);
+      const subscribe = async ({ applicationServerKey }: { applicationServerKey: string }) => {
+        localStorage.setItem(key, applicationServerKey);
+        return subscription;
+      };
+      Object.assign(PushManager.prototype, { getSubscription: get, subscribe });
+    },
+    {
+      endpoint: `${server.url.replace("http:", "https:")}/push`,
+      keys: { p256dh: Buffer.concat([Buffer.of(4), randomBytes(64)]).toString("base64url"), auth: randomBytes(16).toString("base64url") },
+    },
+  );
   await ada.register();
   garden = await ada.createRoom("Garden");
   grace = await connectUser(server, "grace");
@@ -54,14 +62,17 @@ afterAll(async () => {
   expect(complaints).toEqual([]);
 });
 
-const push = (message: object) => ada.push(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
-const shown = () => ada.inWorker(async () => {
-  const scope = globalThis as unknown as Scope;
-  // Chromium forgets a notification if it is asked for all while that one is about to appear.
-  for (let last; last !== scope.showing;) await (last = scope.showing);
-  return (await scope.registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
-});
-const answer = (method: string) => ada.page.waitForResponse((one) => one.url().includes("/v1/me/push") && one.request().method() === method);
+const push = (message: object) =>
+  ada.push(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
+const shown = () =>
+  ada.inWorker(async () => {
+    const scope = globalThis as unknown as Scope;
+    // Chromium forgets a notification if it is asked for all while that one is about to appear.
+    for (let last; last !== scope.showing;) await (last = scope.showing);
+    return (await scope.registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
+  });
+const answer = (method: string) =>
+  ada.page.waitForResponse((one) => one.url().includes("/v1/me/push") && one.request().method() === method);
 const openSettings = () => ada.openSettings("Notifications");
 
 test("the browser is subscribed at each start, until the user turns notifications off", async () => {
@@ -113,7 +124,11 @@ test("the worker shows what the server sends, and a click leads to the message",
   await until(async () => (await shown())[0]?.body.includes("wet"), "the next one");
   expect(await shown()).toEqual([{ title: "Grace in Garden $& ROOM", body: "<b>wet</b> &amp; **cold**", tag: garden }]);
   await ada.inWorker(async () => {
-    const scope = globalThis as unknown as { registration: ServiceWorkerRegistration; dispatchEvent(event: Event): void; NotificationEvent: new (type: string, init: object) => Event };
+    const scope = globalThis as unknown as {
+      registration: ServiceWorkerRegistration;
+      dispatchEvent(event: Event): void;
+      NotificationEvent: new (type: string, init: object) => Event;
+    };
     const [notification] = await scope.registration.getNotifications();
     scope.dispatchEvent(new scope.NotificationEvent("notificationclick", { notification }));
   });
@@ -152,10 +167,14 @@ test("every push shows a notification, which is silent if the user does not need
   ];
   for (const [what, send, isSilent] of pushes) {
     await send();
-    const silences = await until(() => ada.inWorker(() => {
-      const { silences } = globalThis as unknown as Scope;
-      return silences.length > 0 && silences.splice(0);
-    }), what);
+    const silences = await until(
+      () =>
+        ada.inWorker(() => {
+          const { silences } = globalThis as unknown as Scope;
+          return silences.length > 0 && silences.splice(0);
+        }),
+      what,
+    );
     expect(silences, what).toEqual([isSilent]);
     await until(async () => (await shown()).map(({ body }) => body).join() === reply.text, `only the reply after ${what}`);
   }

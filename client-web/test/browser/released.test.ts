@@ -12,7 +12,11 @@ async function storeKeys(files: Record<string, string>): Promise<void> {
   const opening = indexedDB.open("rookery.keys", 1);
   opening.onupgradeneeded = () => {
     const table = opening.result.createObjectStore("records");
-    for (const [path, content] of Object.entries(files)) table.put(Uint8Array.from(atob(content), (byte) => byte.charCodeAt(0)), path.split("/"));
+    for (const [path, content] of Object.entries(files))
+      table.put(
+        Uint8Array.from(atob(content), (byte) => byte.charCodeAt(0)),
+        path.split("/"),
+      );
   };
   await new Promise((resolve) => (opening.onsuccess = resolve));
   opening.result.close();
@@ -27,7 +31,9 @@ test("keys in IndexedDB open an encrypted room", async () => {
   onTestFinished(() => bob.leave());
   await bob.page.goto(`${server.page}/rook.svg`);
   await bob.page.evaluate(storeKeys, encrypted.device.files);
-  await bob.context.addCookies([{ name: "rookery_refresh", value: encrypted.device.refresh_token, domain: "127.0.0.1", path: "/v1/sessions" }]);
+  await bob.context.addCookies([
+    { name: "rookery_refresh", value: encrypted.device.refresh_token, domain: "127.0.0.1", path: "/v1/sessions" },
+  ]);
 
   await bob.page.goto(server.page);
   await bob.ready();
@@ -43,14 +49,21 @@ test("the last room, the place in it and the preferences of 0.2.0 still apply", 
   onTestFinished(() => server.stop());
   const account = await connectUser(server, "ada");
   const { id: room } = await account.rest.createRoom({ name: "Yard", visibility: "public" });
-  await fill(account, room, Array.from({ length: 90 }, (_, at) => `line ${at + 1}`));
+  await fill(
+    account,
+    room,
+    Array.from({ length: 90 }, (_, at) => `line ${at + 1}`),
+  );
   const [user, token] = [account.me, account.auth.session!.refresh_token!];
   account.close();
   const ada = await Person.arrive("ada", server.page);
   onTestFinished(() => ada.leave());
   const { page } = ada;
   await page.goto(`${server.page}/rook.svg`);
-  await page.evaluate((values) => void Object.assign(localStorage, values, { "rookery.signed_in": "true" }), releasedStorage("application", { user, room }));
+  await page.evaluate(
+    (values) => void Object.assign(localStorage, values, { "rookery.signed_in": "true" }),
+    releasedStorage("application", { user, room }),
+  );
   await ada.context.addCookies([{ name: "rookery_refresh", value: token, domain: "127.0.0.1", path: "/v1/sessions" }]);
 
   await page.goto(server.page);

@@ -47,7 +47,8 @@ const post = (room: string, text: string) => grace.rest.post(rooms.get(room)!, {
 const list = ({ page }: Person) => page.getByRole("navigation", { name: "Rooms" });
 const link = (name: string, rest = "", person = desktop) => list(person).getByRole("link", { name: new RegExp(`^${name}\\b.*${rest}`) });
 const names = (person = desktop) => list(person).locator(".name").allTextContents();
-const lists = (person: Person, expected: string[]) => until(async () => (await names(person)).join() === expected.join(), `the list ${expected.join()}`);
+const lists = (person: Person, expected: string[]) =>
+  until(async () => (await names(person)).join() === expected.join(), `the list ${expected.join()}`);
 const opens = (name: string) => desktop.page.getByRole("heading", { name, exact: true, level: 1 }).waitFor();
 
 async function choose(room: string, item: string): Promise<void> {
@@ -83,14 +84,18 @@ test("sections fold on all devices, and still show what is for the user", async 
   await section.scrollIntoViewIfNeeded();
   // Playwright's drag and drop has no effect in Firefox.
   await (isFirefox ? choose("Room 2", "Work") : link("Room 2").dragTo(section, { steps: 5 }));
-  await list(desktop).getByRole("button", { name: /^Rooms/ }).click();
+  await list(desktop)
+    .getByRole("button", { name: /^Rooms/ })
+    .click();
   await lists(phone, ["Room 2", "Room 7", "grace"]);
   await grace.rest.post(rooms.get("Room 12")!, { kind: "message", body: { text: "@ada", mentions: { users: [account.me] } } });
   await lists(phone, ["Room 2", "Room 7", "Room 12", "grace"]);
 
   await phone.page.getByRole("button", { name: "Options for Work" }).click();
   await phone.page.getByRole("menuitem", { name: "Delete section" }).click();
-  await list(phone).getByRole("button", { name: /^Rooms/ }).click();
+  await list(phone)
+    .getByRole("button", { name: /^Rooms/ })
+    .click();
   await lists(desktop, [...NAMES, "grace"]);
 });
 

@@ -16,7 +16,9 @@ let ada: Rookery, bob: Rookery;
 let recoveryCodes: string[];
 
 beforeAll(async () => {
-  server = await (await new Server({ ...WITHOUT_LIMITS, ROOKERY__AUTH__REGISTRATION: "open" }, await freePort()).start()).serveDistAtPublicUrl();
+  server = await (
+    await new Server({ ...WITHOUT_LIMITS, ROOKERY__AUTH__REGISTRATION: "open" }, await freePort()).start()
+  ).serveDistAtPublicUrl();
   [ada, bob] = [client(), client()];
   await ada.register({ name: "ada", display_name: "Ada", password: PASSWORD, setup_token: await server.setupToken() });
   await ada.auth.request("PATCH", "/v1/admin/settings", {});
@@ -72,12 +74,16 @@ async function addApp(): Promise<string> {
 /** The page learns that the user has a factor before it gets the recovery codes. In Firefox, Playwright can't replace responses. */
 async function letProfileOvertakeNewFactor(): Promise<void> {
   await page.getByRole("img", { name: "QR code" }).waitFor();
-  await page.route("**/v1/second-factor/totp", async (route) => {
-    const [profile, response] = await Promise.all([page.waitForResponse("**/v1/me"), route.fetch()]);
-    await profile.finished();
-    await page.evaluate(() => new Promise(requestAnimationFrame));
-    await route.fulfill({ response });
-  }, { times: 1 });
+  await page.route(
+    "**/v1/second-factor/totp",
+    async (route) => {
+      const [profile, response] = await Promise.all([page.waitForResponse("**/v1/me"), route.fetch()]);
+      await profile.finished();
+      await page.evaluate(() => new Promise(requestAnimationFrame));
+      await route.fulfill({ response });
+    },
+    { times: 1 },
+  );
 }
 
 test("a program signs in with a device code, which the user approves after signing in", async () => {
@@ -159,7 +165,10 @@ test("a user without a factor sets one up while signing in", async () => {
   await press(page, "Remove Authenticator app");
   await press(dialog(person, /^Remove/), "Remove");
   await page.getByRole("alert").getByText("Add another one before").waitFor();
-  person.complaints.splice(person.complaints.findIndex((text) => text.includes("status of 409")), 1);
+  person.complaints.splice(
+    person.complaints.findIndex((text) => text.includes("status of 409")),
+    1,
+  );
   await press(page, "Cancel");
   await press(page, "Close");
 });

@@ -48,7 +48,11 @@ test("the setup link leads to a named server, a link for the team and the room g
   await button(ada, "Start chatting").click();
   await heading(ada, "general").waitFor();
   await page.getByRole("link", { name: "Administration" }).waitFor();
-  await until(() => page.locator('.room[aria-current="page"]').evaluate((one) => getComputedStyle(one).getPropertyValue("--accent").includes("#1d5fc4")), "the colour");
+  await until(
+    () =>
+      page.locator('.room[aria-current="page"]').evaluate((one) => getComputedStyle(one).getPropertyValue("--accent").includes("#1d5fc4")),
+    "the colour",
+  );
   expect(await page.title()).toBe("general · Engine Works");
   expect(await page.locator('link[rel="icon"]').getAttribute("href")).toContain("/v1/avatars/");
 });

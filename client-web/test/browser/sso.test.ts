@@ -21,7 +21,10 @@ let room: Id;
 beforeAll(async () => {
   provider = await new Provider().start();
   Object.assign(settings, provider.settings("acme"));
-  for (const [name, shown] of [["ada", "Ada"], ["grace", "Grace"]] as const) {
+  for (const [name, shown] of [
+    ["ada", "Ada"],
+    ["grace", "Grace"],
+  ] as const) {
     await provider.account(name, { preferred_username: name, name: shown, email: `${name}@example.org`, email_verified: true });
   }
   server = await (await new Server(settings, await freePort()).start()).serveDistAtPublicUrl();

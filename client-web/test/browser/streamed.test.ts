@@ -74,7 +74,11 @@ async function start(fields: object = {}): Promise<(text: string, more?: object)
   return (text, more) => {
     whole += text;
     return until(async () => {
-      const { results: [result] } = (await call("POST", "streams", { additions: [{ stream, lease, offset: 0, text: whole, ...more }] })) as { results: [{ state: string; code?: string }] };
+      const {
+        results: [result],
+      } = (await call("POST", "streams", { additions: [{ stream, lease, offset: 0, text: whole, ...more }] })) as {
+        results: [{ state: string; code?: string }];
+      };
       return result.code === "unavailable" ? null : result.state;
     }, "the addition");
   };
@@ -93,30 +97,49 @@ async function ask(text: string): Promise<number> {
 
 /** Begins to fill `spoken` and `appeared`. */
 function observe(): Promise<void> {
-  return page.getByRole("log").first().evaluate((log) => {
-    probes.observer?.disconnect();
-    [probes.spoken, probes.appeared] = [[], []];
-    probes.observer = new MutationObserver((records) => {
-      for (const { type, target, addedNodes, attributeName } of records) {
-        const element = target instanceof Element ? target : target.parentElement;
-        const nodes = type === "characterData" ? [target] : [...addedNodes];
-        const texts = attributeName ? [element!.getAttribute(attributeName) ?? ""] : nodes.flatMap((node) => node.textContent?.trim() || []);
-        probes.appeared.push(...texts);
-        if (element?.closest("[aria-live=polite], [role=status], [role=alert]")) probes.spoken.push(...texts);
-      }
+  return page
+    .getByRole("log")
+    .first()
+    .evaluate((log) => {
+      probes.observer?.disconnect();
+      [probes.spoken, probes.appeared] = [[], []];
+      probes.observer = new MutationObserver((records) => {
+        for (const { type, target, addedNodes, attributeName } of records) {
+          const element = target instanceof Element ? target : target.parentElement;
+          const nodes = type === "characterData" ? [target] : [...addedNodes];
+          const texts = attributeName
+            ? [element!.getAttribute(attributeName) ?? ""]
+            : nodes.flatMap((node) => node.textContent?.trim() || []);
+          probes.appeared.push(...texts);
+          if (element?.closest("[aria-live=polite], [role=status], [role=alert]")) probes.spoken.push(...texts);
+        }
+      });
+      probes.observer.observe(log.getRootNode(), {
+        subtree: true,
+        childList: true,
+        characterData: true,
+        attributeFilter: ["aria-label", "title"],
+      });
     });
-    probes.observer.observe(log.getRootNode(), { subtree: true, childList: true, characterData: true, attributeFilter: ["aria-label", "title"] });
-  });
 }
 
 /** While the list in `view` follows a long answer, another's message and the user's own come into sight. */
 async function showsNewMessages(view: Locator, fields: { reply_to?: number; body?: object }): Promise<void> {
   const sees = (text: string) => until(() => ada.isInSight(view.getByRole("log").getByText(text, { exact: true })), text);
-  const follow = () => view.getByRole("log").press("End").then(() => sees("Last row"));
+  const follow = () =>
+    view
+      .getByRole("log")
+      .press("End")
+      .then(() => sees("Last row"));
   const write = await start(fields);
   await write(`${"- Row\n".repeat(70)}- Last row`);
   await follow();
-  if (writer.api === "/v1") await call("POST", `rooms/${writer.room}/entries`, { kind: fields.reply_to ? "reply" : "message", target: fields.reply_to, body: { ...fields.body, text: "Look here" } });
+  if (writer.api === "/v1")
+    await call("POST", `rooms/${writer.room}/entries`, {
+      kind: fields.reply_to ? "reply" : "message",
+      target: fields.reply_to,
+      body: { ...fields.body, text: "Look here" },
+    });
   else await call("PUT", `rooms/${writer.room}/messages/look`, { text: "Look here" });
   await sees("Look here");
   await follow();
@@ -143,7 +166,10 @@ async function openElement(): Promise<void> {
   await page.goto(`${shop.url}/?room=17`);
 }
 
-describe.each([["application", openApplication], ["element", openElement]])("the %s", (name, open) => {
+describe.each([
+  ["application", openApplication],
+  ["element", openElement],
+])("the %s", (name, open) => {
   beforeAll(open);
 
   test("shows a status and then the text, which ends in its place and is announced once", async () => {
@@ -186,11 +212,17 @@ describe.each([["application", openApplication], ["element", openElement]])("the
     await observe();
     await page.evaluate(() => {
       probes.held = [];
-      probes.socket.dispatchEvent(new MessageEvent("message", { data: JSON.stringify({ type: "goodbye", code: 4000, reason: "", reconnect: true, after_ms: 0 }) }));
+      probes.socket.dispatchEvent(
+        new MessageEvent("message", { data: JSON.stringify({ type: "goodbye", code: 4000, reason: "", reconnect: true, after_ms: 0 }) }),
+      );
       probes.socket.close(4000);
     });
     await page.locator('[data-connection="connecting"]').first().waitFor({ state: "attached" });
-    await Promise.all([write(" two"), start().then((other) => other("Meanwhile", { end: "finished" })), page.waitForTimeout(SLOW_HANDOVER_MS)]);
+    await Promise.all([
+      write(" two"),
+      start().then((other) => other("Meanwhile", { end: "finished" })),
+      page.waitForTimeout(SLOW_HANDOVER_MS),
+    ]);
     expect(await page.evaluate(() => probes.appeared)).toEqual([]);
     await page.locator("textarea").fill("Still there?");
     await page.keyboard.press("Enter");
@@ -244,27 +276,29 @@ describe.each([["application", openApplication], ["element", openElement]])("the
     expect(await selected()).toBe("Pick");
   });
 
-  if (name === "element") test("follows the page's colours although motion is reduced", async () => {
-    const colour = () => page.getByRole("log").evaluate((log) => getComputedStyle(log).color);
-    expect(await colour()).toBe("rgb(43, 38, 32)");
-    await page.evaluate(() => document.body.classList.add("dark"));
-    await until(async () => (await colour()) === "rgb(232, 234, 240)", "the dark colours");
-  });
+  if (name === "element")
+    test("follows the page's colours although motion is reduced", async () => {
+      const colour = () => page.getByRole("log").evaluate((log) => getComputedStyle(log).color);
+      expect(await colour()).toBe("rgb(43, 38, 32)");
+      await page.evaluate(() => document.body.classList.add("dark"));
+      await until(async () => (await colour()) === "rgb(232, 234, 240)", "the dark colours");
+    });
 
-  if (name === "application") test("shows the text so far to a user who opens its thread", async () => {
-    const root = await ask("And the invoice?");
-    const write = await start({ reply_to: root, body: { thread: true } });
-    await write("**It** is in");
-    await page.goto(`${server.page}/#/room/${writer.room}/thread/${root}`);
-    await page.reload();
-    await page.getByRole("complementary", { name: "Thread" }).locator(growing("It is in")).waitFor();
-    expect(await growing("It is in").count()).toBe(1);
-    const top = await topOf("It");
-    await observe();
-    await write(" the box.", { end: "finished" });
-    await ada.hears("It is in the box.");
-    expect(await topOf("It")).toBeCloseTo(top, 0);
-    expect(await spoken()).toEqual([expect.stringMatching(/: It is in the box.$/)]);
-    await showsNewMessages(page.getByRole("complementary", { name: "Thread" }), { reply_to: root, body: { thread: true } });
-  });
+  if (name === "application")
+    test("shows the text so far to a user who opens its thread", async () => {
+      const root = await ask("And the invoice?");
+      const write = await start({ reply_to: root, body: { thread: true } });
+      await write("**It** is in");
+      await page.goto(`${server.page}/#/room/${writer.room}/thread/${root}`);
+      await page.reload();
+      await page.getByRole("complementary", { name: "Thread" }).locator(growing("It is in")).waitFor();
+      expect(await growing("It is in").count()).toBe(1);
+      const top = await topOf("It");
+      await observe();
+      await write(" the box.", { end: "finished" });
+      await ada.hears("It is in the box.");
+      expect(await topOf("It")).toBeCloseTo(top, 0);
+      expect(await spoken()).toEqual([expect.stringMatching(/: It is in the box.$/)]);
+      await showsNewMessages(page.getByRole("complementary", { name: "Thread" }), { reply_to: root, body: { thread: true } });
+    });
 });

@@ -25,7 +25,11 @@ const press = (name: string | RegExp, within = mara.page.getByRole("main")) => w
 const assigned = async () => (await backend.members("c42-1")).flatMap(({ staff }) => staff ?? []).sort();
 
 test("the backend has at most 60 lines", () => {
-  expect(readFileSync(new URL("../../../examples/support-desk/backend.ts", import.meta.url), "utf8").trimEnd().split("\n").length).toBeLessThanOrEqual(60);
+  expect(
+    readFileSync(new URL("../../../examples/support-desk/backend.ts", import.meta.url), "utf8")
+      .trimEnd()
+      .split("\n").length,
+  ).toBeLessThanOrEqual(60);
 });
 
 test("an agent gets a question with the customer's data, brings in a colleague, closes the conversation and reopens it", async () => {
@@ -38,10 +42,16 @@ test("an agent gets a question with the customer's data, brings in a colleague, 
   await mara.hears(QUESTION);
   const details = page.getByRole("complementary", { name: "Customer details" });
   await details.getByText("Summit Club").waitFor();
-  await details.locator("section", { has: page.getByRole("heading", { name: "Team" }) }).getByRole("button", { name: /Ridgeline Assistant\s*Bot/ }).waitFor();
+  await details
+    .locator("section", { has: page.getByRole("heading", { name: "Team" }) })
+    .getByRole("button", { name: /Ridgeline Assistant\s*Bot/ })
+    .waitFor();
   expect(await details.getByText("Ridgeline Assistant").count(), "the assistant is no customer").toBe(1);
   await backend.putUser("c42", { data: { page: "https://example.org/<b>" } });
-  await details.getByRole("group", { name: /Not verified/ }).getByText("https://example.org/<b>").waitFor();
+  await details
+    .getByRole("group", { name: /Not verified/ })
+    .getByText("https://example.org/<b>")
+    .waitFor();
   expect(await details.getByRole("link").allTextContents()).toEqual(["example.org/R-2041"]);
   await backend.putRoom("c42-1", { trusted: { refund: "12 euros" } });
   await details.getByText("12 euros").waitFor();
@@ -85,10 +95,13 @@ test("an agent gets a question with the customer's data, brings in a colleague, 
   await menu.click();
   await page.getByRole("menuitem", { name: "Customer details" }).click();
   await details.waitFor();
-  await page.evaluate(() => new Promise<void>((resolve) => {
-    addEventListener("popstate", () => resolve(), { once: true });
-    history.back();
-  }));
+  await page.evaluate(
+    () =>
+      new Promise<void>((resolve) => {
+        addEventListener("popstate", () => resolve(), { once: true });
+        history.back();
+      }),
+  );
   await press("Reopen conversation");
   await shop.getByRole("textbox").waitFor();
 });
@@ -142,7 +155,10 @@ test("an agent is notified of an assignment, and deletes a customer's message", 
   await backend.putStaff("c42-3", "mara", { unread: true, role: "admin" });
   expect(await until(() => page.evaluate(() => localStorage.getItem("shown")), "the notification")).toMatch(/Ada Okafor.*Ticket 3/);
 
-  await page.getByRole("navigation").getByRole("link", { name: /Ticket 3/ }).click();
+  await page
+    .getByRole("navigation")
+    .getByRole("link", { name: /Ticket 3/ })
+    .click();
   await mara.stored("My card is").hover();
   await press("More");
   await page.getByRole("menuitem", { name: /Delete/ }).click();

@@ -27,8 +27,10 @@ const forBob = (text: string) => bob.stored(text).and(bob.page.locator(".for-me"
 async function importRoom(name: string, others: string[], more: object[]): Promise<Id> {
   const users = ["ada", "bob", ...others];
   const records = [
-    { type: "archive", version: 1, source: name }, ...users.map((id) => ({ type: "user", id, name: id })),
-    { type: "room", id: "1", name, members: users.map((user) => ({ user })) }, ...more,
+    { type: "archive", version: 1, source: name },
+    ...users.map((id) => ({ type: "user", id, name: id })),
+    { type: "room", id: "1", name, members: users.map((user) => ({ user })) },
+    ...more,
   ];
   const file = join(server.folder, `${name}.jsonl`);
   writeFileSync(file, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
@@ -67,7 +69,10 @@ test("a call gets a button to join, which no sender can point elsewhere", async 
   await press(ada.page, "Save");
   await ada.page.getByText("No changes").waitFor();
   await openRoom(ada, room);
-  await adasOtherDevice.auth.request("POST", `/v1/rooms/${room}/entries`, { kind: "message", body: { text: "Over here", call: { url: `http://127.0.0.1:7/team-${"a".repeat(32)}` } } });
+  await adasOtherDevice.auth.request("POST", `/v1/rooms/${room}/entries`, {
+    kind: "message",
+    body: { text: "Over here", call: { url: `http://127.0.0.1:7/team-${"a".repeat(32)}` } },
+  });
   await bob.hears("Over here");
   await press(ada.page, "Start a call");
 
@@ -86,7 +91,9 @@ test("a user group mentions its people in the room, and the sender learns whom i
   await form.getByLabel("Description").fill("Shapes and colours");
   for (const name of ["bob", "eve"]) {
     await press(form, "Add a person");
-    await dialog(ada, "Add a person").getByRole("button", { name: `@${name}` }).click();
+    await dialog(ada, "Add a person")
+      .getByRole("button", { name: `@${name}` })
+      .click();
   }
   await ada.isAccessible("the form of a user group");
   await press(form, "Save");
@@ -133,7 +140,9 @@ test("a group beyond the limit is announced before sending, and the rest can be 
   await field(ada).press("Enter");
   await press(ada.page, "Notify them");
   await ada.hears(/@user\d+, @user/);
-  const mentioned = (await adasOtherDevice.rest.timeline(hall, {})).items.map((entry) => mentionsOf(entry).users).filter(({ length }) => length);
+  const mentioned = (await adasOtherDevice.rest.timeline(hall, {})).items
+    .map((entry) => mentionsOf(entry).users)
+    .filter(({ length }) => length);
   expect([mentioned.map(({ length }) => length), new Set(mentioned.flat()).size]).toEqual([[50, 5], 55]);
 });
 
@@ -171,7 +180,9 @@ test("a group in a large room is mentioned in full by a message that is sent at 
   await ada.page.getByRole("menuitem", { name: "Forward" }).click();
   await press(dialog(ada, /^Forward/), /Office/);
   await ada.offline(true);
-  await dialog(ada, /^Forward to/).getByRole("textbox").fill("Forwarded, @desk, please");
+  await dialog(ada, /^Forward to/)
+    .getByRole("textbox")
+    .fill("Forwarded, @desk, please");
   await press(dialog(ada, /^Forward to/), "Forward");
   await dialog(ada, /^Forward to/).waitFor({ state: "hidden" });
   await ada.offline(false);
@@ -187,7 +198,10 @@ test("a custom emoji is suggested, picked, and shown in messages and in imported
   await ada.isAccessible("the list of emoji");
   await openRoom(ada, room);
   const reactions = [{ emoji: `:${LONG_NAME}:`, users: ["ada"] }];
-  await openRoom(bob, await importRoom("Attic", [], [{ type: "message", id: "1", room: "1", from: "ada", at: Date.now(), text: "Old news", reactions }]));
+  await openRoom(
+    bob,
+    await importRoom("Attic", [], [{ type: "message", id: "1", room: "1", from: "ada", at: Date.now(), text: "Old news", reactions }]),
+  );
 
   const picture = { name: `:${LONG_NAME}:` };
   await bob.stored("Old news").getByRole("list", { name: "Reactions" }).getByRole("img", picture).waitFor();
@@ -195,7 +209,10 @@ test("a custom emoji is suggested, picked, and shown in messages and in imported
   await bob.stored("Old news").locator(".tools button:not(.quick)").first().click();
   await press(bob.page, "Your team's emoji");
   await press(bob.page.getByRole("group", { name: "Your team's emoji" }), LONG_NAME);
-  await ada.stored("Old news").getByRole("button", { name: `:${LONG_NAME}: 2` }).waitFor();
+  await ada
+    .stored("Old news")
+    .getByRole("button", { name: `:${LONG_NAME}: 2` })
+    .waitFor();
 
   await field(bob).pressSequentially("Look :a_rook");
   await bob.page.getByRole("option", { name: LONG_NAME }).click();
@@ -217,7 +234,9 @@ test("all three work in an encrypted room", async () => {
   await field(ada).pressSequentially(`Quiet :${LONG_NAME}: @des`);
   await ada.page.getByRole("option", { name: "Shapes and colours" }).click();
   await field(ada).press("Enter");
-  await forBob("Quiet").getByRole("img", { name: `:${LONG_NAME}:` }).waitFor();
+  await forBob("Quiet")
+    .getByRole("img", { name: `:${LONG_NAME}:` })
+    .waitFor();
   await press(ada.page, "Start a call");
   await bob.page.getByRole("link", { name: "Join the call" }).waitFor();
   expect(JSON.stringify(await adasOtherDevice.auth.request("GET", `/v1/rooms/${secret}/entries`))).not.toMatch(/design|team-|a_rook/);

@@ -38,7 +38,12 @@ async function shown(text: string) {
   return message;
 }
 
-interface Copied { text?: string; html?: string; editor?: string; files?: [name: string, type: string][] }
+interface Copied {
+  text?: string;
+  html?: string;
+  editor?: string;
+  files?: [name: string, type: string][];
+}
 
 /** Pastes behind `before`, and returns what the field has then. */
 async function paste(copied: Copied, before = ""): Promise<string> {
@@ -58,14 +63,25 @@ async function paste(copied: Copied, before = ""): Promise<string> {
 }
 
 const picture: Copied["files"] = [["image.png", "image/png"]];
-const editor = (...lines: string[]) => `<div style="font-family: Menlo, monospace; white-space: pre;">${lines.map((line) => `<div><span style="font-weight: bold">${line}</span></div>`).join("")}</div>`;
+const editor = (...lines: string[]) =>
+  `<div style="font-family: Menlo, monospace; white-space: pre;">${lines.map((line) => `<div><span style="font-weight: bold">${line}</span></div>`).join("")}</div>`;
 const docs = (html: string) => `<b style="font-weight:normal;" id="docs-internal-guid-1">${html}</b>`;
 const docsLine = (html: string) => `<p dir="ltr" style="line-height:1.38;margin-top:0pt;margin-bottom:0pt;">${html}</p>`;
-const wordItem = (marker: string, text: string) => `<p class=MsoListParagraph style='mso-list:l0 level1 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>${marker}<span>&nbsp;&nbsp; </span></span><![endif]>${text}<o:p></o:p></p>`;
+const wordItem = (marker: string, text: string) =>
+  `<p class=MsoListParagraph style='mso-list:l0 level1 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>${marker}<span>&nbsp;&nbsp; </span></span><![endif]>${text}<o:p></o:p></p>`;
 
 test.each<[string, Copied]>([
   ["the Finder", { text: "Plän.txt", files: [["Pla\u0308n.txt", "text/plain"]] }],
-  ["the Finder, without extensions", { text: "one\rtwo", files: [["one.png", "image/png"], ["two.png", "image/png"]] }],
+  [
+    "the Finder, without extensions",
+    {
+      text: "one\rtwo",
+      files: [
+        ["one.png", "image/png"],
+        ["two.png", "image/png"],
+      ],
+    },
+  ],
   ["Windows Explorer", { files: [["explorer.txt", "text/plain"]] }],
   ["GNOME Files", { text: "/home/ada/a b.png", files: [["a b.png", "image/png"]] }],
   ["older GNOME Files", { text: "x-special/nautilus-clipboard\ncopy\nfile:///home/ada/c%20d.png\n", files: [["c d.png", "image/png"]] }],
@@ -79,21 +95,52 @@ test.each<[string, Copied]>([
 });
 
 test.each<[string, Copied, string]>([
-  ["a cell of Excel", { text: "1,200.50\r\n", html: "<style>td { color: black }</style><table><tr><td><b>1,200.50</b></td></tr></table>", files: picture }, "1,200.50"],
+  [
+    "a cell of Excel",
+    { text: "1,200.50\r\n", html: "<style>td { color: black }</style><table><tr><td><b>1,200.50</b></td></tr></table>", files: picture },
+    "1,200.50",
+  ],
   ["a cell of two lines", { text: '"a\nb"\r\n', html: "<table><tr><td>a<br>\n b</td></tr></table>" }, "a\nb"],
-  ["a cell of Google Sheets", { text: "sum", html: `<span style="font-size:10pt;font-weight:normal;" data-sheets-root="1">sum</span>` }, "sum"],
+  [
+    "a cell of Google Sheets",
+    { text: "sum", html: `<span style="font-size:10pt;font-weight:normal;" data-sheets-root="1">sum</span>` },
+    "sum",
+  ],
   ["a column", { text: "a\nb\n", html: "<table><tr><td>a</td></tr><tr><td>b</td></tr></table>" }, "a\nb"],
-  ["several cells", { text: "a\t\n1\tx|y", html: "<table><tr><td colspan=2>a</td></tr><tr><td>1</td><td>x|y</td></tr></table>", files: picture }, "| a |  |\n| --- | --- |\n| 1 | x\\|y |"],
+  [
+    "several cells",
+    { text: "a\t\n1\tx|y", html: "<table><tr><td colspan=2>a</td></tr><tr><td>1</td><td>x|y</td></tr></table>", files: picture },
+    "| a |  |\n| --- | --- |\n| 1 | x\\|y |",
+  ],
   ["a note with a picture of itself", { text: "note", files: picture }, "note"],
   ["a word of IntelliJ", { text: "total", html: `<div><pre style="font-family:monospace"><b>total</b></pre></div>` }, "total"],
   ["a word of VS Code", { text: "total", html: editor("total"), editor: "python" }, "total"],
   ["a word of code that looks like formatting", { text: "__total__", html: editor("__total__") }, "`__total__`"],
-  ["code that looks like a heading", { text: "# sum\nx = 1", html: editor("# sum", "x = 1"), editor: "python" }, "```python\n# sum\nx = 1\n```"],
+  [
+    "code that looks like a heading",
+    { text: "# sum\nx = 1", html: editor("# sum", "x = 1"), editor: "python" },
+    "```python\n# sum\nx = 1\n```",
+  ],
   ["Markdown from an editor", { text: "# Title\n**a**", html: editor("# Title", "**a**"), editor: "markdown" }, "# Title\n**a**"],
   ["code with a fence in it", { text: "```\na", html: "<pre>```<br>a</pre>" }, "````\n```\na\n````"],
-  ["Google Docs", { text: "a bold one\ntwo", html: docs(docsLine(`<span style="font-weight:400">a </span><span style="font-weight:700">bold </span><span style="font-weight:400;font-style:italic">one</span>`) + docsLine("<span>two</span>")) }, "a **bold** *one*\ntwo"],
+  [
+    "Google Docs",
+    {
+      text: "a bold one\ntwo",
+      html: docs(
+        docsLine(
+          `<span style="font-weight:400">a </span><span style="font-weight:700">bold </span><span style="font-weight:400;font-style:italic">one</span>`,
+        ) + docsLine("<span>two</span>"),
+      ),
+    },
+    "a **bold** *one*\ntwo",
+  ],
   ["Google Docs without formatting", { text: "a *b*", html: docs(docsLine(`<span style="font-weight:400">a *b*</span>`)) }, "a *b*"],
-  ["a list of Word", { text: "·\tone\n·\ttwo", html: wordItem("·", "one") + wordItem("·", "<b>two</b>"), files: picture }, "- one\n- **two**"],
+  [
+    "a list of Word",
+    { text: "·\tone\n·\ttwo", html: wordItem("·", "one") + wordItem("·", "<b>two</b>"), files: picture },
+    "- one\n- **two**",
+  ],
   ["a numbered list of Word", { text: "3.\tone\n4.\ttwo", html: wordItem("3.", "one") + wordItem("4.", "two") }, "3. one\n4. two"],
 ])("pasting %s", async (_what, copied, expected) => expect(await paste(copied)).toBe(expected));
 
@@ -140,7 +187,11 @@ test("a link that names another address shows the real one, and a blank message 
 
 test("long code does not wrap, and scrolls with the keyboard", async () => {
   const code = (await shown(`\`\`\`\n\t${"call(); ".repeat(60)}\n\`\`\``)).locator("pre[tabindex]");
-  expect(await code.evaluate((pre) => [pre.scrollWidth > pre.clientWidth, pre.clientHeight < 60, pre.textContent![0]])).toEqual([true, true, "\t"]);
+  expect(await code.evaluate((pre) => [pre.scrollWidth > pre.clientWidth, pre.clientHeight < 60, pre.textContent![0]])).toEqual([
+    true,
+    true,
+    "\t",
+  ]);
   expect(await ada.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
   // The message under the pointer has the stops of the Tab key.
   await ada.page.mouse.move(0, 0);
@@ -151,7 +202,11 @@ test("long code does not wrap, and scrolls with the keyboard", async () => {
   }, "the focus in the code");
   await ada.page.keyboard.press("ArrowRight");
   await until(() => code.evaluate((pre) => pre.scrollLeft > 0), "scrolled code");
-  await (await shown(`${"heading|".repeat(20)}\n${"-|".repeat(20)}\n${"incomprehensible|".repeat(20)}`)).locator("table[tabindex]").waitFor();
+  await (
+    await shown(`${"heading|".repeat(20)}\n${"-|".repeat(20)}\n${"incomprehensible|".repeat(20)}`)
+  )
+    .locator("table[tabindex]")
+    .waitFor();
   await (await shown("another message is active")).hover();
   await ada.isAccessible("code and a table that scroll");
 });

@@ -55,12 +55,20 @@ const sees = (text: string) => until(() => ada.isInSight(message(text)), `"${tex
 const readMark = async () => (await account.rest.thread(room, root, undefined, 1)).read_seq;
 
 test("a thread opens at its first unread reply, and only what was seen is read", async () => {
-  await ada.stored("Who brings").getByRole("button", { name: /^130 replies/ }).click();
+  await ada
+    .stored("Who brings")
+    .getByRole("button", { name: /^130 replies/ })
+    .click();
   await sees("reply 21.");
   await panel().getByText("New messages", { exact: true }).waitFor();
-  const read = await until(async () => { const mark = await readMark(); return mark > replies[20]! && mark; }, "the read mark");
+  const read = await until(async () => {
+    const mark = await readMark();
+    return mark > replies[20]! && mark;
+  }, "the read mark");
   expect(read).toBeLessThan(replies[60]!);
-  await panel().getByRole("button", { name: /^\d+ new$/ }).waitFor();
+  await panel()
+    .getByRole("button", { name: /^\d+ new$/ })
+    .waitFor();
   await ada.isAccessible("a thread with unread replies");
 });
 
@@ -88,7 +96,10 @@ test("a thread that is marked as unread opens at that reply", async () => {
   await panel().getByRole("button", { name: "Jump to newest" }).click();
   await sees("I do");
   await panel().getByRole("button", { name: "Close the thread" }).click();
-  await ada.stored("Who brings").getByRole("button", { name: /replies/ }).click();
+  await ada
+    .stored("Who brings")
+    .getByRole("button", { name: /replies/ })
+    .click();
   await sees("reply 61.");
   await panel().getByText("New messages", { exact: true }).waitFor();
 });
@@ -111,7 +122,10 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
   // After the thread was closed with its button, Back leaves the room.
   await ada.page.getByRole("link", { name: /^Back/ }).click();
   await ada.page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /^Yard/ }).click();
-  await ada.stored("Who brings").getByRole("button", { name: /replies/ }).click();
+  await ada
+    .stored("Who brings")
+    .getByRole("button", { name: /replies/ })
+    .click();
   await panel().getByRole("button", { name: "Close the thread" }).click();
   await panel().waitFor({ state: "detached" });
   await ada.back();
@@ -120,7 +134,14 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
 
 test("an old reply has its reactions and earlier versions, though the room has not loaded them", async () => {
   await ada.page.goto("about:blank");
-  await account.rest.markRead(room, await fill(bob, room, Array.from({ length: 150 }, (_, at) => `later ${at}`)));
+  await account.rest.markRead(
+    room,
+    await fill(
+      bob,
+      room,
+      Array.from({ length: 150 }, (_, at) => `later ${at}`),
+    ),
+  );
   await bob.rest.post(room, { kind: "edit", target: replies[9]!, body: { text: "reply 9. Corrected" } });
   await ada.page.goto(`${server.page}/#/room/${room}/thread/${root}/${replies[9]}`);
   await sees("reply 9.");

@@ -91,7 +91,10 @@ test("an invitation says who invites, and a profile card shows the rooms that tw
   await dialog.getByText("visitor was invited.").waitFor();
   await ada.page.keyboard.press("Escape");
   await grace.page.reload();
-  await grace.page.getByRole("navigation").getByRole("link", { name: /Parlour.*host invites you/ }).click();
+  await grace.page
+    .getByRole("navigation")
+    .getByRole("link", { name: /Parlour.*host invites you/ })
+    .click();
   await grace.page.getByRole("main").getByText("host invites you").waitFor();
   await grace.shot("invited");
   await grace.page.getByRole("button", { name: "Join" }).click();

@@ -15,7 +15,8 @@ let asGrace: Rookery;
 let [yard, hall, direct]: [Id, Id, Id] = ["", "", ""];
 let root: Seq;
 
-const post = async ({ rest }: Rookery, room: Id, ...text: Parameters<typeof withMentions>): Promise<Seq> => (await rest.post(room, { kind: "message", body: withMentions(...text) })).seq;
+const post = async ({ rest }: Rookery, room: Id, ...text: Parameters<typeof withMentions>): Promise<Seq> =>
+  (await rest.post(room, { kind: "message", body: withMentions(...text) })).seq;
 const view = ({ page }: Person): Locator => page.locator(".list-view");
 const item = (person: Person, name: RegExp): Locator => view(person).getByRole("button", { name });
 const thread = ({ page }: Person): Locator => page.getByRole("complementary", { name: "Thread" });
@@ -61,7 +62,10 @@ afterAll(async () => {
 
 test("Ada reads, answers and goes on by keyboard, and the list stays in its order", async () => {
   const { page } = ada;
-  const lists = (...texts: RegExp[]) => expect.poll(() => view(ada).locator(".item").allTextContents(), { timeout: 30_000 }).toEqual(texts.map((text) => expect.stringMatching(text)));
+  const lists = (...texts: RegExp[]) =>
+    expect
+      .poll(() => view(ada).locator(".item").allTextContents(), { timeout: 30_000 })
+      .toEqual(texts.map((text) => expect.stringMatching(text)));
   await grace.page.getByRole("link", { name: /^Hall/ }).click();
   await page.getByRole("button", { name: /^Inbox.*3 unread/ }).waitFor();
   await page.keyboard.press("Control+j");
@@ -123,7 +127,10 @@ test("the search announces its hits, and gives the focus back", async () => {
   const { page } = ada;
   await page.keyboard.press("Control+k");
   await page.keyboard.insertText("Search messages");
-  await page.getByRole("option", { name: /^Search messages/ }).first().click();
+  await page
+    .getByRole("option", { name: /^Search messages/ })
+    .first()
+    .click();
   await page.getByRole("searchbox", { name: "Search messages" }).fill("Friday");
   await page.locator("[aria-live]", { hasText: "1 message found." }).waitFor();
   await page.keyboard.press("Escape");
@@ -235,7 +242,9 @@ test("after an offline start, the inbox, Later and the threads are there, and th
   await page.reload();
   for (const hash of ["#/inbox", "#/later"]) {
     await go(hash);
-    await view(grace).getByText(/can't be reached|connection/).waitFor();
+    await view(grace)
+      .getByText(/can't be reached|connection/)
+      .waitFor();
     expect(await view(grace).getByRole("listitem").count()).toBe(0);
   }
 });

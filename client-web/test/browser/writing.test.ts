@@ -35,14 +35,17 @@ const received = (text: string) => until(() => writer.timeline(id).entries.some(
 /** Pastes as a browser does that has both kinds of text. */
 async function paste(html: string, text: string): Promise<string> {
   await field().fill("");
-  await field().evaluate((area, [html, text]) => {
-    const clipboardData = new DataTransfer();
-    clipboardData.setData("text/html", html!);
-    clipboardData.setData("text/plain", text!);
-    const event = new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true });
-    // What the browser does unless the page has done it.
-    if (area.dispatchEvent(event)) document.execCommand("insertText", false, text);
-  }, [html, text]);
+  await field().evaluate(
+    (area, [html, text]) => {
+      const clipboardData = new DataTransfer();
+      clipboardData.setData("text/html", html!);
+      clipboardData.setData("text/plain", text!);
+      const event = new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true });
+      // What the browser does unless the page has done it.
+      if (area.dispatchEvent(event)) document.execCommand("insertText", false, text);
+    },
+    [html, text],
+  );
   return field().inputValue();
 }
 
@@ -81,7 +84,10 @@ test("emoji come by name, from the picker, and as reactions", async () => {
 });
 
 test("Markdown is shown as people know it, and stays text", async () => {
-  writer.send(id, "# Plan\n- one\n- two\n  1. deep\n\n| a | b |\n|---|--:|\n| 1 | 2 |\n> said\n```js\nconst a = \"b\"; // c\n```\n2*3*4 <b>not bold</b>");
+  writer.send(
+    id,
+    '# Plan\n- one\n- two\n  1. deep\n\n| a | b |\n|---|--:|\n| 1 | 2 |\n> said\n```js\nconst a = "b"; // c\n```\n2*3*4 <b>not bold</b>',
+  );
   const line = ada.stored("Plan");
   await line.getByRole("heading", { name: "Plan" }).waitFor();
   expect(await line.locator("ul > li").count()).toBe(2);
@@ -89,7 +95,7 @@ test("Markdown is shown as people know it, and stays text", async () => {
   expect(await line.locator("td").allTextContents()).toEqual(["1", "2"]);
   expect(await line.getByText("2*3*4 <b>not bold</b>").count()).toBe(1);
   await line.locator("code .keyword", { hasText: "const" }).waitFor();
-  expect(await line.locator("code").last().textContent()).toBe("const a = \"b\"; // c");
+  expect(await line.locator("code").last().textContent()).toBe('const a = "b"; // c');
   await ada.shot("markdown");
 });
 
@@ -117,7 +123,10 @@ test("keys of an input method never send", async () => {
   await field().fill("にほんご");
   // Chromium and Firefox tell that a composition runs; Safari has ended it, and the key has the code 229.
   for (const how of [{ isComposing: true }, { keyCode: 229 }]) {
-    await field().evaluate((area, how) => area.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true, ...how })), how);
+    await field().evaluate(
+      (area, how) => area.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true, ...how })),
+      how,
+    );
   }
   expect(await field().inputValue()).toBe("にほんご");
   await field().press("Enter");
@@ -134,11 +143,15 @@ test("right-to-left text has its direction, in the field and in the list", async
 
 test("pasting keeps indentation, and takes formatted text as Markdown", async () => {
   const code = "  if (a) {\n      b();\n  }";
-  expect(await paste(`<meta charset="utf-8"><div style="color: #000"><span>  if (a) {</span><br><span>      b();</span></div>`, code)).toBe(code);
+  expect(await paste(`<meta charset="utf-8"><div style="color: #000"><span>  if (a) {</span><br><span>      b();</span></div>`, code)).toBe(
+    code,
+  );
   await field().press("Enter");
   await received(code);
   const html = `<h2>Title</h2><p>Some <b>bold </b>and <a href="https://example.org/a">a link</a>, <a href="javascript:alert(1)">none</a>.</p><ul><li>one</li><li>two<ol><li>deep</li></ol></li></ul>
     <b style="font-weight:normal"><pre>a\n  b</pre></b><table><tr><th>a</th><th>b</th></tr><tr><td>1</td><td>2</td></tr></table><script>alert(1)</script><img src="x" onerror="alert(1)">`;
-  expect(await paste(html, "plain")).toBe("## Title\n\nSome **bold** and [a link](https://example.org/a), none.\n\n- one\n- two\n  1. deep\n\n```\na\n  b\n```\n\n| a | b |\n| --- | --- |\n| 1 | 2 |");
+  expect(await paste(html, "plain")).toBe(
+    "## Title\n\nSome **bold** and [a link](https://example.org/a), none.\n\n- one\n- two\n  1. deep\n\n```\na\n  b\n```\n\n| a | b |\n| --- | --- |\n| 1 | 2 |",
+  );
   await field().fill("");
 });

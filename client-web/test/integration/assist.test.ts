@@ -71,7 +71,9 @@ test.concurrent.for(scenarios.map((one) => [one.name, one] as const))("%s", asyn
   }
 
   const answersIn = async (room: string) =>
-    (await chat.messages(room)).items.flatMap(({ body }) => (body?.["streamed"] ? [[body.text, (body["streamed"] as { end: string }).end, body["data"]]] : []));
+    (await chat.messages(room)).items.flatMap(({ body }) =>
+      body?.["streamed"] ? [[body.text, (body["streamed"] as { end: string }).end, body["data"]]] : [],
+    );
 
   /** Whether the feed has the newest question after this cursor. */
   async function isListed(after: string | null): Promise<boolean> {
@@ -83,7 +85,11 @@ test.concurrent.for(scenarios.map((one) => [one.name, one] as const))("%s", asyn
   const steps: Record<string, (...values: never[]) => unknown> = {
     start(options: AssistOptions = {}) {
       const control = new AbortController();
-      const loop = chat.assist("assistant", reply, { ...options, signal: control.signal, onProblem: ({ outcome }) => problems.push(outcome) });
+      const loop = chat.assist("assistant", reply, {
+        ...options,
+        signal: control.signal,
+        onProblem: ({ outcome }) => problems.push(outcome),
+      });
       copies.push(() => (control.abort(), loop));
       return until(() => chat.getCursor("assistant"), "the stored cursor");
     },
@@ -107,15 +113,21 @@ test.concurrent.for(scenarios.map((one) => [one.name, one] as const))("%s", asyn
     assign: (room: string) => chat.putStaff(room, "mara"),
     unassign: (room: string) => chat.removeStaff(room, "mara"),
     "agent writes": async (room: string) =>
-      mara.auth.request("POST", `/v1/rooms/${(await chat.getRoom(room)).room_id}/entries`, { kind: "message", body: { text: "Mara here." } }),
+      mara.auth.request("POST", `/v1/rooms/${(await chat.getRoom(room)).room_id}/entries`, {
+        kind: "message",
+        body: { text: "Mara here." },
+      }),
     release: () => release(),
     called: (question: string) => until(() => pausedAt.has(question), `the call for "${question}"`),
     aborted: (question: string) => until(() => signals.get(question)!.aborted, `the abort for "${question}"`),
     listed: () => until(() => isListed(null), "the event"),
-    remembered: () => until(async () => {
-      const response = await fetch(`${server.url}/v1/backend/cursors/assistant`, { headers: { authorization: `Bearer ${keys.get(chat)}` } });
-      return ((await response.json()) as { finished?: string[] }).finished;
-    }, "a finished event beside the cursor"),
+    remembered: () =>
+      until(async () => {
+        const response = await fetch(`${server.url}/v1/backend/cursors/assistant`, {
+          headers: { authorization: `Bearer ${keys.get(chat)}` },
+        });
+        return ((await response.json()) as { finished?: string[] }).finished;
+      }, "a finished event beside the cursor"),
     "caught up": () => until(isCaughtUp, "the cursor"),
     async answers(room: string, expected: [Item, string, object?][]) {
       await until(async () => (await answersIn(room)).length >= expected.length, "the answers");
@@ -149,7 +161,8 @@ test("`listen` can start from now, and receives what is sent while it skips the 
 
 test("wrong options and a missing scope stop the assistant", async () => {
   const chat = await createBackend();
-  for (const options of [{ attempts: 0 }, { deadlineMs: Infinity }]) await expect(chat.assist("assistant", () => "Hi", options)).rejects.toThrow(RangeError);
+  for (const options of [{ attempts: 0 }, { deadlineMs: Infinity }])
+    await expect(chat.assist("assistant", () => "Hi", options)).rejects.toThrow(RangeError);
   const key = server.admin(["create-key", chat.name, "--scopes", "read,write"])[0]!["key"] as string;
   const refused = expect(new Backend(server.url, key).assist("assistant", () => "Hi")).rejects.toThrow(/scope/);
   await until(() => chat.getCursor("assistant"), "the stored cursor");

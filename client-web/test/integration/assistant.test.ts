@@ -47,10 +47,11 @@ describe.each(["TypeScript", "Python"] as const)("the assistant in %s", (languag
     return model.next();
   }
 
-  const answers = (count: number, where: string | number = room) => until(async () => {
-    const found = (await chat.entries(where)).filter(({ type }) => type === "reply");
-    return found.length >= count ? found : null;
-  }, "the answers");
+  const answers = (count: number, where: string | number = room) =>
+    until(async () => {
+      const found = (await chat.entries(where)).filter(({ type }) => type === "reply");
+      return found.length >= count ? found : null;
+    }, "the answers");
 
   /** Opens the room as the customer. */
   async function watch() {
@@ -76,7 +77,11 @@ describe.each(["TypeScript", "Python"] as const)("the assistant in %s", (languag
     expect(await answers(1)).toMatchObject([{ from: "assistant", text: "In Köln.", body: { streamed: { end: "finished" } } }]);
 
     const second = await ask("Thanks");
-    const messages = [["user", "Where is my order?"], ["assistant", "In Köln."], ["user", "Thanks"]].map(([role, content]) => ({ role, content }));
+    const messages = [
+      ["user", "Where is my order?"],
+      ["assistant", "In Köln."],
+      ["user", "Thanks"],
+    ].map(([role, content]) => ({ role, content }));
     expect(second.request).toEqual({ model: "stand-in", stream: true, messages });
     second.write("Gladly").end();
     await answers(2);

@@ -37,10 +37,13 @@ beforeAll(async () => {
   server = await new Server({ ...WITHOUT_LIMITS, ROOKERY__PREVIEWS__ENABLED: "false" }).start();
   // One file starts many times faster than sources that are compiled at each start.
   await build({
-    configFile: false, logLevel: "error",
+    configFile: false,
+    logLevel: "error",
     resolve: { alias: { "@rookery/sdk/bot": here("../../sdk/src/bot.ts"), "@rookery/sdk": here("../../sdk/src/index.ts") } },
     build: {
-      ssr: here("../../../examples/echo-bot.ts"), target: "node26", outDir: join(server.folder, "bot"),
+      ssr: here("../../../examples/echo-bot.ts"),
+      target: "node26",
+      outDir: join(server.folder, "bot"),
       rolldownOptions: { output: { entryFileNames: "bot.mjs", codeSplitting: false } },
     },
   });
@@ -95,59 +98,76 @@ async function logOf(reader: Rookery, room: Id): Promise<Entry[]> {
   }
 }
 
-test(`each message has one answer after ${KILLS} kills (BOT_SEED=${SEED})`, async () => {
-  const [ada, bob] = [await connectUser(server, "ada"), await connectUser(server, "bob")];
-  const room = (await ada.rest.createRoom({ name: "Kills", visibility: "public" })).id;
-  await bob.rest.join(room);
-  const bot = await createBot(ada, room, { room });
-  const say = async (person: Rookery, text: string) => (await person.rest.post(room, { kind: "message", body: { text } })).seq;
+test(
+  `each message has one answer after ${KILLS} kills (BOT_SEED=${SEED})`,
+  async () => {
+    const [ada, bob] = [await connectUser(server, "ada"), await connectUser(server, "bob")];
+    const room = (await ada.rest.createRoom({ name: "Kills", visibility: "public" })).id;
+    await bob.rest.join(room);
+    const bot = await createBot(ada, room, { room });
+    const say = async (person: Rookery, text: string) => (await person.rest.post(room, { kind: "message", body: { text } })).seq;
 
-  let [sent, isSending] = [0, true];
-  const sending = Promise.all([ada, bob].map(async (person, index) => {
-    const random = seeded(SEED + index + 1);
-    while (isSending) {
-      await say(person, `message ${++sent}`);
-      await sleep(sent - handled.size > BACKLOG ? 250 : random(20));
+    let [sent, isSending] = [0, true];
+    const sending = Promise.all(
+      [ada, bob].map(async (person, index) => {
+        const random = seeded(SEED + index + 1);
+        while (isSending) {
+          await say(person, `message ${++sent}`);
+          await sleep(sent - handled.size > BACKLOG ? 250 : random(20));
+        }
+      }),
+    );
+
+    const randoms = [seeded(SEED), seeded(SEED + 3)];
+    /** Half of the kills. Two copies run at a time, so each starts while another one is at work. */
+    const killCopies = () =>
+      Promise.all(
+        randoms.map(async (random) => {
+          for (let kills = 0; kills < KILLS / 4; kills++) {
+            const [copy, messages] = [new Copy(room, bot.token), random(LIFE_MESSAGES) + 1];
+            if (random(8) === 0)
+              await sleep(random(300)); // while it starts
+            else await copy.until(() => copy.keys.length >= messages).then(() => sleep(random(8)));
+            await copy.kill();
+          }
+        }),
+      );
+    await killCopies();
+    await fill(
+      ada,
+      room,
+      Array.from({ length: MISSED }, () => `missed ${++sent}`),
+    );
+    await killCopies();
+
+    // Only the token ends these two. Each has to see the last message, so that one of them repeats the other's answer.
+    const last = [new Copy(room, bot.token), new Copy(room, bot.token)];
+    await Promise.all(last.map((copy) => copy.until(() => copy.keys.length > 0)));
+    isSending = false;
+    await sending;
+    const end = await say(ada, "the end");
+    await Promise.all(last.map((copy) => copy.until(() => copy.keys.at(-1) === `${bot.id}-${room}-${end}`)));
+    await until(async () => (await ada.rest.entries(room, undefined, 1)).entries[0]?.target === end, "the last answer");
+    await bot.withdraw();
+    for (const copy of last) {
+      expect(await copy.ended).toEqual([1, null]);
+      expect(copy.errors).toContain("the token is wrong, was withdrawn or has expired");
     }
-  }));
 
-  const randoms = [seeded(SEED), seeded(SEED + 3)];
-  /** Half of the kills. Two copies run at a time, so each starts while another one is at work. */
-  const killCopies = () => Promise.all(randoms.map(async (random) => {
-    for (let kills = 0; kills < KILLS / 4; kills++) {
-      const [copy, messages] = [new Copy(room, bot.token), random(LIFE_MESSAGES) + 1];
-      if (random(8) === 0) await sleep(random(300)); // while it starts
-      else await copy.until(() => copy.keys.length >= messages).then(() => sleep(random(8)));
-      await copy.kill();
-    }
-  }));
-  await killCopies();
-  await fill(ada, room, Array.from({ length: MISSED }, () => `missed ${++sent}`));
-  await killCopies();
-
-  // Only the token ends these two. Each has to see the last message, so that one of them repeats the other's answer.
-  const last = [new Copy(room, bot.token), new Copy(room, bot.token)];
-  await Promise.all(last.map((copy) => copy.until(() => copy.keys.length > 0)));
-  isSending = false;
-  await sending;
-  const end = await say(ada, "the end");
-  await Promise.all(last.map((copy) => copy.until(() => copy.keys.at(-1) === `${bot.id}-${room}-${end}`)));
-  await until(async () => (await ada.rest.entries(room, undefined, 1)).entries[0]?.target === end, "the last answer");
-  await bot.withdraw();
-  for (const copy of last) {
-    expect(await copy.ended).toEqual([1, null]);
-    expect(copy.errors).toContain("the token is wrong, was withdrawn or has expired");
-  }
-
-  const log = await logOf(ada, room);
-  const [messages, answers] = ["message", "reply"].map((kind) => log.filter((entry) => entry.kind === kind)) as [Entry[], Entry[]];
-  expect(messages).toHaveLength(sent + 1);
-  expect(answers.map((answer) => `${answer.target} ${textOf(answer).replace(/^Process \d+ heard: /, "")}`))
-    .toEqual(messages.map((message) => `${message.seq} ${textOf(message)}`));
-  expect(new Set(handled.keys())).toEqual(new Set(messages.map(({ seq }) => `${bot.id}-${room}-${seq}`)));
-  const calls = [...handled.values()].reduce((sum, count) => sum + count);
-  const authors = new Set(answers.map((answer) => textOf(answer).split(" ")[1])).size;
-  console.log(`${KILLS} kills: ${messages.length} messages, ${calls} calls of the handler, ${answers.length} answers from ${authors} processes`);
-  ada.close();
-  bob.close();
-}, 120_000 + KILLS * 2_000);
+    const log = await logOf(ada, room);
+    const [messages, answers] = ["message", "reply"].map((kind) => log.filter((entry) => entry.kind === kind)) as [Entry[], Entry[]];
+    expect(messages).toHaveLength(sent + 1);
+    expect(answers.map((answer) => `${answer.target} ${textOf(answer).replace(/^Process \d+ heard: /, "")}`)).toEqual(
+      messages.map((message) => `${message.seq} ${textOf(message)}`),
+    );
+    expect(new Set(handled.keys())).toEqual(new Set(messages.map(({ seq }) => `${bot.id}-${room}-${seq}`)));
+    const calls = [...handled.values()].reduce((sum, count) => sum + count);
+    const authors = new Set(answers.map((answer) => textOf(answer).split(" ")[1])).size;
+    console.log(
+      `${KILLS} kills: ${messages.length} messages, ${calls} calls of the handler, ${answers.length} answers from ${authors} processes`,
+    );
+    ada.close();
+    bob.close();
+  },
+  120_000 + KILLS * 2_000,
+);

@@ -3,7 +3,14 @@ import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { inThread, Rookery, textOf, threadOf, type Body, type Entry, type Id, type Kind, type Platform, type Seq } from "@rookery/sdk";
-import { answerMessages, streamMessage, type BotHandler, type BotOptions, type BotProblem, type StreamingBotHandler } from "@rookery/sdk/bot";
+import {
+  answerMessages,
+  streamMessage,
+  type BotHandler,
+  type BotOptions,
+  type BotProblem,
+  type StreamingBotHandler,
+} from "@rookery/sdk/bot";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
 import { createBot, type TestBot } from "./botaccounts.js";
@@ -24,7 +31,9 @@ afterAll(async () => {
   ada?.close();
   await server?.stop();
 });
-beforeEach(async () => { room = (await ada.rest.createRoom({ name: "Desk", visibility: "public" })).id; });
+beforeEach(async () => {
+  room = (await ada.rest.createRoom({ name: "Desk", visibility: "public" })).id;
+});
 afterEach(() => clients.splice(0).forEach((client) => client.close()));
 
 const post = async (kind: Kind, body: Body, target?: Seq) => (await ada.rest.post(room, { kind, body, ...(target && { target }) })).seq;
@@ -40,14 +49,18 @@ function clientOf(token: string, platform: Partial<Platform> = {}, url = server.
 /** Runs a bot. `ended` is its error. */
 function run({ token }: Pick<TestBot, "token">, handler: StreamingBotHandler, options: BotOptions = {}, client = clientOf(token)) {
   const problems: BotProblem[] = [];
-  const ended = answerMessages(client, room, handler, { onProblem: (problem) => problems.push(problem), ...options }).catch((error: unknown) => error);
+  const ended = answerMessages(client, room, handler, { onProblem: (problem) => problems.push(problem), ...options }).catch(
+    (error: unknown) => error,
+  );
   return { client, problems, ended };
 }
 
 /** All entries of a bot, as soon as one has this text. */
 function answersUpTo(text: string, { id }: TestBot): Promise<Entry[]> {
   return until(async () => {
-    const answers = (await ada.rest.entries(room, { after: 0 }, 200)).entries.filter(({ from, kind }) => from === id && kind !== "membership");
+    const answers = (await ada.rest.entries(room, { after: 0 }, 200)).entries.filter(
+      ({ from, kind }) => from === id && kind !== "membership",
+    );
     return answers.some((answer) => textOf(answer) === text) ? answers : null;
   }, `the answer ${text}`);
 }
@@ -57,7 +70,11 @@ test("a client with a token for one room sends and receives, refreshes nothing, 
   const [paths, waits] = [new Set<string>(), [0]];
   const client = clientOf(bot.token, {
     fetch: (url, init) => (paths.add(new URL(url).pathname), fetch(url, init)),
-    clock: { now: () => performance.now(), setTimeout: (run, ms) => (waits.push(ms), setTimeout(run, ms)), clearTimeout: (timer) => clearTimeout(timer as number) },
+    clock: {
+      now: () => performance.now(),
+      setTimeout: (run, ms) => (waits.push(ms), setTimeout(run, ms)),
+      clearTimeout: (timer) => clearTimeout(timer as number),
+    },
   });
   await client.start();
   expect(client.auth.session?.user).toMatchObject({ id: bot.id, bot: true });
@@ -125,7 +142,11 @@ test("a bot skips what is deleted, its own, or of other bots, and answers in thr
   const answers = await answersUpTo("end", bot);
   expect(heard).toEqual(["root", "in the thread", "again", "quiet", "like", "end"]);
   expect(answers.map((answer) => [answer.kind, answer.target, threadOf(answer)])).toEqual([
-    ["reply", root, null], ["reply", root, root], ["reply", root, root], ["reaction", liked, null], ["reply", end, null],
+    ["reply", root, null],
+    ["reply", root, root],
+    ["reply", root, root],
+    ["reaction", liked, null],
+    ["reply", end, null],
   ]);
 });
 
@@ -154,7 +175,8 @@ test("an answer that is refused for good is reported and skipped", async () => {
   });
   expect((await answersUpTo("end", bot)).map(textOf)).toEqual(["\ufffd", "end"]);
   expect(problems).toMatchObject([
-    { seq: large, outcome: "skipped", error: { code: "too_large" } }, { seq: gone, outcome: "skipped", error: { code: "invalid" } },
+    { seq: large, outcome: "skipped", error: { code: "too_large" } },
+    { seq: gone, outcome: "skipped", error: { code: "invalid" } },
   ]);
 });
 
@@ -183,7 +205,9 @@ test("an answer whose response is lost is stored once, and a bot that was stoppe
     },
   });
   const stop = new AbortController();
-  expect(await run(bot, ({ text }) => (text === "two" ? stop.abort() ?? "too late" : text), { signal: stop.signal }, lossy).ended).toBe(undefined);
+  expect(await run(bot, ({ text }) => (text === "two" ? (stop.abort() ?? "too late") : text), { signal: stop.signal }, lossy).ended).toBe(
+    undefined,
+  );
   const heard: string[] = [];
   run(bot, ({ text }) => (heard.push(text), text));
   expect((await answersUpTo("two", bot)).map(textOf)).toEqual(["one", "two"]);
@@ -249,14 +273,24 @@ test("a bot streams a message and its answers, also in a thread, in several part
   const bot = await createBot(ada, room);
   const root = (await streamMessage(clientOf(bot.token), room, pieces("Ask ", "me")))!;
   const long = "x".repeat(16_000) + "\n";
-  const results = [failing(), pieces(long, "The rest"), failing(), "Sorry", { text: pieces("Bye"), kind: "message" as const, body: { mood: "glad" } }];
+  const results = [
+    failing(),
+    pieces(long, "The rest"),
+    failing(),
+    "Sorry",
+    { text: pieces("Bye"), kind: "message" as const, body: { mood: "glad" } },
+  ];
   await post("reply", inThread({ text: "One" }), root);
   const second = await say("Two");
   await say("Three");
   const { problems } = run(bot, () => results.shift());
   const answers = await answersUpTo("Bye", bot);
   expect(answers.map((entry) => [textOf(entry), entry.target, threadOf(entry)])).toEqual([
-    ["Ask me", undefined, null], [long, root, root], ["The rest", root, root], ["Sorry", second, null], ["Bye", undefined, null],
+    ["Ask me", undefined, null],
+    [long, root, root],
+    ["The rest", root, root],
+    ["Sorry", second, null],
+    ["Bye", undefined, null],
   ]);
   expect(answers.at(-1)!.body).toMatchObject({ mood: "glad", streamed: { end: "finished" } });
   expect(problems).toMatchObject(Array(2).fill({ outcome: "retrying", error: { message: "no model" } }));

@@ -9,7 +9,12 @@ interface Chat {
   older(): Promise<void>;
   close(): void;
 }
-interface Message { body?: { text: string }; masked?: string; author: string; reactions: { emoji: string }[] }
+interface Message {
+  body?: { text: string };
+  masked?: string;
+  author: string;
+  reactions: { emoji: string }[];
+}
 type ChatClass = new (server: string, room: string, token: () => string, show: (messages: Message[]) => void) => Chat;
 
 const guide = readFileSync(new URL("../../../docs/build/protocol.md", import.meta.url), "utf8");
@@ -18,7 +23,9 @@ const PrintedChat = new Function(`"use strict"; ${code}; return Chat;`)() as Cha
 
 let server: Server;
 const chats: Chat[] = [];
-beforeAll(async () => { server = await new Server(WITHOUT_LIMITS).start(); });
+beforeAll(async () => {
+  server = await new Server(WITHOUT_LIMITS).start();
+});
 afterAll(async () => {
   chats.forEach((chat) => chat.close());
   await server?.stop();
@@ -31,11 +38,22 @@ async function post(path: string, body: object, token?: string) {
 }
 
 function open(room: string, token: string) {
-  const line = ({ author, body, masked, reactions }: Message) => `${author}: ${masked ?? body?.text}${reactions.map(({ emoji }) => emoji).join("")}`;
+  const line = ({ author, body, masked, reactions }: Message) =>
+    `${author}: ${masked ?? body?.text}${reactions.map(({ emoji }) => emoji).join("")}`;
   let lines: string[] = [];
-  const chat = new PrintedChat(server.url, room, () => token, (messages) => (lines = messages.map(line)));
+  const chat = new PrintedChat(
+    server.url,
+    room,
+    () => token,
+    (messages) => (lines = messages.map(line)),
+  );
   chats.push(chat);
-  return { send: chat.send.bind(chat), older: () => chat.older(), lines: () => lines, shows: (wanted: string) => until(() => lines.includes(wanted), wanted) };
+  return {
+    send: chat.send.bind(chat),
+    older: () => chat.older(),
+    lines: () => lines,
+    shows: (wanted: string) => until(() => lines.includes(wanted), wanted),
+  };
 }
 
 test("it shows history, edits, reactions and deletions, also after its server was killed", async () => {

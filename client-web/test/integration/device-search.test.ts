@@ -20,7 +20,9 @@ const sent: string[] = [];
 beforeAll(async () => {
   server = await new Server(WITHOUT_LIMITS).start();
   ada = await newDevice(server);
-  grace = await newDevice(server, { platform: { fetch: async (url, init) => (sent.push(url + (await new Response(init.body).text())), fetch(url, init)) } });
+  grace = await newDevice(server, {
+    platform: { fetch: async (url, init) => (sent.push(url + (await new Response(init.body).text())), fetch(url, init)) },
+  });
   const { connection } = grace.rookery;
   const send = connection.send.bind(connection);
   connection.send = (frame) => (sent.push(JSON.stringify(frame)), send(frame));
@@ -48,7 +50,8 @@ async function post(room: Id, body: Body, kind: Kind = "message", target?: Seq, 
   return seq;
 }
 
-const newIndex = (mostBytes?: number) => new DeviceIndex(grace.rookery, { loaded: () => [], onForget() {}, ...(mostBytes && { mostBytes }) });
+const newIndex = (mostBytes?: number) =>
+  new DeviceIndex(grace.rookery, { loaded: () => [], onForget() {}, ...(mostBytes && { mostBytes }) });
 
 async function load(index: DeviceIndex, rooms: Id[], goesBack = false): Promise<void> {
   await index.update(rooms);
@@ -57,7 +60,11 @@ async function load(index: DeviceIndex, rooms: Id[], goesBack = false): Promise<
 
 function find(index: DeviceIndex, text: string): readonly FoundMessage[] {
   const { me, rooms, people } = grace.rookery;
-  const query = resolveNames(parseQuery(text) as Query, { me, rooms, people: [me, ada.rookery.me].flatMap((user) => people.profile(user) ?? []) });
+  const query = resolveNames(parseQuery(text) as Query, {
+    me,
+    rooms,
+    people: [me, ada.rookery.me].flatMap((user) => people.profile(user) ?? []),
+  });
   return findMessages(index, query, me, 50).found;
 }
 const texts = (found: readonly FoundMessage[]) => found.map(({ text }) => text.map((part) => part.text).join(""));
@@ -65,29 +72,102 @@ const texts = (found: readonly FoundMessage[]) => found.map(({ text }) => text.m
 test("the device finds, marks and ranks what the server does", async () => {
   const room = await createRoom("The Yard");
   const messages = [
-    "Été à Łódź: re-read ÉTÉ_2026.pdf!", "Die Straße, ΟΔΟΣ und İstanbul", "新東京都庁 iPhoneの充電", "ｶﾞｲﾄﾞ 서울에서", "हिन्दी में שָׁלוֹם مَرْحَبًا ภาษาไทยง่าย",
-    "🎉 done 👍🏽 ❤️ 5€ #️⃣", "un**believ**able [plan](https://docs.example/a)", "> see www.example.org", "`https://code.example` don’t --force",
-    "release notes", "notes of the release, release soon", "first draft of the release notes", `${"é word ".repeat(100)}needle ${"after ".repeat(100)}`,
-    "x".repeat(100), "soft\u00adware ﬁne",
+    "Été à Łódź: re-read ÉTÉ_2026.pdf!",
+    "Die Straße, ΟΔΟΣ und İstanbul",
+    "新東京都庁 iPhoneの充電",
+    "ｶﾞｲﾄﾞ 서울에서",
+    "हिन्दी में שָׁלוֹם مَرْحَبًا ภาษาไทยง่าย",
+    "🎉 done 👍🏽 ❤️ 5€ #️⃣",
+    "un**believ**able [plan](https://docs.example/a)",
+    "> see www.example.org",
+    "`https://code.example` don’t --force",
+    "release notes",
+    "notes of the release, release soon",
+    "first draft of the release notes",
+    `${"é word ".repeat(100)}needle ${"after ".repeat(100)}`,
+    "x".repeat(100),
+    "soft\u00adware ﬁne",
   ];
   const first = (await fill(ada.rookery, room, messages)) - messages.length + 1;
   await post(room, withMentions("@grace release", { users: [grace.rookery.me] }));
-  await post(room, { text: "Dupont was edited" }, "edit", await post(room, { text: "typo" }, "message", undefined, grace.rookery), grace.rookery);
+  await post(
+    room,
+    { text: "Dupont was edited" },
+    "edit",
+    await post(room, { text: "typo" }, "message", undefined, grace.rookery),
+    grace.rookery,
+  );
   await post(room, inThread({ text: "the last release" }), "reply", first);
   const index = newIndex();
   await load(index, [room]);
-  const search = async (text: string, sort: "newest" | "best" = "newest") => (await grace.rookery.rest.searchMessages(text, { sort, limit: 50 })).items;
+  const search = async (text: string, sort: "newest" | "best" = "newest") =>
+    (await grace.rookery.rest.searchMessages(text, { sort, limit: 50 })).items;
   await until(async () => (await search("last")).length && grace.rookery.people.profile(ada.rookery.me), "the server's index");
 
   const today = dayOf(new Date(find(index, "last")[0]!.at));
   const withHits = [
-    "ete lodz", "2026.PDF", "strasse", "οδος", "istanbul", "京都", "都", "東京都庁", "iphone 充", "ガイド", "서울", "हिन्दी", "שלום", "مرحبا", "ไทย", "ง่าย", "👍", "❤", "€", "#️⃣",
-    "unbelievable", "believ ", "docs.example", "has:link", "-has:link example", "don't", "--force", "release notes", '"release notes"', "„release no", "rel* notes ",
-    'release -draft -"of the"', "release -so*", "needle", "x".repeat(70), "software fine", "mentions:me", "from:me", "from:@ada release", "from: chloe dupont notes",
-    'from:"grace" dupont', "-from:ada", "from:ada from:me was", "in:the yard draft", "IN:“#The Yard” -has:file draft", `in:${room} edited`, `on:${today} last`,
+    "ete lodz",
+    "2026.PDF",
+    "strasse",
+    "οδος",
+    "istanbul",
+    "京都",
+    "都",
+    "東京都庁",
+    "iphone 充",
+    "ガイド",
+    "서울",
+    "हिन्दी",
+    "שלום",
+    "مرحبا",
+    "ไทย",
+    "ง่าย",
+    "👍",
+    "❤",
+    "€",
+    "#️⃣",
+    "unbelievable",
+    "believ ",
+    "docs.example",
+    "has:link",
+    "-has:link example",
+    "don't",
+    "--force",
+    "release notes",
+    '"release notes"',
+    "„release no",
+    "rel* notes ",
+    'release -draft -"of the"',
+    "release -so*",
+    "needle",
+    "x".repeat(70),
+    "software fine",
+    "mentions:me",
+    "from:me",
+    "from:@ada release",
+    "from: chloe dupont notes",
+    'from:"grace" dupont',
+    "-from:ada",
+    "from:ada from:me was",
+    "in:the yard draft",
+    "IN:“#The Yard” -has:file draft",
+    `in:${room} edited`,
+    `on:${today} last`,
     "after:2020-1-1 before:2999-01-01 soon",
   ];
-  const withoutHits = ["rel ", "r", "京東", "हिनदी", "งาย", "typo", "has:file", '"notes release"', `before:${today} last`, `after:${today} last`, '-in:"The Yard" notes'];
+  const withoutHits = [
+    "rel ",
+    "r",
+    "京東",
+    "हिनदी",
+    "งาย",
+    "typo",
+    "has:file",
+    '"notes release"',
+    `before:${today} last`,
+    `after:${today} last`,
+    '-in:"The Yard" notes',
+  ];
   const bySeq = (found: readonly FoundMessage[]) => [...found].sort((one, other) => one.seq - other.seq);
   for (const text of [...withHits, ...withoutHits]) {
     const expected = await search(text);
@@ -120,11 +200,14 @@ test("an encrypted room is searched back on request and as it is now, and the se
   expect(index.room(room)).toBeUndefined();
 
   const data = join(server.folder, "data");
-  const files = readdirSync(data, { recursive: true, encoding: "utf8" }).map((name) => join(data, name)).filter((path) => statSync(path).isFile());
+  const files = readdirSync(data, { recursive: true, encoding: "utf8" })
+    .map((name) => join(data, name))
+    .filter((path) => statSync(path).isFile());
   const stored = files.map((path) => readFileSync(path, "latin1")).join();
   expect(stored).toContain("ancient");
   expect(sent.join()).toContain(`${room}/entries`);
-  for (const [place, text] of Object.entries({ stored, traffic: sent.join(), logs: server.output })) expect(/zanzibar/i.test(text), place).toBe(false);
+  for (const [place, text] of Object.entries({ stored, traffic: sent.join(), logs: server.output }))
+    expect(/zanzibar/i.test(text), place).toBe(false);
 });
 
 test("a full index drops other rooms first, then stops going back, and ends with the session", async () => {

@@ -12,7 +12,11 @@ let server: Server;
 let backend: Backend;
 
 const createKey = (name: string, ...options: string[]) => String(server.admin(["create-key", name, ...options])[0]!["key"]);
-const texts = (rookery: Rookery, room: string) => rookery.messages(room).filter(({ state }) => state === "stored").map(({ text }) => text);
+const texts = (rookery: Rookery, room: string) =>
+  rookery
+    .messages(room)
+    .filter(({ state }) => state === "stored")
+    .map(({ text }) => text);
 const said = async (room: string) => (await backend.entries(room)).filter(({ type }) => type === "message" || type === "reply");
 
 beforeAll(async () => {
@@ -131,7 +135,10 @@ test("the backend manages members, messages, rooms and users", async () => {
   await backend.removeMember(room, 6);
   await backend.ban(room, 6);
   await backend.unban(room, 6);
-  expect((await backend.members(room)).flatMap(({ user, role }) => (user ? `${user} ${role}` : [])).sort()).toEqual(["5 member", "7 admin"]);
+  expect((await backend.members(room)).flatMap(({ user, role }) => (user ? `${user} ${role}` : [])).sort()).toEqual([
+    "5 member",
+    "7 admin",
+  ]);
 
   const seq = await backend.send(room, "Invoice", { id: "invoice", mentions: [5] });
   expect(await backend.send(room, "Again", { id: "invoice" })).toBe(seq);
@@ -139,8 +146,14 @@ test("the backend manages members, messages, rooms and users", async () => {
   await backend.edit(room, seq, { trusted: { paid: true } });
   await backend.send(room, "Why?", { from: 5, reply_to: seq, thread: true });
   const answer = await backend.answer((await said(room))[1]!, "Because");
-  expect((await backend.entries(room, { after: answer - 1 }))[0]).toMatchObject({ target: seq, system: true, body: { text: "Because", thread: true } });
-  expect((await backend.messages(room)).items).toMatchObject([{ seq, body: { text: "Invoice", trusted: { paid: true } }, thread: { replies: 2 } }]);
+  expect((await backend.entries(room, { after: answer - 1 }))[0]).toMatchObject({
+    target: seq,
+    system: true,
+    body: { text: "Because", thread: true },
+  });
+  expect((await backend.messages(room)).items).toMatchObject([
+    { seq, body: { text: "Invoice", trusted: { paid: true } }, thread: { replies: 2 } },
+  ]);
   expect((await backend.messages(room, { thread: seq })).users).toContainEqual(expect.objectContaining({ external_id: "5" }));
   await backend.deleteMessage(room, seq);
   expect((await said(room))[0]).toMatchObject({ masked: "deleted", text: "" });
@@ -173,7 +186,10 @@ test("a webhook's requests pass `verifyWebhook`, and report an unread message", 
   await backend.putWebhook(`http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`, { secret });
   await backend.putRoom("order-9", { members: [9] });
   await backend.send("order-9", "Shipped");
-  expect(await until(() => events.find(({ type, room }) => type === "unread" && room === "order-9"), "the event")).toMatchObject({ user: "9", text: "Shipped" });
+  expect(await until(() => events.find(({ type, room }) => type === "unread" && room === "order-9"), "the event")).toMatchObject({
+    user: "9",
+    text: "Shipped",
+  });
   expect(await backend.getWebhook()).toMatchObject({ secret, failures: 0 });
   await backend.deleteWebhook();
 });
@@ -182,9 +198,10 @@ test("a client counts a waiting question, but not its own automatic reply, as th
   await backend.putRoom("waiting", { members: ["asker"] });
   const question = await backend.send("waiting", "Anybody there?", { from: "asker" });
   const rookery = await page(() => backend.token("late"));
-  const counts = (unread: number) => until(async () => {
-    return rookery.externalRoom("waiting")?.unread === unread && ((await backend.unread("late"))[0]?.unread ?? 0) === unread;
-  }, `${unread} unread messages`);
+  const counts = (unread: number) =>
+    until(async () => {
+      return rookery.externalRoom("waiting")?.unread === unread && ((await backend.unread("late"))[0]?.unread ?? 0) === unread;
+    }, `${unread} unread messages`);
   await backend.putMember("waiting", "late", { unread: true });
   await counts(1);
   const { id: room } = await rookery.openExternal("waiting");

@@ -54,7 +54,11 @@ test("the tutorial's shop lets both users into its room, and answers what it has
   const port = /^ROOKERY__LISTEN__ORIGINS=http:\/\/127\.0\.0\.1:(\d+) /.exec(serve)![1]!;
   expect(code).toContain(`listen(${port},`);
   // `readmes.test.ts` runs this installation, which compiles the SDK.
-  expect(blocks().map((block) => block.code).join("")).toContain(/^npm install .*/m.exec(start)![0]);
+  expect(
+    blocks()
+      .map((block) => block.code)
+      .join(""),
+  ).toContain(/^npm install .*/m.exec(start)![0]);
 
   const ROOKERY_KEY = server.admin(["create-key", "tutorial"])[0]!["key"] as string;
   const project = await createProject(server, "TypeScript", code.replace(`listen(${port},`, "listen(0,"));
@@ -79,7 +83,10 @@ test("the tutorial's shop lets both users into its room, and answers what it has
   expect(answer).toMatchObject({ target: seq, text: "Your order has shipped." });
 });
 
-test.each([["jose", "TypeScript"], ["PyJWT", "Python"]] as const)("a token from %s signs its user in", async (_, language) => {
+test.each([
+  ["jose", "TypeScript"],
+  ["PyJWT", "Python"],
+] as const)("a token from %s signs its user in", async (_, language) => {
   const cwd = await createProject(server, language, manual.token[language]);
   const [command, file] = language === "Python" ? [python(), "backend.py"] : [process.execPath, "backend.js"];
   const { stdout } = await promisify(execFile)(command, [file], { cwd, env: { ROOKERY_KEY: key } });
@@ -120,7 +127,9 @@ class Customer {
 
   /** Does nothing if the shop is killed before it has responded. */
   async visit(shop: string): Promise<void> {
-    const response = await fetch(`${shop}/orders/${this.order}/chat-token`, { headers: { cookie: `user=${100 + this.order}` } }).catch(() => null);
+    const response = await fetch(`${shop}/orders/${this.order}/chat-token`, { headers: { cookie: `user=${100 + this.order}` } }).catch(
+      () => null,
+    );
     const body = await response?.text().catch(() => "");
     if (!body) return;
     expect(response!.status, body).toBe(200);
@@ -131,51 +140,57 @@ class Customer {
 
   async ask(): Promise<void> {
     const entry = { kind: "message", body: { text: "Status?" } };
-    if (this.access) this.questions.push((await request<{ seq: number }>("POST", `rooms/${[...this.rooms][0]}/entries`, this.access, entry)).seq);
+    if (this.access)
+      this.questions.push((await request<{ seq: number }>("POST", `rooms/${[...this.rooms][0]}/entries`, this.access, entry)).seq);
   }
 }
 
-test(`after ${KILLS} kills, each order has one room and each question one answer (SHOP_SEED=${SEED})`, async () => {
-  const chat = new Backend(server.url, key);
-  const projects = await Promise.all(LANGUAGES.map((language) => createProject(server, language)));
-  const [random, customers, shops] = [seeded(SEED), [] as Customer[], [] as Shop[]];
-  onTestFinished(async () => void (await Promise.all(shops.map((shop) => shop.kill()))));
-  const start = () => LANGUAGES.map((language, at) => (shops[at] = new Shop(projects[at]!, language, environment())));
-  const some = () => Array.from({ length: 3 }, () => customers[random(customers.length)]!);
+test(
+  `after ${KILLS} kills, each order has one room and each question one answer (SHOP_SEED=${SEED})`,
+  async () => {
+    const chat = new Backend(server.url, key);
+    const projects = await Promise.all(LANGUAGES.map((language) => createProject(server, language)));
+    const [random, customers, shops] = [seeded(SEED), [] as Customer[], [] as Shop[]];
+    onTestFinished(async () => void (await Promise.all(shops.map((shop) => shop.kill()))));
+    const start = () => LANGUAGES.map((language, at) => (shops[at] = new Shop(projects[at]!, language, environment())));
+    const some = () => Array.from({ length: 3 }, () => customers[random(customers.length)]!);
 
-  while (customers.length < KILLS / 2) {
-    const newest = new Customer(customers.length + 1);
-    customers.push(newest);
-    // These questions arrive while no backend runs.
-    await Promise.all(some().map((customer) => customer.ask()));
+    while (customers.length < KILLS / 2) {
+      const newest = new Customer(customers.length + 1);
+      customers.push(newest);
+      // These questions arrive while no backend runs.
+      await Promise.all(some().map((customer) => customer.ask()));
+      const urls = await Promise.all(start().map((shop) => shop.url()));
+      // Both backends create the same room at once, and repeat what the killed ones have begun.
+      const unserved = customers.filter(({ access }) => !access).slice(-2);
+      await Promise.all([
+        ...urls.flatMap((url) => unserved.map((customer) => customer.visit(url))),
+        ...some().map((customer) => customer.ask()),
+        ...shops.map(async (shop) => expect(await sleep(random(LIFE_MS)).then(() => shop.kill()), shop.output).toBe(true)),
+      ]);
+    }
+
+    const answersOf = async ({ order }: Customer): Promise<BackendEvent[]> =>
+      (await chat.entries(`order-${order}`)).filter(({ type, system }) => system && ["message", "reply"].includes(type));
     const urls = await Promise.all(start().map((shop) => shop.url()));
-    // Both backends create the same room at once, and repeat what the killed ones have begun.
-    const unserved = customers.filter(({ access }) => !access).slice(-2);
-    await Promise.all([
-      ...urls.flatMap((url) => unserved.map((customer) => customer.visit(url))),
-      ...some().map((customer) => customer.ask()),
-      ...shops.map(async (shop) => expect(await sleep(random(LIFE_MS)).then(() => shop.kill()), shop.output).toBe(true)),
-    ]);
-  }
+    for (const customer of customers) {
+      await Promise.all(urls.map((url) => customer.visit(url)));
+      await customer.ask();
+    }
+    for (const customer of customers)
+      await until(async () => (await answersOf(customer)).length >= customer.questions.length, "an answer", 120_000);
+    // Both backends have to come to the end: until then, the slower one might still repeat an answer.
+    await chat.putSettings({ unread_after_s: 1 });
+    await chat.putRoom("end", { name: "End", members: ["last"] });
+    await chat.send("end", "The end");
+    await until(() => shops.every(({ output }) => output.includes("notified last of end")), "the last event", 120_000);
 
-  const answersOf = async ({ order }: Customer): Promise<BackendEvent[]> =>
-    (await chat.entries(`order-${order}`)).filter(({ type, system }) => system && ["message", "reply"].includes(type));
-  const urls = await Promise.all(start().map((shop) => shop.url()));
-  for (const customer of customers) {
-    await Promise.all(urls.map((url) => customer.visit(url)));
-    await customer.ask();
-  }
-  for (const customer of customers) await until(async () => (await answersOf(customer)).length >= customer.questions.length, "an answer", 120_000);
-  // Both backends have to come to the end: until then, the slower one might still repeat an answer.
-  await chat.putSettings({ unread_after_s: 1 });
-  await chat.putRoom("end", { name: "End", members: ["last"] });
-  await chat.send("end", "The end");
-  await until(() => shops.every(({ output }) => output.includes("notified last of end")), "the last event", 120_000);
-
-  for (const customer of customers) {
-    const { items } = await request<{ items: { id: string }[] }>("GET", "rooms", customer.access);
-    expect(items.map(({ id }) => id)).toEqual([...customer.rooms]);
-    expect(items).toHaveLength(1);
-    expect((await answersOf(customer)).map(({ target }) => target)).toEqual(customer.questions.sort((one, other) => one - other));
-  }
-}, 240_000 + KILLS * 3_000);
+    for (const customer of customers) {
+      const { items } = await request<{ items: { id: string }[] }>("GET", "rooms", customer.access);
+      expect(items.map(({ id }) => id)).toEqual([...customer.rooms]);
+      expect(items).toHaveLength(1);
+      expect((await answersOf(customer)).map(({ target }) => target)).toEqual(customer.questions.sort((one, other) => one - other));
+    }
+  },
+  240_000 + KILLS * 3_000,
+);

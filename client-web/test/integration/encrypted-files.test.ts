@@ -26,7 +26,9 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
       await made.before(init.method!, (init.headers ?? {}) as Record<string, string>);
       traffic.push(Buffer.from(url + JSON.stringify(init.headers)), await bytesOf(new Response(init.body)));
       const response = await fetch(url, init);
-      return url.includes("/v1/files/") ? new Response(new Uint8Array(made.alter(await bytesOf(response))), { status: response.status }) : response;
+      return url.includes("/v1/files/")
+        ? new Response(new Uint8Array(made.alter(await bytesOf(response))), { status: response.status })
+        : response;
     },
     socket(url, protocol) {
       const socket = new WebSocket(url, protocol) as Socket;
@@ -35,7 +37,11 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
       return socket;
     },
   };
-  const made: Device = { ...(await newDevice(server, { ...options, platform: { ...platform, ...options.platform } })), before: () => {}, alter: (bytes) => bytes };
+  const made: Device = {
+    ...(await newDevice(server, { ...options, platform: { ...platform, ...options.platform } })),
+    before: () => {},
+    alter: (bytes) => bytes,
+  };
   clients.push(made.rookery);
   return made;
 }
@@ -71,13 +77,14 @@ async function expectToRead(reader: Device, room: Id, text: string, content: Buf
 }
 
 /** Lets the first part of an upload pass, and resolves when the connection breaks for the second and all later ones. */
-const interrupt = (sender: Device): Promise<void> => new Promise((resolve) => {
-  sender.before = (method, headers) => {
-    if (method !== "PATCH" || headers["upload-offset"] === "0") return;
-    resolve();
-    throw new TypeError("the connection broke");
-  };
-});
+const interrupt = (sender: Device): Promise<void> =>
+  new Promise((resolve) => {
+    sender.before = (method, headers) => {
+      if (method !== "PATCH" || headers["upload-offset"] === "0") return;
+      resolve();
+      throw new TypeError("the connection broke");
+    };
+  });
 
 beforeAll(async () => {
   server = await new Server(WITHOUT_LIMITS).start();
@@ -108,7 +115,10 @@ test("the server gets neither the bytes, the name nor the location of a picture,
   const plainRoom = await newRoom(ada, false);
   ada.rookery.files.send(plainRoom, photo, "Look");
   await expectToRead(grace, plainRoom, "Look", picture);
-  expect([leaked(server, traffic, secrets), leaked(server, [], secrets)]).toEqual([["bytes", "name", "location"], expect.arrayContaining(["bytes", "name"])]);
+  expect([leaked(server, traffic, secrets), leaked(server, [], secrets)]).toEqual([
+    ["bytes", "name", "location"],
+    expect.arrayContaining(["bytes", "name"]),
+  ]);
 });
 
 test("a file outlasts an edit of a message that is not loaded", async () => {
@@ -140,9 +150,14 @@ test("a file that the server alters, cuts or reorders is refused", async () => {
   const room = await newRoom(ada);
   ada.rookery.files.send(room, named("plan.bin", randomBytes(200_000)), "Plan");
   const { place, file } = await received(grace, room, "Plan");
-  const chunks = (bytes: Buffer, ...order: number[]) => Buffer.concat([bytes.subarray(0, 16), ...order.map((at) => bytes.subarray(16 + at * 65_552, 16 + (at + 1) * 65_552))]);
+  const chunks = (bytes: Buffer, ...order: number[]) =>
+    Buffer.concat([bytes.subarray(0, 16), ...order.map((at) => bytes.subarray(16 + at * 65_552, 16 + (at + 1) * 65_552))]);
   onTestFinished(() => void (grace.alter = (bytes) => bytes));
-  for (const alter of [(bytes: Buffer) => bytes.fill(0, 100, 116), (bytes: Buffer) => chunks(bytes, 0, 1, 2), (bytes: Buffer) => chunks(bytes, 1, 0, 2, 3)]) {
+  for (const alter of [
+    (bytes: Buffer) => bytes.fill(0, 100, 116),
+    (bytes: Buffer) => chunks(bytes, 0, 1, 2),
+    (bytes: Buffer) => chunks(bytes, 1, 0, 2, 3),
+  ]) {
     grace.alter = alter;
     await expect(grace.rookery.files.read(place, file)).rejects.toMatchObject({ code: "damaged" });
   }
@@ -150,7 +165,10 @@ test("a file that the server alters, cuts or reorders is refused", async () => {
   expect((await grace.rookery.files.read(place, file)).size).toBe(200_000);
 });
 
-test.each([["the same file", false], ["a changed file", true]])("a new process resumes an upload with the same key only for the same bytes: %s", async (_, isChanged) => {
+test.each([
+  ["the same file", false],
+  ["a changed file", true],
+])("a new process resumes an upload with the same key only for the same bytes: %s", async (_, isChanged) => {
   const stored = new MemoryFiles();
   const platform = { store: new MemoryStore(), files: async () => stored };
   const sender = await newUser({ platform });
@@ -158,7 +176,10 @@ test.each([["the same file", false], ["a changed file", true]])("a new process r
   const broken = interrupt(sender);
   sender.rookery.files.send(room, named("plan.bin", first), "Plan");
   await broken;
-  const { id, encrypted } = await until(async () => (await platform.store.sends(sender.rookery.me))[0]?.uploads?.find((one) => one.encrypted), "the stored upload");
+  const { id, encrypted } = await until(
+    async () => (await platform.store.sends(sender.rookery.me))[0]?.uploads?.find((one) => one.encrypted),
+    "the stored upload",
+  );
   sender.rookery.close();
 
   const content = isChanged ? randomBytes(first.length) : first;
@@ -196,7 +217,9 @@ test("a client without encryption tells the server nothing of a file for an encr
   owner.rookery.close();
   const requests: string[] = [];
   const without = new Rookery({
-    server: server.url, refreshToken: owner.rookery.auth.session!.refresh_token, platform: { fetch: (url, init) => (requests.push(url), fetch(url, init)) },
+    server: server.url,
+    refreshToken: owner.rookery.auth.session!.refresh_token,
+    platform: { fetch: (url, init) => (requests.push(url), fetch(url, init)) },
   });
   clients.push(without);
   await without.restore(owner.rookery.me);

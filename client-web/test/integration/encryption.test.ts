@@ -3,7 +3,17 @@ import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { MemoryStore, Rookery, textOf, withMentions, type Id, type Platform, type RookeryOptions, type Seq, type Socket } from "@rookery/sdk";
+import {
+  MemoryStore,
+  Rookery,
+  textOf,
+  withMentions,
+  type Id,
+  type Platform,
+  type RookeryOptions,
+  type Seq,
+  type Socket,
+} from "@rookery/sdk";
 import { answerMessages } from "@rookery/sdk/bot";
 import type { MessageVersion } from "@rookery/sdk/encryption";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
@@ -39,7 +49,12 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
     socket(url, protocol) {
       const inner = new WebSocket(url, protocol);
       const outer: Socket = {
-        readyState: 1, onopen: null, onmessage: null, onclose: null, onerror: null, close: (code) => inner.close(code),
+        readyState: 1,
+        onopen: null,
+        onmessage: null,
+        onclose: null,
+        onerror: null,
+        close: (code) => inner.close(code),
         send: (text) => void (sent.push(text), inner.send(text)),
       };
       inner.onopen = (event) => outer.onopen?.(event);
@@ -48,7 +63,10 @@ async function device(options: RookeryOptions = {}): Promise<Device> {
       return outer;
     },
   };
-  const made: Device = { ...(await newDevice(server, { ...options, platform: { ...platform, ...options.platform } })), alter: (text) => text };
+  const made: Device = {
+    ...(await newDevice(server, { ...options, platform: { ...platform, ...options.platform } })),
+    alter: (text) => text,
+  };
   clients.push(made.rookery);
   return made;
 }
@@ -77,8 +95,13 @@ async function pair(options: RookeryOptions = {}, encrypts = true) {
   return { ada, grace, room, code };
 }
 
-const texts = ({ rookery }: Device, room: Id) => rookery.messages(room).filter(({ seq }) => seq).map(({ text }) => text);
-const reads = ({ rookery }: Device, room: Id, text: string): Promise<Seq> => until(() => rookery.messages(room).find((one) => one.text === text)?.seq, text);
+const texts = ({ rookery }: Device, room: Id) =>
+  rookery
+    .messages(room)
+    .filter(({ seq }) => seq)
+    .map(({ text }) => text);
+const reads = ({ rookery }: Device, room: Id, text: string): Promise<Seq> =>
+  until(() => rookery.messages(room).find((one) => one.text === text)?.seq, text);
 const deviceId = ({ rookery }: Device) => rookery.auth.session!.device;
 
 function say(who: Device, room: Id, text: string): Promise<Seq> {
@@ -98,26 +121,40 @@ test("edits, reactions, threads, pins, deletions, news and the list work as in o
   grace.rookery.replyInThread(room, seq, "secret reply");
   await reads(grace, room, "secret reply");
   expect(grace.rookery.messages(room)).toMatchObject([
-    { text: "secret plan B", edited: true, encryption: "decrypted", reactions: [{ emoji: "secret" }] }, { masked: "deleted" }, { thread: seq },
+    { text: "secret plan B", edited: true, encryption: "decrypted", reactions: [{ emoji: "secret" }] },
+    { masked: "deleted" },
+    { thread: seq },
   ]);
   // Reactions that are not sealed can only be the server's invention.
   const invented = JSON.stringify([{ emoji: "👎", count: 1, users: [{ user: ada.rookery.me, seq: 99, emoji: "👎" }] }]);
   grace.alter = (text) => text.replace('"changes":[', `"reactions":${invented},"changes":[`);
-  expect((await grace.rookery.readMessages(room)).messages).toMatchObject([{ text: "secret plan B", reactions: [{ emoji: "secret" }] }, { masked: "deleted" }]);
+  expect((await grace.rookery.readMessages(room)).messages).toMatchObject([
+    { text: "secret plan B", reactions: [{ emoji: "secret" }] },
+    { masked: "deleted" },
+  ]);
   for (const query of [{ thread: seq }, { replies: true, limit: 1 }]) {
-    expect((await grace.rookery.readMessages(room, query)).messages).toMatchObject([{ text: "secret reply", replyTo: { text: "secret plan B" } }]);
+    expect((await grace.rookery.readMessages(room, query)).messages).toMatchObject([
+      { text: "secret reply", replyTo: { text: "secret plan B" } },
+    ]);
   }
   expect((await rest.pins(room)).items.map(textOf)).toEqual(["secret plan B"]);
   const followed = await until(async () => (await rest.followedThreads()).items[0], "the thread");
   const thread = await rest.thread(room, seq);
-  for (const entries of [[thread.root, ...thread.entries], [followed.root, followed.last]]) expect(entries.map(textOf)).toEqual(["secret plan B", "secret reply"]);
+  for (const entries of [
+    [thread.root, ...thread.entries],
+    [followed.root, followed.last],
+  ])
+    expect(entries.map(textOf)).toEqual(["secret plan B", "secret reply"]);
 
   grace.rookery.closeRoom(room);
   const news = grace.rookery.once("news");
   const request = { kind: "message", body: withMentions("secret call", { users: [grace.rookery.me] }), writer: "a".repeat(32), n: 1 };
   expect(await ada.rookery.rest.post(room, request)).toEqual(await ada.rookery.rest.post(room, request));
   expect((await news).entries.map(textOf)).toEqual(["secret call"]);
-  await until(async () => (await rest.inbox()).items.some(({ entry }) => textOf(entry) === "secret call"), "the decrypted mention in the inbox");
+  await until(
+    async () => (await rest.inbox()).items.some(({ entry }) => textOf(entry) === "secret call"),
+    "the decrypted mention in the inbox",
+  );
   const later = await restarted(grace);
   await later.rookery.start();
   await until(() => textOf(later.rookery.room(room)!.last!) === "secret call", "the last message");
@@ -182,7 +219,10 @@ test("a message is sent only when its sealed form is stored", async () => {
   };
   grace.rookery.send(room, "secret 2");
   await reads(ada, room, "secret 2");
-  expect(states).toEqual([[false, "saving"], [true, "saving"]]);
+  expect(states).toEqual([
+    [false, "saving"],
+    [true, "saving"],
+  ]);
 });
 
 test("a message that crosses the switch is sealed, and the room stays encrypted whatever the server says", async () => {
@@ -265,20 +305,23 @@ test("a writer who opens a direct room before it is listed lets the recipient in
   await until(async () => (await grace.keys.syncRoom(room)).access === "ready", "the keys");
 });
 
-test.each(["refresh token", "password"])("a process that starts with a %s deletes the keys of a session that was revoked meanwhile", async (way) => {
-  const [ada, bystander] = [await device(), await device()];
-  await Promise.all([registerWithKeys(ada, `ada${++users}`), registerWithKeys(bystander, `grace${users}`)]);
-  const other = await anotherDevice(ada);
-  const [revoked, foreign] = [join(keyFolder(server), deviceId(ada)), join(keyFolder(server), "f".repeat(32))];
-  // Unknown to this server, like the devices of bots and of other servers.
-  cpSync(join(keyFolder(server), deviceId(bystander)), foreign, { recursive: true });
-  const later = await restarted(ada);
-  await other.rookery.rest.signOutDevice(deviceId(ada));
-  if (way === "password") await later.rookery.signIn(`ada${users}`, PASSWORD);
-  await later.rookery.start().catch(() => {});
-  await until(() => !existsSync(revoked), "the deletion", 10_000);
-  expect([await later.rookery.keysKept(), existsSync(foreign)]).toEqual([false, true]);
-});
+test.each(["refresh token", "password"])(
+  "a process that starts with a %s deletes the keys of a session that was revoked meanwhile",
+  async (way) => {
+    const [ada, bystander] = [await device(), await device()];
+    await Promise.all([registerWithKeys(ada, `ada${++users}`), registerWithKeys(bystander, `grace${users}`)]);
+    const other = await anotherDevice(ada);
+    const [revoked, foreign] = [join(keyFolder(server), deviceId(ada)), join(keyFolder(server), "f".repeat(32))];
+    // Unknown to this server, like the devices of bots and of other servers.
+    cpSync(join(keyFolder(server), deviceId(bystander)), foreign, { recursive: true });
+    const later = await restarted(ada);
+    await other.rookery.rest.signOutDevice(deviceId(ada));
+    if (way === "password") await later.rookery.signIn(`ada${users}`, PASSWORD);
+    await later.rookery.start().catch(() => {});
+    await until(() => !existsSync(revoked), "the deletion", 10_000);
+    expect([await later.rookery.keysKept(), existsSync(foreign)]).toEqual([false, true]);
+  },
+);
 
 test("a server that gets the refresh token of another server can't delete its keys", async () => {
   const ada = await device();
@@ -338,9 +381,18 @@ test("what can't be encrypted fails here, and later messages go on", async () =>
   without.connection.on("frame", ({ type }) => expect(type).not.toBe("refused"));
   without.send(room, "secret");
   expect(await without.settled()).toMatchObject([{ state: "failed", code: "encrypted" }]);
-  await expect(without.rest.post(room, { kind: "message", body: { text: "secret" } })).rejects.toMatchObject({ code: "encrypted", status: 0 });
-  for (const text of [{ type: "message", body: { text: "secret" } }, { type: "reminder", note: "secret" }] as const) {
-    await expect(without.rest.scheduled.create("a".repeat(32), { ...text, room, at: Date.now() + 60_000 })).rejects.toMatchObject({ code: "encrypted", status: 0 });
+  await expect(without.rest.post(room, { kind: "message", body: { text: "secret" } })).rejects.toMatchObject({
+    code: "encrypted",
+    status: 0,
+  });
+  for (const text of [
+    { type: "message", body: { text: "secret" } },
+    { type: "reminder", note: "secret" },
+  ] as const) {
+    await expect(without.rest.scheduled.create("a".repeat(32), { ...text, room, at: Date.now() + 60_000 })).rejects.toMatchObject({
+      code: "encrypted",
+      status: 0,
+    });
   }
   await expect(without.rest.drafts.save(room, { body: { text: "secret" } })).rejects.toMatchObject({ code: "encrypted", status: 0 });
 });
@@ -365,7 +417,13 @@ test("a new device reads what it has loaded once it is unlocked, and loses its k
   await reads(ada, room, "secret too early");
 
   const folder = join(keyFolder(server), deviceId(phone));
-  expect(new Set(readdirSync(folder).filter((name) => !name.includes(".")).map((name) => statSync(join(folder, name)).mode & 0o777))).toEqual(new Set([0o600]));
+  expect(
+    new Set(
+      readdirSync(folder)
+        .filter((name) => !name.includes("."))
+        .map((name) => statSync(join(folder, name)).mode & 0o777),
+    ),
+  ).toEqual(new Set([0o600]));
   await Promise.all([phone.rookery.once("signed_out"), grace.keys.signOutDevice(deviceId(phone), code)]);
   expect(existsSync(folder)).toBe(false);
   expect(await grace.keys.continueSignOut()).toEqual({ done: 1, rooms: 1 });
@@ -397,7 +455,10 @@ test("two copies of a bot that share a folder answer each message once", async (
   await Promise.race([...running, reads(ada, room, "secret 2!")]);
   stop.abort();
   await Promise.all(running);
-  expect(ada.rookery.messages(room).filter(({ from }) => from.id === id)).toMatchObject([{ text: "secret 1!" }, { text: "secret 2!", thread: root }]);
+  expect(ada.rookery.messages(room).filter(({ from }) => from.id === id)).toMatchObject([
+    { text: "secret 1!" },
+    { text: "secret 2!", thread: root },
+  ]);
 });
 
 test("the lock of a folder has one holder at a time, also after a process has died with it", async () => {

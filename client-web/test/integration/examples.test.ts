@@ -14,12 +14,18 @@ const rustBot = process.env["ROOKERY_EXAMPLE_BOT"] ?? join(dirname(binary), "exa
 const bots: [name: string, command: string, args: string[]][] = [
   ["the bot in Rust", rustBot, []],
   // As `npm run echo-bot` does, but without npm between the test and the bot.
-  ["the echo bot in TypeScript", here("../../node_modules/.bin/vite-node"), ["--config", "vitest.config.ts", "../examples/echo-bot.ts", "--"]],
+  [
+    "the echo bot in TypeScript",
+    here("../../node_modules/.bin/vite-node"),
+    ["--config", "vitest.config.ts", "../examples/echo-bot.ts", "--"],
+  ],
 ];
 
 let server: Server;
 let users = 0;
-beforeAll(async () => { server = await new Server(WITHOUT_LIMITS).start(); });
+beforeAll(async () => {
+  server = await new Server(WITHOUT_LIMITS).start();
+});
 afterAll(async () => server?.stop());
 
 /** Starts a bot, and waits until it says that it is ready. */
@@ -54,7 +60,10 @@ test.each(bots)("%s answers each message once, also after a restart of the serve
   const bot = await start(command, [...args, server.url, room], (await createBot(user, room)).token);
   const said = (kind: string): Entry[] => user.timeline(room).entries.filter((entry) => entry.kind === kind);
   const answers = () => said("reply").map((entry) => [entry.target, entry.body?.["text"]]);
-  const expected = () => said("message").slice(1).map((entry) => [entry.seq, answer(bot, entry.body?.["text"])]);
+  const expected = () =>
+    said("message")
+      .slice(1)
+      .map((entry) => [entry.seq, answer(bot, entry.body?.["text"])]);
 
   user.send(room, "one");
   await until(() => answers().length === 1, "the first answer");

@@ -29,7 +29,10 @@ test("a file is read by others, stays in an edit, and is forwarded without sendi
   ada.files.send(room, [Object.assign(new Blob(["north, then east"]), { name: "grüße.txt" })], "Our plan");
   const message = () => grace.messages(room).at(-1);
   await until(() => message()?.files[0]?.name === "grüße.txt", "the file");
-  const { seq, files: [file] } = message()!;
+  const {
+    seq,
+    files: [file],
+  } = message()!;
   const read = async (place: FilePlace) => (await fetch((await grace.files.link(place))!.url)).text();
   expect(await read({ room, seq: seq!, file: file!.id })).toBe("north, then east");
 

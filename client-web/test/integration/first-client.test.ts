@@ -5,14 +5,20 @@ import { Server, until } from "../server.js";
 import { PASSWORD } from "../users.js";
 
 let server: Server;
-beforeAll(async () => { server = await new Server().start(); });
+beforeAll(async () => {
+  server = await new Server().start();
+});
 afterAll(async () => server?.stop());
 
 /** Browsers add the `#` that an assigned `hash` lacks. */
 class Address {
   #hash = "";
-  get hash() { return this.#hash; }
-  set hash(hash: string) { this.#hash = `#${hash.replace(/^#/, "")}`; }
+  get hash() {
+    return this.#hash;
+  }
+  set hash(hash: string) {
+    this.#hash = `#${hash.replace(/^#/, "")}`;
+  }
 }
 
 test("two people talk through it", async () => {
@@ -27,7 +33,12 @@ test("two people talk through it", async () => {
   const people: { name: string; text: { value: string; onchange(): void }; log: { text: string } }[] = [];
   for (const name of ["ida", "joan"]) {
     const text = { value: "", onchange: () => {} };
-    const log = { text: "", append(line: string) { this.text += line; } };
+    const log = {
+      text: "",
+      append(line: string) {
+        this.text += line;
+      },
+    };
     let isOpen = false;
     /** Says when the page may write. */
     class Socket extends WebSocket {

@@ -31,13 +31,17 @@ beforeAll(async () => {
   mkdirSync(project);
   writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
   const sdk = join(root, "client-web/sdk");
-  const [{ filename }] = JSON.parse(await run(sdk, "npm", "pack", "--json", "--silent", "--pack-destination", folder)) as [{ filename: string }];
+  const [{ filename }] = JSON.parse(await run(sdk, "npm", "pack", "--json", "--silent", "--pack-destination", folder)) as [
+    { filename: string },
+  ];
   await run(project, "npm", "install", `packed@file:${join(folder, filename)}`, `linked@file:${sdk}`, `cloned@git+file://${repository}`);
 }, 300_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("Node runs it", async () => {
-  const script = ways.map((way) => `import * as ${way} from "${way}"; console.log(new ${way}.Rookery({ server: "http://localhost" }).connection.state);`);
+  const script = ways.map(
+    (way) => `import * as ${way} from "${way}"; console.log(new ${way}.Rookery({ server: "http://localhost" }).connection.state);`,
+  );
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("offline\n".repeat(ways.length));
 });
 
@@ -62,9 +66,12 @@ test("the entry for backends signs tokens, in Node and where there is nothing of
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("3\n".repeat(ways.length));
 
   writeFileSync(join(project, "edge.js"), 'export * from "packed/backend";');
-  const [library] = await build({
-    root: project, configFile: false, logLevel: "error", build: { write: false, lib: { entry: "edge.js", formats: ["iife"], name: "sdk" } },
-  }) as Rolldown.RolldownOutput[];
+  const [library] = (await build({
+    root: project,
+    configFile: false,
+    logLevel: "error",
+    build: { write: false, lib: { entry: "edge.js", formats: ["iife"], name: "sdk" } },
+  })) as Rolldown.RolldownOutput[];
   const printed: unknown[] = [];
   const edge = { crypto, TextEncoder, URL, btoa, console: { log: (line: unknown) => printed.push(line) } };
   await runInNewContext(`${library!.output[0].code}; const { Backend } = sdk; (async () => { ${sign} })()`, edge);
@@ -81,7 +88,9 @@ test("React is not installed with the SDK, and a project's own React and types w
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
   cpSync(new URL("owntypes.tsx.txt", import.meta.url), join(project, "owntypes.tsx"));
   const options = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2022", "--jsx", "react-jsx", "--skipDefaultLibCheck"];
-  const errors = await run(project, join(root, "client-web/node_modules/.bin/tsc"), ...options, "owntypes.tsx").catch(({ stdout }: { stdout: string }) => stdout);
+  const errors = await run(project, join(root, "client-web/node_modules/.bin/tsc"), ...options, "owntypes.tsx").catch(
+    ({ stdout }: { stdout: string }) => stdout,
+  );
   expect(errors).toBe("");
 });
 
@@ -94,9 +103,12 @@ test("Node finds the entry for encrypted rooms, and the archive has its library"
 test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {
   writeFileSync(join(project, `${way}.js`), `export * from "${way}";`);
   const target = "es2022";
-  const [library] = await build({
-    root: project, configFile: false, logLevel: "error", build: { target, write: false, lib: { entry: `${way}.js`, formats: ["es"] } },
-  }) as Rolldown.RolldownOutput[];
+  const [library] = (await build({
+    root: project,
+    configFile: false,
+    logLevel: "error",
+    build: { target, write: false, lib: { entry: `${way}.js`, formats: ["es"] } },
+  })) as Rolldown.RolldownOutput[];
   // With the code that is loaded on demand. Vite leaves libraries readable; in a page they are minified.
   const minified = library!.output.map((file) => transform((file as Rolldown.OutputChunk).code, { target, minify: true, charset: "utf8" }));
   const code = (await Promise.all(minified)).map((chunk) => chunk.code).join("");

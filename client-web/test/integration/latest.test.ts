@@ -37,7 +37,11 @@ const post = async (room: Id, kind: Kind, body: Record<string, unknown>, target?
 const preview = (room: Id) => bob.rookery.room(room)?.last?.body?.["text"];
 
 test.each(["durable", "ephemeral", "encrypted"] as const)("a closed room that is %s follows its entries without requests", async (kind) => {
-  const { id: room } = await ada.rookery.rest.createRoom({ name: "Yard", visibility: "private", durability: kind === "ephemeral" ? kind : "durable" });
+  const { id: room } = await ada.rookery.rest.createRoom({
+    name: "Yard",
+    visibility: "private",
+    durability: kind === "ephemeral" ? kind : "durable",
+  });
   if (kind === "encrypted") await ada.keys.encrypt(room, []);
   await ada.rookery.rest.invite(room, bob.rookery.me);
   bob.rookery.learnRoom(await bob.rookery.rest.join(room));

@@ -46,10 +46,16 @@ test("a message hook replaces and rejects until it is deleted", async () => {
 test("an automatic answer has a file and leaves the question unread, and the handler hears of its report, a block and an erasure", async () => {
   const { chat, buyer, room } = await market("heard");
   const [content, heard, stop] = [new Uint8Array([0, 255, 128]), [] as BackendEvent[], new AbortController()];
-  const running = chat.listen((event) => {
-    heard.push(event);
-    return event.from === "buyer" && event.type === "message" && { text: "I am away", from: "seller", markRead: false, files: [{ name: "größe & co.bin", content }] };
-  }, { signal: stop.signal });
+  const running = chat.listen(
+    (event) => {
+      heard.push(event);
+      return (
+        event.from === "buyer" &&
+        event.type === "message" && { text: "I am away", from: "seller", markRead: false, files: [{ name: "größe & co.bin", content }] }
+      );
+    },
+    { signal: stop.signal },
+  );
   onTestFinished(() => (stop.abort(), running));
   await chat.send("item", "Is it available?", { from: "buyer" });
   const answer = await until(async () => (await chat.entries("item")).find(({ answer }) => answer), "the answer");
@@ -57,7 +63,13 @@ test("an automatic answer has a file and leaves the question unread, and the han
   expect([file!.name, await chat.download("item", answer.seq, file!)]).toEqual(["größe & co.bin", content]);
   await expect(chat.download("item", answer.target!, file!)).rejects.toMatchObject({ code: "not_found" });
   expect(await chat.unread("seller")).toMatchObject([{ unread: 1 }]);
-  await chat.send("item", (async function* () { yield "Still away"; })(), { from: "seller", markRead: false, files: [{ name: "b.txt", content: "b" }] });
+  await chat.send(
+    "item",
+    (async function* () {
+      yield "Still away";
+    })(),
+    { from: "seller", markRead: false, files: [{ name: "b.txt", content: "b" }] },
+  );
   expect(filesOf((await chat.entries("item")).at(-1)!)).toMatchObject([{ name: "b.txt" }]);
   expect(await chat.unread("seller")).toMatchObject([{ unread: 1 }]);
 
@@ -103,11 +115,18 @@ test("with `blocksOf`, all devices leave out a blocked user until the block ends
   seller.typing(room);
   await until(() => plain.people.typing(room).length, "the typing");
   await seller.rest.post(room, { kind: "reaction", target: question, body: { emoji: "🤡" } });
-  await chat.send("item", (async function* () { yield "Streamed insult"; })(), { from: "seller" });
+  await chat.send(
+    "item",
+    (async function* () {
+      yield "Streamed insult";
+    })(),
+    { from: "seller" },
+  );
   await chat.send("item", "Shipped");
   const last = await chat.send("item", "Last insult", { from: "seller" });
   await until(() => [plain, phone, laptop].every((client) => client.room(room)!.head === last), "the last message");
-  for (const client of [phone, laptop, await connect(chat, "buyer")]) await expect.poll(() => listed(client), { timeout: 10_000 }).toEqual(["Shipped", 1, 1]);
+  for (const client of [phone, laptop, await connect(chat, "buyer")])
+    await expect.poll(() => listed(client), { timeout: 10_000 }).toEqual(["Shipped", 1, 1]);
   expect(new Set(seen.filter((one) => one !== "Why?" && one !== 0))).toEqual(new Set(["Shipped", 1]));
   expect(phone.messages(room)).toMatchObject([{ text: "Why?", reactions: [] }, { text: "Shipped" }]);
   expect((await laptop.readMessages(room)).messages).toMatchObject([{ text: "Why?", reactions: [] }, { text: "Shipped" }]);

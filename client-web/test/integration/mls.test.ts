@@ -34,13 +34,19 @@ async function signIn(name: string, isNew = true): Promise<SignIn> {
 /** A device on the library. Each call has an instance of its own, as if it came from another tab. */
 function ours({ user, device, call }: SignIn, room: string) {
   const records = new Map<string, Uint8Array>();
-  const tab = async () => createDevice(library, {
-    request: async (method, path, body) => JSON.stringify(await call(method, path, body && JSON.parse(body))),
-    load: async (name) => records.get(name),
-    store: async (name, value) => void records.set(name, value),
-    exclusively: (work) => work(),
-    cached: () => undefined,
-  }, user, device);
+  const tab = async () =>
+    createDevice(
+      library,
+      {
+        request: async (method, path, body) => JSON.stringify(await call(method, path, body && JSON.parse(body))),
+        load: async (name) => records.get(name),
+        store: async (name, value) => void records.set(name, value),
+        exclusively: (work) => work(),
+        cached: () => undefined,
+      },
+      user,
+      device,
+    );
   async function say(text: string) {
     const body = await (await tab()).seal(room, { id: text, kind: "message", body: { text } }, true);
     await call("POST", `/v1/rooms/${room}/entries`, { kind: "message", body });
@@ -98,7 +104,9 @@ test("ts-mls is added, reads back, loses a race, catches up, and can't read on o
   const { commits } = await owner.call("GET", `/v1/rooms/${room}/group/commits?from=${peer.epoch + 1}`);
   expect(commits).toHaveLength(1);
   await peer.follow(commits[0].message);
-  const { entries: [last] } = await owner.call("GET", `/v1/rooms/${room}/entries?limit=1`);
+  const {
+    entries: [last],
+  } = await owner.call("GET", `/v1/rooms/${room}/entries?limit=1`);
   expect(() => peer.key.open(last.body.sealed, last.from)).toThrow("another key");
 });
 

@@ -59,7 +59,9 @@ async function restart(app: NativeApp): Promise<NativeApp> {
 test("each missing feature is named", async () => {
   const app = new NativeApp(new Map(), true, { WebSocket: undefined, FileReader: undefined });
   const { getRandomValues: _, ...modules } = app.modules;
-  expect(() => new app.sdk.NativeRookery({ server: server.url, ...modules })).toThrow(/lacks FileReader, WebSocket, crypto.getRandomValues/);
+  expect(() => new app.sdk.NativeRookery({ server: server.url, ...modules })).toThrow(
+    /lacks FileReader, WebSocket, crypto.getRandomValues/,
+  );
   const plain = new app.sdk.Rookery({ server: server.url, token: () => backend.token("nobody") });
   onTestFinished(() => plain.close());
   await expect(plain.start()).rejects.toMatchObject({ code: "unsupported", message: expect.stringContaining("crypto.getRandomValues") });
@@ -89,7 +91,10 @@ test("history, unsent messages and their files survive restarts without a networ
   const all = ["Hello", "Meanwhile", "From a tunnel", "A photo"];
   await expect.poll(() => texts(rookery, room), { timeout: 30_000 }).toEqual(all);
   expect(await said(name)).toEqual(all);
-  const { seq, files } = await until(() => rookery.messages(room).find(({ state, files }) => state === "stored" && files.length), "the file");
+  const { seq, files } = await until(
+    () => rookery.messages(room).find(({ state, files }) => state === "stored" && files.length),
+    "the file",
+  );
   expect(contentOf(await rookery.files.read({ room, seq: seq! }, files[0]!)).equals(photo)).toBe(true);
   await until(() => !chunks(third).length, "the deletion of the stored file");
   expect(storedText(third)).not.toContain(rookery.auth.session!.access_token);
@@ -123,7 +128,11 @@ test("a blocked user stays hidden after a restart without a network", async () =
   await until(() => storedText(second).includes("Insult"), "the stored entry");
   const offline = launch(await restart(second), { token, hideBlocked: true });
   await offline.openExternal(name);
-  expect([texts(offline, room), offline.roomTotals.unread, offline.room(room)?.last?.body]).toEqual([["Order placed"], 1, { text: "Order placed" }]);
+  expect([texts(offline, room), offline.roomTotals.unread, offline.room(room)?.last?.body]).toEqual([
+    ["Order placed"],
+    1,
+    { text: "Order placed" },
+  ]);
 });
 
 test("the newest 100 entries are kept, and older ones can be loaded online", async () => {
@@ -187,18 +196,24 @@ test("what was erased while the app was closed leaves the screen and the storage
   await until(() => (next.become("background"), !/Hello|Sam/.test(storedText(next))), "the new record");
 });
 
-test.each(["all", "opened"] as const)("a room that the user has lost leaves the screen and the storage, with the scope %s", async (rooms) => {
-  const { name, token, app, room } = await chatting();
-  const next = await restart(app);
-  await backend.removeMember(name, name);
-  next.setOnline(true);
-  const rookery = launch(next, { token, rooms });
-  await rookery.start();
-  expect([rookery.rooms.length, texts(rookery, room)]).toEqual([0, []]);
-  await until(() => (next.become("background"), !storedText(next).includes("Hello")), "the new record");
-});
+test.each(["all", "opened"] as const)(
+  "a room that the user has lost leaves the screen and the storage, with the scope %s",
+  async (rooms) => {
+    const { name, token, app, room } = await chatting();
+    const next = await restart(app);
+    await backend.removeMember(name, name);
+    next.setOnline(true);
+    const rookery = launch(next, { token, rooms });
+    await rookery.start();
+    expect([rookery.rooms.length, texts(rookery, room)]).toEqual([0, []]);
+    await until(() => (next.become("background"), !storedText(next).includes("Hello")), "the new record");
+  },
+);
 
-test.each([["another user", "stranger"], ["nobody", null]])("if the product has %s now, the history is dropped and nothing is sent", async (_, user) => {
+test.each([
+  ["another user", "stranger"],
+  ["nobody", null],
+])("if the product has %s now, the history is dropped and nothing is sent", async (_, user) => {
   const { name, app, rookery: first, room } = await chatting();
   app.setOnline(false);
   first.send(room, "Unsent");
@@ -206,7 +221,12 @@ test.each([["another user", "stranger"], ["nobody", null]])("if the product has 
   const next = await restart(app);
   next.setOnline(true);
   const rookery = launch(next, { token: () => user && backend.token(user) });
-  expect(await rookery.start().then(() => "started", ({ code }) => code)).toBe(user ? "started" : "signed_out");
+  expect(
+    await rookery.start().then(
+      () => "started",
+      ({ code }) => code,
+    ),
+  ).toBe(user ? "started" : "signed_out");
   await until(() => !storedText(next).includes("Hello"), "the deletion");
   expect([rookery.rooms.length, texts(rookery, room), await said(name)]).toEqual([0, [], ["Hello"]]);
 });
@@ -334,7 +354,10 @@ test("another user, or none, unregisters the app at its next start", async () =>
 
 test("a page registers its browser, and a later page without a user unregisters it", async () => {
   const stored = new Map<string, string>();
-  vi.stubGlobal("localStorage", { getItem: (key: string) => stored.get(key) ?? null, setItem: (key: string, text: string) => stored.set(key, text) });
+  vi.stubGlobal("localStorage", {
+    getItem: (key: string) => stored.get(key) ?? null,
+    setItem: (key: string, text: string) => stored.set(key, text),
+  });
   const page = (token: () => Promise<string | null>) => {
     const rookery = new Rookery({ server: server.url, token });
     onTestFinished(() => (rookery.close(), void vi.unstubAllGlobals()));

@@ -23,10 +23,14 @@ const INTENDED = [
   // One type serves all lists, also those with a single page.
   /response\.next is not documented/,
   // The document allows more values than the server sends.
-  /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
-  /\/me\/scheduled\S* response\S*\.(state|repeat\.every): string is not/, /\.quiet_days\.days\[\]: string is not/,
+  /\.(bot|guest|external|system|verified): boolean is not true/,
+  /\.(masked|level): string is not/,
+  /members response\.items\[\]\.state: .*"none" is not/,
+  /\/me\/scheduled\S* response\S*\.(state|repeat\.every): string is not/,
+  /\.quiet_days\.days\[\]: string is not/,
   // The document has one schema for the inbox and its states. Only states have the kind `message`, and they always have `unread`.
-  /^GET \/v1\/inbox response\.items\[\]\.kind: .*"message"/, /\/inbox(\/states)? response\.items\[\]\.unread may be missing/,
+  /^GET \/v1\/inbox response\.items\[\]\.kind: .*"message"/,
+  /\/inbox(\/states)? response\.items\[\]\.unread may be missing/,
   // The document has one schema for the response that creates a secret and for those without it.
   /^POST .*\/(tokens|hooks|renew|outgoing-hooks|commands) response\.(token|url|secret) may be missing/,
   // The SDK accepts the browser's `PushSubscriptionJSON`, whose fields are all optional.
@@ -49,7 +53,8 @@ const operations = new Map<string, ts.Type>();
 const fieldsOf = (type: ts.Type) => new Map(checker.getPropertiesOfType(type).map((field) => [field.name, field]));
 const typeOf = (field: ts.Symbol) => checker.getNonNullableType(checker.getTypeOfSymbol(field));
 /** The document does not tell a missing field from one that is `null`, so both count as optional. */
-const isOptional = (field: ts.Symbol) => !!(field.flags & ts.SymbolFlags.Optional) || checker.isTypeAssignableTo(checker.getNullType(), checker.getTypeOfSymbol(field));
+const isOptional = (field: ts.Symbol) =>
+  !!(field.flags & ts.SymbolFlags.Optional) || checker.isTypeAssignableTo(checker.getNullType(), checker.getTypeOfSymbol(field));
 const isObject = (type: ts.Type): boolean => (type.isIntersection() ? type.types.every(isObject) : !!(type.flags & ts.TypeFlags.Object));
 
 /** The type at a path of field names; undefined if there is none. */
@@ -63,11 +68,18 @@ function typeAt(type: ts.Type | undefined, ...names: string[]): ts.Type | undefi
 /** The paths that an expression can have, without a query. A part whose type is a union of literals gives one path for each. */
 function pathsOf(path: ts.Expression): string[] {
   if (!ts.isTemplateExpression(path)) return [(path as ts.StringLiteral).text];
-  return path.templateSpans.reduce((starts, { expression, literal }) => {
-    const type = checker.getTypeAtLocation(expression);
-    const parts = type.isUnion() ? type.types.map((one) => (one as ts.StringLiteralType).value) : [expression.getText().startsWith("query(") ? "" : "{}"];
-    return starts.flatMap((start) => parts.map((part) => start + part + literal.text));
-  }, [path.head.text]).map((whole) => whole.split("?")[0]!);
+  return path.templateSpans
+    .reduce(
+      (starts, { expression, literal }) => {
+        const type = checker.getTypeAtLocation(expression);
+        const parts = type.isUnion()
+          ? type.types.map((one) => (one as ts.StringLiteralType).value)
+          : [expression.getText().startsWith("query(") ? "" : "{}"];
+        return starts.flatMap((start) => parts.map((part) => start + part + literal.text));
+      },
+      [path.head.text],
+    )
+    .map((whole) => whole.split("?")[0]!);
 }
 
 function callsIn(node: ts.Node): Call[] {
@@ -89,11 +101,14 @@ function differences(own: ts.Type, documented: ts.Type, isRequest: boolean, plac
   const [ownFields, documentedFields] = [fieldsOf(own), fieldsOf(documented)];
   const [sent, needed] = isRequest ? [ownFields, documentedFields] : [documentedFields, ownFields];
   const missing = [...needed].filter(([name, field]) => !isOptional(field) && (!sent.has(name) || isOptional(sent.get(name)!)));
-  return [...missing.map(([name]) => `${place}.${name} may be missing`), ...[...ownFields].flatMap(([name, field]) => {
-    const other = documentedFields.get(name);
-    if (!other) return documented.getStringIndexType() ? [] : [`${place}.${name} is not documented`];
-    return differences(typeOf(field), typeOf(other), isRequest, `${place}.${name}`);
-  })];
+  return [
+    ...missing.map(([name]) => `${place}.${name} may be missing`),
+    ...[...ownFields].flatMap(([name, field]) => {
+      const other = documentedFields.get(name);
+      if (!other) return documented.getStringIndexType() ? [] : [`${place}.${name} is not documented`];
+      return differences(typeOf(field), typeOf(other), isRequest, `${place}.${name}`);
+    }),
+  ];
 }
 
 function differencesOf({ route, request, response }: Call): string[] {
@@ -137,10 +152,12 @@ test("the SDK's requests and responses match the OpenAPI document", () => {
 test("the comparison finds wrong routes, fields and types", () => {
   const call = (route: string) => calls.find((one) => one.route === route)!;
   expect(differencesOf({ ...call("GET /v1/me"), route: "GET /v1/you" })).toEqual(["GET /v1/you is not documented"]);
-  expect(differencesOf({ ...call("POST /v1/rooms"), route: "POST /v1/bots" })).toEqual(expect.arrayContaining([
-    "POST /v1/bots request.visibility is not documented", "POST /v1/bots response.history may be missing",
-  ]));
-  expect(differencesOf({ ...call("GET /v1/rooms/{}/threads"), route: "GET /v1/threads" }).join()).toMatch(/items\[\]\.root: .* is not number/);
+  expect(differencesOf({ ...call("POST /v1/rooms"), route: "POST /v1/bots" })).toEqual(
+    expect.arrayContaining(["POST /v1/bots request.visibility is not documented", "POST /v1/bots response.history may be missing"]),
+  );
+  expect(differencesOf({ ...call("GET /v1/rooms/{}/threads"), route: "GET /v1/threads" }).join()).toMatch(
+    /items\[\]\.root: .* is not number/,
+  );
 });
 
 test("the SDK has every route that manages bots, webhooks and commands", () => {

@@ -11,7 +11,10 @@ import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
 
 // Nothing is rendered, so reactive values can be plain ones.
-vi.stubGlobal("$state", Object.assign((value: unknown) => value, { raw: (value: unknown) => value }));
+vi.stubGlobal(
+  "$state",
+  Object.assign((value: unknown) => value, { raw: (value: unknown) => value }),
+);
 const PATIENCE = { timeout: 30_000 };
 
 let server: Server;
@@ -33,7 +36,8 @@ class RoomPages extends Pages {
   protected loaded(): void {}
 }
 
-const post = async (room: Id, kind: string, target: Seq, body = {}, author = ada) => (await author.rest.post(room, { kind, body, ...(target && { target }) })).seq;
+const post = async (room: Id, kind: string, target: Seq, body = {}, author = ada) =>
+  (await author.rest.post(room, { kind, body, ...(target && { target }) })).seq;
 const talk = (room: Id, count: number) => fill(ada, room, Array<string>(count).fill("talk"));
 
 async function newRoom(): Promise<{ room: Id; root: Seq }> {
@@ -45,7 +49,12 @@ async function newRoom(): Promise<{ room: Id; root: Seq }> {
 function linesOf(shown: Shown, lines: Lines) {
   lines.update(shown);
   return lines.messages().map(({ seq, text, masked, isEdited, reactions, thread }) => ({
-    seq, text, masked, isEdited, replies: thread?.replies, reactions: reactions.flatMap(({ emoji, users }) => users.map((user) => emoji + user)).sort(),
+    seq,
+    text,
+    masked,
+    isEdited,
+    replies: thread?.replies,
+    reactions: reactions.flatMap(({ emoji, users }) => users.map((user) => emoji + user)).sort(),
   }));
 }
 const newLines = (thread?: Seq) => new Lines({ me: bob.me, unread: null, direct: false, thread });
@@ -99,12 +108,16 @@ test.each([1, 2])("lists stay equal to the log while old messages change (seed %
   const say = async (kind: string, target: Seq, body: object) => messages[messages.push(await post(room, kind, target, body)) - 1]!;
   const react = () => post(room, "reaction", pick(messages), { emoji: pick(["👍", "🍋"]), remove: random(3) === 0 }, pick([ada, bob]));
   const steps = [
-    react, react, () => say("message", 0, { text: "said" }), () => say("reply", root, inThread({ text: "reply" }, random(3) === 0)),
+    react,
+    react,
+    () => say("message", 0, { text: "said" }),
+    () => say("reply", root, inThread({ text: "reply" }, random(3) === 0)),
     () => post(room, "edit", pick(messages), { text: String(random(1_000)) }),
   ];
   async function change(count: number): Promise<void> {
     for (let step = 0; step < count; step++) {
-      const done = deletable.length && random(7) === 0 ? post(room, "deletion", pick(deletable)) : pick(steps)().then((seq) => deletable.push(seq));
+      const done =
+        deletable.length && random(7) === 0 ? post(room, "deletion", pick(deletable)) : pick(steps)().then((seq) => deletable.push(seq));
       // The target may be deleted.
       await done.catch((error: Refusal) => expect(error.code).toBe("invalid"));
     }

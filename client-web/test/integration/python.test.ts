@@ -10,7 +10,9 @@ import { binary } from "../server.js";
 
 test("the Python package passes its tests", async () => {
   const pytest = spawn(python(), ["-m", "pytest", "--quiet", "--exitfirst"], {
-    cwd: join(root, "client-python"), env: { ...process.env, ROOKERY_BIN: binary }, stdio: ["ignore", "pipe", "inherit"],
+    cwd: join(root, "client-python"),
+    env: { ...process.env, ROOKERY_BIN: binary },
+    stdio: ["ignore", "pipe", "inherit"],
   });
   const [output, [code]] = await Promise.all([text(pytest.stdout), once(pytest, "close")]);
   expect(code, output).toBe(0);

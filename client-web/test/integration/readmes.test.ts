@@ -40,7 +40,9 @@ const SERVING: Record<string, { folder: string; after?: string; ready: RegExp }>
   "make run": { folder: ".", ready: /http:\/\/127\.0\.0\.1:\d+/ },
   "ROOKERY__LISTEN__ORIGINS=http://127.0.0.1:8000 make run": { folder: ".", ready: /http:\/\/127\.0\.0\.1:(?!8000\b)\d+/ },
   "rookery-0.5.0-linux-x86_64/rookery serve": {
-    folder: "target/dist", after: "tar xzf rookery-0.5.0-linux-x86_64.tar.gz", ready: /http:\/\/127\.0\.0\.1:\d+/,
+    folder: "target/dist",
+    after: "tar xzf rookery-0.5.0-linux-x86_64.tar.gz",
+    ready: /http:\/\/127\.0\.0\.1:\d+/,
   },
   "npm run dev": { folder: "client-web", ready: /http:\/\/localhost:\d+/ },
   "python3 -m http.server 8000 --bind 127.0.0.1": { folder: ".", ready: /http:\/\/127\.0\.0\.1:\d+/ },
@@ -50,7 +52,10 @@ const SERVING: Record<string, { folder: string; after?: string; ready: RegExp }>
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 const commandsOf = ({ code }: Block) =>
-  code.split("\n").flatMap((line) => line.replace(/\s+#.*/, "").split(" && ")).filter((command) => !/^(|cd client-web|cd \.\.)$/.test(command));
+  code
+    .split("\n")
+    .flatMap((line) => line.replace(/\s+#.*/, "").split(" && "))
+    .filter((command) => !/^(|cd client-web|cd \.\.)$/.test(command));
 
 /** The README's first message with `curl`. */
 const isFirstMessage = ({ readme, code }: Block) => readme === "README.md" && code.startsWith(`api=${ADDRESS}/v1\n`);
@@ -76,8 +81,13 @@ const folder = mkdtempSync(join(tmpdir(), "rookery-readmes-"));
 const project = join(folder, "hello");
 /** A reader has nothing of what npm and Vitest have set. */
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_(?!config_registry)|NODE_(OPTIONS|ENV)$|VITEST|ROOKERY|MAKE)/.test(name))),
-  npm_config_audit: "false", npm_config_fund: "false", NO_COLOR: "1", PYTHONUNBUFFERED: "1",
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(npm_(?!config_registry)|NODE_(OPTIONS|ENV)$|VITEST|ROOKERY|MAKE)/.test(name)),
+  ),
+  npm_config_audit: "false",
+  npm_config_fund: "false",
+  NO_COLOR: "1",
+  PYTHONUNBUFFERED: "1",
 };
 let server: Server;
 
@@ -120,7 +130,17 @@ test("the examples have strict types", async () => {
     return `example-${at}.mts`;
   });
   const strict = ["--strict", "--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes", "--skipDefaultLibCheck"];
-  await run(project, join(root, "client-web/node_modules/.bin/tsc"), "--noEmit", "--module", "nodenext", "--target", "es2022", ...strict, ...files);
+  await run(
+    project,
+    join(root, "client-web/node_modules/.bin/tsc"),
+    "--noEmit",
+    "--module",
+    "nodenext",
+    "--target",
+    "es2022",
+    ...strict,
+    ...files,
+  );
 });
 
 describe("in Node", () => {
@@ -136,29 +156,39 @@ describe("in Node", () => {
   test.concurrent.each(forNode)("$name prints what it says, and ends", check);
 });
 
-if (process.env["ROOKERY_TEST_LONG"]) test.each(Object.entries(SERVING))("%s gets ready", async (command, { folder: where, after, ready }) => {
-  const owner = await connectUser(server, `owner-${Object.keys(SERVING).indexOf(command)}`);
-  const room = await owner.rest.createRoom({ name: "Engines", visibility: "public" });
-  const { token } = await createBot(owner, room.id);
-  owner.close();
-  // Free ports, and data that is removed afterwards.
-  const line = command.replace(`${ADDRESS} ID`, `${server.url} ${room.id}`).replace("=TOKEN", `=${token}`).replace("http.server 8000", "http.server 0");
-  const data = mkdtempSync(join(folder, "data-"));
-  const child = spawn("sh", ["-c", after ? `${after} && ${line}` : line], {
-    cwd: join(root, where), detached: true, stdio: ["ignore", "pipe", "pipe"],
-    env: { ...env, ROOKERY__LISTEN__ADDRESS: "127.0.0.1:0", ROOKERY__STORE__FOLDER: data, DATA: data },
-  });
-  const ended = new Promise((resolve) => child.once("close", resolve));
-  let [stdout, stderr] = ["", ""];
-  child.stdout.on("data", (chunk: Buffer) => void (stdout += chunk.toString()));
-  child.stderr.on("data", (chunk: Buffer) => void (stderr += chunk.toString()));
-  try {
-    await until(() => ready.test(stdout) || child.exitCode !== null, "the output", BUILD_MS);
-    expect(child.exitCode, stdout + stderr).toBe(null);
-    const [said] = ready.exec(stdout)!;
-    if (said.startsWith("http")) expect((await fetch(said)).status).toBe(200);
-  } finally {
-    if (child.exitCode === null) process.kill(-child.pid!, "SIGINT");
-    await ended;
-  }
-}, BUILD_MS + 60_000);
+if (process.env["ROOKERY_TEST_LONG"])
+  test.each(Object.entries(SERVING))(
+    "%s gets ready",
+    async (command, { folder: where, after, ready }) => {
+      const owner = await connectUser(server, `owner-${Object.keys(SERVING).indexOf(command)}`);
+      const room = await owner.rest.createRoom({ name: "Engines", visibility: "public" });
+      const { token } = await createBot(owner, room.id);
+      owner.close();
+      // Free ports, and data that is removed afterwards.
+      const line = command
+        .replace(`${ADDRESS} ID`, `${server.url} ${room.id}`)
+        .replace("=TOKEN", `=${token}`)
+        .replace("http.server 8000", "http.server 0");
+      const data = mkdtempSync(join(folder, "data-"));
+      const child = spawn("sh", ["-c", after ? `${after} && ${line}` : line], {
+        cwd: join(root, where),
+        detached: true,
+        stdio: ["ignore", "pipe", "pipe"],
+        env: { ...env, ROOKERY__LISTEN__ADDRESS: "127.0.0.1:0", ROOKERY__STORE__FOLDER: data, DATA: data },
+      });
+      const ended = new Promise((resolve) => child.once("close", resolve));
+      let [stdout, stderr] = ["", ""];
+      child.stdout.on("data", (chunk: Buffer) => void (stdout += chunk.toString()));
+      child.stderr.on("data", (chunk: Buffer) => void (stderr += chunk.toString()));
+      try {
+        await until(() => ready.test(stdout) || child.exitCode !== null, "the output", BUILD_MS);
+        expect(child.exitCode, stdout + stderr).toBe(null);
+        const [said] = ready.exec(stdout)!;
+        if (said.startsWith("http")) expect((await fetch(said)).status).toBe(200);
+      } finally {
+        if (child.exitCode === null) process.kill(-child.pid!, "SIGINT");
+        await ended;
+      }
+    },
+    BUILD_MS + 60_000,
+  );

@@ -21,14 +21,28 @@ describe.each(["8844b0a6", "1d93bf12", "bf25a94f"])("release %s", (release) => {
   async function expectToReadAndWrite(): Promise<void> {
     const { rookery } = device;
     await enter(device, room);
-    const shown = () => encrypted.entries.map(([wanted]) => {
-      const entry = rookery.timeline(room).entries.find(({ seq }) => seq === wanted);
-      return entry && [entry.seq, entry.kind, entry.from, entry.target ?? null, entry.masked ?? entry.encryption ?? "plain", entry.body ?? null];
-    });
+    const shown = () =>
+      encrypted.entries.map(([wanted]) => {
+        const entry = rookery.timeline(room).entries.find(({ seq }) => seq === wanted);
+        return (
+          entry && [
+            entry.seq,
+            entry.kind,
+            entry.from,
+            entry.target ?? null,
+            entry.masked ?? entry.encryption ?? "plain",
+            entry.body ?? null,
+          ]
+        );
+      });
     await expect.poll(shown, { timeout: 30_000 }).toEqual(encrypted.entries);
     for (const [seq, hash] of encrypted.files ?? []) {
       const content = await rookery.files.read({ room, seq }, rookery.messages(room).find((message) => message.seq === seq)!.files[0]!);
-      expect(createHash("sha256").update(Buffer.from(await content.arrayBuffer())).digest("hex")).toBe(hash);
+      expect(
+        createHash("sha256")
+          .update(Buffer.from(await content.arrayBuffer()))
+          .digest("hex"),
+      ).toBe(hash);
     }
     rookery.send(room, "after the update");
     const sent = await until(() => rookery.messages(room).find(({ seq, text }) => seq && text === "after the update"), "the message");

@@ -25,9 +25,15 @@ beforeAll(async () => {
   server = await new Server(WITHOUT_LIMITS).start();
   ada = await user("ada");
   bob = new Rookery({
-    server: server.url, client: "sdk",
+    server: server.url,
+    client: "sdk",
     platform: {
-      clock: { now: () => Date.now() + skipped, wall: Date.now, setTimeout: (run, ms) => setTimeout(run, ms), clearTimeout: (timer) => clearTimeout(timer as number) },
+      clock: {
+        now: () => Date.now() + skipped,
+        wall: Date.now,
+        setTimeout: (run, ms) => setTimeout(run, ms),
+        clearTimeout: (timer) => clearTimeout(timer as number),
+      },
       fetch: (url, init) => (requests.push(new URL(url).pathname), fetch(url, init)),
     },
   });
@@ -102,18 +108,21 @@ describe("an invitation", () => {
 });
 
 describe("a closed room", () => {
-  test.each(["durable", "ephemeral"] as const)("that is %s gets its new settings and the user's role from its entries", async (durability) => {
-    const room = await joined(durability);
-    const before = requestsFor(room);
-    await ada.rest.changeRoom(room, { name: "Garden", topic: "Roses", visibility: "private" });
-    const { avatar } = await ada.rest.setRoomAvatar(room, picture);
-    await ada.rest.setRole(room, bob.me, "admin");
-    await shows(room, { name: "Garden", topic: "Roses", visibility: "private", avatar, role: "admin" });
-    await ada.rest.changeRoom(room, { topic: "" });
-    await ada.rest.removeRoomAvatar(room);
-    await until(() => !bob.room(room)!.topic && !bob.room(room)!.avatar, "the removal of the topic and the picture");
-    expect(requestsFor(room)).toBe(before);
-  });
+  test.each(["durable", "ephemeral"] as const)(
+    "that is %s gets its new settings and the user's role from its entries",
+    async (durability) => {
+      const room = await joined(durability);
+      const before = requestsFor(room);
+      await ada.rest.changeRoom(room, { name: "Garden", topic: "Roses", visibility: "private" });
+      const { avatar } = await ada.rest.setRoomAvatar(room, picture);
+      await ada.rest.setRole(room, bob.me, "admin");
+      await shows(room, { name: "Garden", topic: "Roses", visibility: "private", avatar, role: "admin" });
+      await ada.rest.changeRoom(room, { topic: "" });
+      await ada.rest.removeRoomAvatar(room);
+      await until(() => !bob.room(room)!.topic && !bob.room(room)!.avatar, "the removal of the topic and the picture");
+      expect(requestsFor(room)).toBe(before);
+    },
+  );
 
   test.each([30, 250])("gets its new name although %i messages follow", async (count) => {
     const room = await joined();
@@ -201,7 +210,16 @@ describe("a closed conversation", () => {
     await shows(room, { state: "joined" });
     await ada.rest.invite(room, dan.me);
     await cyd.rest.leave(room);
-    await expect.poll(() => bob.room(room)!.people!.map(({ name }) => name).sort(), { timeout: 30_000 }).toEqual(["ada", "dan"]);
+    await expect
+      .poll(
+        () =>
+          bob
+            .room(room)!
+            .people!.map(({ name }) => name)
+            .sort(),
+        { timeout: 30_000 },
+      )
+      .toEqual(["ada", "dan"]);
   });
 
   test("with a watched user follows that user's name and picture", async () => {

@@ -7,7 +7,9 @@ import { connectUser, PASSWORD } from "../users.js";
 let server: Server;
 const open: Rookery[] = [];
 
-beforeAll(async () => { server = await new Server().start(); });
+beforeAll(async () => {
+  server = await new Server().start();
+});
 afterAll(async () => {
   for (const rookery of open) rookery.close();
   await server?.stop();
@@ -35,7 +37,10 @@ async function roomOf(...users: Rookery[]): Promise<string> {
 }
 
 const texts = (rookery: Rookery, room: string) =>
-  rookery.timeline(room).entries.filter((entry) => entry.kind === "message").map((entry) => entry.masked ?? entry.body?.["text"]);
+  rookery
+    .timeline(room)
+    .entries.filter((entry) => entry.kind === "message")
+    .map((entry) => entry.masked ?? entry.body?.["text"]);
 const listed = (rookery: Rookery, room: string): ListedRoom => rookery.room(room)!;
 
 describe("accounts", () => {
@@ -131,7 +136,12 @@ describe("messages", () => {
     bob.reply(room.id, first.seq!, "hi");
     await until(() => alice.messages(room.id).at(-1)?.from.name === "Bob the Brief", "the answer with its author");
     const [hello, hi] = alice.messages(room.id);
-    expect(hello).toMatchObject({ text: "hello", edited: true, state: "stored", reactions: [{ emoji: "👋", people: [{ name: "Bob the Brief" }] }] });
+    expect(hello).toMatchObject({
+      text: "hello",
+      edited: true,
+      state: "stored",
+      reactions: [{ emoji: "👋", people: [{ name: "Bob the Brief" }] }],
+    });
     expect(hi).toMatchObject({ text: "hi", replyTo: { seq: first.seq, text: "hello", from: { id: alice.me } } });
   });
 
@@ -149,7 +159,10 @@ describe("messages", () => {
     const [alice, bob] = [await user(), await user()];
     const [one, two] = await Promise.all([alice.rest.direct(bob.me), bob.rest.direct(alice.me)]);
     expect(one.id).toBe(two.id);
-    for (const [rookery, room] of [[alice, one], [bob, two]] as const) {
+    for (const [rookery, room] of [
+      [alice, one],
+      [bob, two],
+    ] as const) {
       rookery.learnRoom(await rookery.rest.room(room.id));
       rookery.open(room.id);
     }
@@ -313,7 +326,12 @@ describe("rooms", () => {
     await bob.rest.changeRoom(room, { name: "renamed", topic: "new" });
     await until(() => listed(alice, room).name === "renamed", "the name");
     const members = (await alice.rest.members(room)).items;
-    expect(members.map((member) => [member.user.id, member.role])).toEqual(expect.arrayContaining([[alice.me, "owner"], [bob.me, "admin"]]));
+    expect(members.map((member) => [member.user.id, member.role])).toEqual(
+      expect.arrayContaining([
+        [alice.me, "owner"],
+        [bob.me, "admin"],
+      ]),
+    );
   });
 
   test("an invitation link admits as many users as it allows", async () => {
@@ -364,7 +382,9 @@ describe("a working week", () => {
     const room = await roomOf(ada);
     const { seq } = await ada.rest.post(room, { kind: "message", body: { text: "rhubarb" } });
     await ada.rest.post(room, { kind: "reply", target: seq, body: inThread({ text: "ready" }) });
-    await expect.poll(() => bob.rest.searchMessages("rhubarb", { public: true }), { timeout: 30_000, interval: 500 }).toMatchObject({ items: [{ room, seq }], rooms: [{ id: room }] });
+    await expect
+      .poll(() => bob.rest.searchMessages("rhubarb", { public: true }), { timeout: 30_000, interval: 500 })
+      .toMatchObject({ items: [{ room, seq }], rooms: [{ id: room }] });
     expect((await bob.rest.timeline(room, { participants: true })).participants).toEqual([{ root: seq, users: [ada.me] }]);
   });
 });
@@ -401,7 +421,8 @@ describe("presence", () => {
     await until(() => status(ada, bob) === "offline" && status(bob, ada) === "offline", "the first answers");
     return [ada, bob];
   }
-  const meet = (ada: Rookery, bob: Rookery) => until(() => status(ada, bob) === "online" && status(bob, ada) === "online", "the presence", 10_000);
+  const meet = (ada: Rookery, bob: Rookery) =>
+    until(() => status(ada, bob) === "online" && status(bob, ada) === "online", "the presence", 10_000);
 
   test.each([
     ["writes in it, while it is open", true, (bob: Rookery, _: string, room: string) => bob.send(room, "Hello")],
@@ -429,7 +450,9 @@ describe("presence", () => {
 test("a burst of 1,000 messages is stored once and in order within the server's rates, over a restart", async () => {
   // Higher than the defaults, with which it takes 34 seconds; the SDK has to learn them.
   const rates = { USER_SENDS_PER_SECOND: "400", USER_SENDS_BURST: "300", FRAMES_PER_SECOND: "500", FRAMES_BURST: "400" };
-  const fast = await new Server(Object.fromEntries(Object.entries(rates).map(([key, value]) => [`ROOKERY__LIMITS__${key}`, value]))).start();
+  const fast = await new Server(
+    Object.fromEntries(Object.entries(rates).map(([key, value]) => [`ROOKERY__LIMITS__${key}`, value])),
+  ).start();
   const ada = await connectUser(fast, "ada");
   try {
     const room = (await ada.rest.createRoom({ name: "Burst", visibility: "public" })).id;

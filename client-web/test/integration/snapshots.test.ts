@@ -58,7 +58,10 @@ test("a client gets a reset for each room whose last entry is lost, however far 
   const { client, away } = traveller();
   await client.signIn("ada", PASSWORD);
   const [same, far, closed, kept, keptFar] = [room, await createRoom(), await createRoom(), await createRoom(), await createRoom()];
-  const [lost, all] = [[same, far, closed], [same, far, closed, kept, keptFar]];
+  const [lost, all] = [
+    [same, far, closed],
+    [same, far, closed, kept, keptFar],
+  ];
   const restore = await snapshot();
   const texts = (room: Id) => client.timeline(room).entries.map(textOf);
   const resets: Id[] = [];
@@ -66,7 +69,10 @@ test("a client gets a reset for each room whose last entry is lost, however far 
   await client.start();
   for (const room of lost) await say("lost", room);
   for (const room of all) client.open(room);
-  await until(() => all.every((room) => lastSeq(client.timeline(room)) > 0) && lost.every((room) => texts(room).includes("lost")), "the entries");
+  await until(
+    () => all.every((room) => lastSeq(client.timeline(room)) > 0) && lost.every((room) => texts(room).includes("lost")),
+    "the entries",
+  );
   client.timelines.close(closed);
 
   await away(async () => {
@@ -142,5 +148,6 @@ test("a backend's cursor continues with a gap at the first new event, and can't 
   await chat.putCursor("mail", lost);
   expect(await chat.getCursor("mail")).toBe(kept);
   expect(await read(lost, "two")).toMatchObject({ texts: ["one", "two"], gaps: [true] });
-  for (const cursor of [kept, kept.replace(/-\d+$/, "")]) expect(await read(cursor, "two")).toMatchObject({ texts: ["one", "two"], gaps: [] });
+  for (const cursor of [kept, kept.replace(/-\d+$/, "")])
+    expect(await read(cursor, "two")).toMatchObject({ texts: ["one", "two"], gaps: [] });
 });

@@ -40,7 +40,11 @@ async function createRoom([owner, ...others]: KeyDevice[], encrypts: boolean): P
   const { id } = await owner!.rookery.rest.createRoom({ name: encrypts ? "Encrypted" : "Plain", visibility: "private" });
   const { secret } = await owner!.rookery.rest.createInvite(id);
   for (const { rookery } of others) await rookery.rest.join(id, secret);
-  if (encrypts) await owner!.keys.encrypt(id, others.map(({ rookery }) => rookery.me));
+  if (encrypts)
+    await owner!.keys.encrypt(
+      id,
+      others.map(({ rookery }) => rookery.me),
+    );
   return id;
 }
 
@@ -58,16 +62,20 @@ async function write(all: KeyDevice[], room: string, count: number): Promise<str
 }
 
 /** Milliseconds until a stored message is painted: from a tap on `selector`, or else from the beginning of the page's load. */
-const painted = (text: string, selector = ""): Promise<number> => page.evaluate(async ([text, selector]) => {
-  const begun = selector ? performance.now() : 0;
-  if (selector) document.querySelector<HTMLElement>(selector)!.click();
-  while (![...document.querySelectorAll("article[data-seq]")].some((one) => one.textContent!.includes(text))) {
-    if (performance.now() - begun > 120_000) throw new Error(`"${text}" did not come`);
-    await new Promise(requestAnimationFrame);
-  }
-  await new Promise((resolve) => setTimeout(resolve));
-  return performance.now() - begun;
-}, [text, selector] as const);
+const painted = (text: string, selector = ""): Promise<number> =>
+  page.evaluate(
+    async ([text, selector]) => {
+      const begun = selector ? performance.now() : 0;
+      if (selector) document.querySelector<HTMLElement>(selector)!.click();
+      while (![...document.querySelectorAll("article[data-seq]")].some((one) => one.textContent!.includes(text))) {
+        if (performance.now() - begun > 120_000) throw new Error(`"${text}" did not come`);
+        await new Promise(requestAnimationFrame);
+      }
+      await new Promise((resolve) => setTimeout(resolve));
+      return performance.now() - begun;
+    },
+    [text, selector] as const,
+  );
 
 async function median(runs: number, measure: () => Promise<number>): Promise<number> {
   const values = [];
@@ -90,12 +98,19 @@ async function measure(all: KeyDevice[], encrypts: boolean): Promise<number[]> {
     await rest(300);
     return painted(`Sent ${said}.`, "button.send");
   };
-  return [await visit(MESSAGES), await median(VISITS, () => visit(1)), await median(VISITS, () => visit(1, true)), await median(SENDS, send)];
+  return [
+    await visit(MESSAGES),
+    await median(VISITS, () => visit(1)),
+    await median(VISITS, () => visit(1, true)),
+    await median(SENDS, send),
+  ];
 }
 
 function sizeOf(pattern: RegExp): string {
   const assets = new URL("../../dist/assets/", import.meta.url);
-  const files = readdirSync(assets).filter((name) => pattern.test(name)).map((name) => readFileSync(new URL(name, assets)));
+  const files = readdirSync(assets)
+    .filter((name) => pattern.test(name))
+    .map((name) => readFileSync(new URL(name, assets)));
   const kB = (all: Buffer[]) => `${Math.round(all.reduce((sum, { length }) => sum + length, 0) / 1000)} kB`;
   return `${kB(files)} | ${kB(files.map((file) => gzipSync(file, { level: 9 })))}`;
 }
@@ -108,14 +123,17 @@ try {
   await page.goto("about:blank");
   await own.rookery.rest.deleteRoom(first);
   const all: KeyDevice[] = [];
-  for (let at = 1; at < PEOPLE; at++) all.push(await addDevices(`person${at}`, await registerWithKeys(await newDevice(server), `person${at}`)));
+  for (let at = 1; at < PEOPLE; at++)
+    all.push(await addDevices(`person${at}`, await registerWithKeys(await newDevice(server), `person${at}`)));
   all.push(own);
 
   await (await phone.context.newCDPSession(page)).send("Emulation.setCPUThrottlingRate", { rate: SLOWDOWN });
   const [plain, encrypted] = [await measure(all, false), await measure(all, true)];
   const rows = [
-    "the first time, with loading the page", `afterwards, with loading the page (median of ${VISITS})`,
-    `afterwards, from the list of rooms (median of ${VISITS})`, `sending, until it is shown as stored (median of ${SENDS})`,
+    "the first time, with loading the page",
+    `afterwards, with loading the page (median of ${VISITS})`,
+    `afterwards, from the list of rooms (median of ${VISITS})`,
+    `sending, until it is shown as stored (median of ${SENDS})`,
   ];
   console.log(`| a room of ${PEOPLE} people with ${PEOPLE * DEVICES_EACH} devices shows a new message, processor slowed ${SLOWDOWN} times | plain | encrypted |
 |---|---|---|

@@ -16,7 +16,11 @@ const line = (at: number) => `line ${at}: ${"word ".repeat(at % 24)}`;
 const server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
 const writer = await connectUser(server, "writer");
 const { id } = await writer.rest.createRoom({ name: "Archive", visibility: "public" });
-await fill(writer, id, Array.from({ length: ENTRIES }, (_, at) => line(at + 1)));
+await fill(
+  writer,
+  id,
+  Array.from({ length: ENTRIES }, (_, at) => line(at + 1)),
+);
 const reader = await Person.arrive("reader", server.page);
 await reader.register();
 await reader.joinRoom("Archive");
@@ -41,7 +45,9 @@ async function receive(run: string): Promise<{ each: number; longest: number }> 
   await reader.page.evaluate(() => {
     const page = window as unknown as { longest: number };
     page.longest = 0;
-    new PerformanceObserver((list) => list.getEntries().forEach(({ duration }) => (page.longest = Math.max(page.longest, duration)))).observe({ type: "longtask" });
+    new PerformanceObserver((list) =>
+      list.getEntries().forEach(({ duration }) => (page.longest = Math.max(page.longest, duration))),
+    ).observe({ type: "longtask" });
   });
   const [from, begun] = [await worked(), Date.now()];
   const sends: Promise<unknown>[] = [];
@@ -56,20 +62,30 @@ async function receive(run: string): Promise<{ each: number; longest: number }> 
 }
 
 const few = await receive("first");
-await until(async () => {
-  await log.evaluate((box) => box.scrollTo({ top: 0 }));
-  return (await reader.stored("line 1:").count()) > 0;
-}, "the beginning", 300_000);
+await until(
+  async () => {
+    await log.evaluate((box) => box.scrollTo({ top: 0 }));
+    return (await reader.stored("line 1:").count()) > 0;
+  },
+  "the beginning",
+  300_000,
+);
 
 const before = await worked();
-const frames = await log.evaluate(async (box, [count, px]) => {
-  const times: number[] = [];
-  for (let at = 0; at <= count!; at++) {
-    times.push(await new Promise(requestAnimationFrame));
-    box.scrollBy({ top: px! });
-  }
-  return times.slice(1).map((time, at) => time - times[at]!).sort((a, b) => a - b);
-}, [SCROLL_FRAMES, SCROLL_PX]);
+const frames = await log.evaluate(
+  async (box, [count, px]) => {
+    const times: number[] = [];
+    for (let at = 0; at <= count!; at++) {
+      times.push(await new Promise(requestAnimationFrame));
+      box.scrollBy({ top: px! });
+    }
+    return times
+      .slice(1)
+      .map((time, at) => time - times[at]!)
+      .sort((a, b) => a - b);
+  },
+  [SCROLL_FRAMES, SCROLL_PX],
+);
 const scrolling = ((await worked()) - before) / SCROLL_FRAMES;
 
 await reader.page.getByRole("button", { name: /new$|Jump to newest/ }).click();

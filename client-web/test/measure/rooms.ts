@@ -31,24 +31,34 @@ async function measure(phone: boolean): Promise<string> {
   await page.keyboard.press("Enter");
   await reader.ready();
   const list = page.getByRole("navigation", { name: "Rooms" });
-  await list.locator("a").nth(ROOMS - 1).waitFor();
+  await list
+    .locator("a")
+    .nth(ROOMS - 1)
+    .waitFor();
   await list.hover();
   const session = await reader.context.newCDPSession(page);
   // The time that the thread runs: other programs on the machine count less.
   await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  const worked = async () => (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration")!.value * 1000;
+  const worked = async () =>
+    (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration")!.value * 1000;
 
   const before = await worked();
-  const frames = await list.evaluate(async (box, [count, px]) => {
-    const times: number[] = [];
-    for (let at = 0, by = px!; at <= count!; at++) {
-      times.push(await new Promise(requestAnimationFrame));
-      const { scrollTop } = box;
-      box.scrollBy({ top: by });
-      if (box.scrollTop === scrollTop) by = -by;
-    }
-    return times.slice(1).map((time, at) => time - times[at]!).sort((a, b) => a - b);
-  }, [FRAMES, SCROLL_PX]);
+  const frames = await list.evaluate(
+    async (box, [count, px]) => {
+      const times: number[] = [];
+      for (let at = 0, by = px!; at <= count!; at++) {
+        times.push(await new Promise(requestAnimationFrame));
+        const { scrollTop } = box;
+        box.scrollBy({ top: by });
+        if (box.scrollTop === scrollTop) by = -by;
+      }
+      return times
+        .slice(1)
+        .map((time, at) => time - times[at]!)
+        .sort((a, b) => a - b);
+    },
+    [FRAMES, SCROLL_PX],
+  );
   const each = ((await worked()) - before) / FRAMES;
   if (reader.complaints.length) throw new Error(reader.complaints.join("\n"));
   await reader.leave();

@@ -1,5 +1,15 @@
 /** Rookery's own formats of encryption once more, on Node's cryptography: they share no code with the library that they test. */
-import { createCipheriv, createDecipheriv, createHash, createPrivateKey, createPublicKey, hkdfSync, randomBytes, sign, verify } from "node:crypto";
+import {
+  createCipheriv,
+  createDecipheriv,
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  hkdfSync,
+  randomBytes,
+  sign,
+  verify,
+} from "node:crypto";
 import { getCiphersuiteFromName, getCiphersuiteImpl } from "ts-mls";
 
 export const SUITE = "MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519";
@@ -11,7 +21,8 @@ export const binary = (text: string) => new Uint8Array(Buffer.from(text, "base64
 /** In postcard, numbers are varints, and texts have their length in front. Bytes and lists are written as they are. */
 type Field = number | string | Uint8Array | Field[];
 export function encode(field: Field): Uint8Array {
-  if (typeof field === "number") return field < 128 ? Uint8Array.of(field) : encode([Uint8Array.of(128 + (field % 128)), Math.floor(field / 128)]);
+  if (typeof field === "number")
+    return field < 128 ? Uint8Array.of(field) : encode([Uint8Array.of(128 + (field % 128)), Math.floor(field / 128)]);
   if (typeof field === "string") return encode(sized(Buffer.from(field)));
   return Array.isArray(field) ? new Uint8Array(Buffer.concat(field.map(encode))) : field;
 }
@@ -32,7 +43,8 @@ class Reader {
 
 const labelled = (label: string, value: Field = []) => encode(["rookery 1", label, value]);
 const hash = (label: string, value: Field) => createHash("sha256").update(labelled(label, value)).digest();
-const digits = (label: string, value: Field, count: number) => String(hash(label, value).readBigUInt64BE()).padStart(count, "0").slice(-count);
+const digits = (label: string, value: Field, count: number) =>
+  String(hash(label, value).readBigUInt64BE()).padStart(count, "0").slice(-count);
 
 export class Secret {
   constructor(readonly bytes: Uint8Array = randomBytes(32)) {}
@@ -46,7 +58,8 @@ export class Secret {
   signingKey = () => base64(createPublicKey(this.#signer()).export({ format: "der", type: "spki" }).subarray(-32));
   sign = (label: string, value: Field) => base64(sign(null, labelled(label, value), this.#signer()));
   encryptionKey = async () => base64(await suite.hpke.exportPublicKey((await this.#hpke()).publicKey));
-  decrypt = async (label: string, sealed: Uint8Array) => suite.hpke.open((await this.#hpke()).privateKey, sealed.slice(0, 32), sealed.slice(32), labelled(label));
+  decrypt = async (label: string, sealed: Uint8Array) =>
+    suite.hpke.open((await this.#hpke()).privateKey, sealed.slice(0, 32), sealed.slice(32), labelled(label));
 
   seal(label: string, plain: Uint8Array) {
     const nonce = randomBytes(12);
@@ -74,13 +87,25 @@ async function encryptTo(key: string, label: string, plain: Uint8Array) {
 export type Identity = Awaited<ReturnType<typeof newIdentity>>;
 type DeviceKeys = { device: string; signing: string; encryption: string };
 export type Certificate = ReturnType<typeof newCertificate>;
-const identityFields = (one: Identity): Field => [one.user, blobs(one.root, one.recovery), one.generation, blobs(one.signing, one.signature)];
+const identityFields = (one: Identity): Field => [
+  one.user,
+  blobs(one.root, one.recovery),
+  one.generation,
+  blobs(one.signing, one.signature),
+];
 const keysFields = (keys: DeviceKeys): Field => [keys.device, blobs(keys.signing, keys.encryption)];
 export const certificateFields = (one: Certificate): Field => [identityFields(one.identity), keysFields(one.keys), blobs(one.signature)];
 
 export async function newIdentity(user: string, code: Secret, person: Secret) {
   const [recovery, signing] = [await code.encryptionKey(), person.signingKey()];
-  return { user, root: code.signingKey(), recovery, generation: 1, signing, signature: code.sign("identity", [user, blobs(recovery), 1, blobs(signing)]) };
+  return {
+    user,
+    root: code.signingKey(),
+    recovery,
+    generation: 1,
+    signing,
+    signature: code.sign("identity", [user, blobs(recovery), 1, blobs(signing)]),
+  };
 }
 
 export function newCertificate(identity: Identity, person: Secret, keys: DeviceKeys) {
@@ -89,14 +114,17 @@ export function newCertificate(identity: Identity, person: Secret, keys: DeviceK
 
 export async function newKeyBox(device: Certificate, person: Secret) {
   const [key, { identity }] = [new Secret(), device];
-  const recipients = await Promise.all([identity.recovery, device.keys.encryption].map((reader) => encryptTo(reader, "key box", encode([key.bytes]))));
+  const recipients = await Promise.all(
+    [identity.recovery, device.keys.encryption].map((reader) => encryptTo(reader, "key box", encode([key.bytes]))),
+  );
   const sealed = base64(key.seal("key box", encode([person.bytes, sized([new Secret().bytes]), sized([]), 0])));
   const signed = [identityFields(identity), 1, sized([certificateFields(device)]), sized(blobs(...recipients)), blobs(sealed)];
   return { identity, version: 1, devices: [device], recipients, sealed, signature: person.sign("key box", signed) };
 }
 
 export function safetyNumber(...people: Identity[]) {
-  const half = ({ user, root }: Identity) => [0, 1, 2, 3, 4, 5].map((part) => digits("safety number", [user, blobs(root), part], 5)).join(" ");
+  const half = ({ user, root }: Identity) =>
+    [0, 1, 2, 3, 4, 5].map((part) => digits("safety number", [user, blobs(root), part], 5)).join(" ");
   return people.map(half).sort().join(" ");
 }
 
@@ -112,11 +140,16 @@ export function firstRoster(people: Identity[]) {
 
 /** Of the room's first group. */
 export class RoomKey {
-  constructor(readonly room: string, readonly epoch: number, readonly secret: Secret) {}
+  constructor(
+    readonly room: string,
+    readonly epoch: number,
+    readonly secret: Secret,
+  ) {}
 
   id = () => base64(hash("room key id", [this.room, this.#fields()]).subarray(0, 16));
   sealLast = (last: RoomKey) => base64(this.secret.seal("last key", encode(last.#fields())));
-  openLast = (sealed: string) => new RoomKey(this.room, this.epoch - 1, new Secret(this.secret.open("last key", binary(sealed)).slice(-32)));
+  openLast = (sealed: string) =>
+    new RoomKey(this.room, this.epoch - 1, new Secret(this.secret.open("last key", binary(sealed)).slice(-32)));
 
   seal(text: string, author: Certificate, device: Secret) {
     const content = [certificateFields(author), randomBytes(16), "message", 0, 0, 0, JSON.stringify({ text })];
@@ -142,8 +175,12 @@ export class RoomKey {
       after: read.number() && [read.number(), read.bytes(32)],
       body: read.text(),
     };
-    const author = createPublicKey({ format: "jwk", key: { kty: "OKP", crv: "Ed25519", x: Buffer.from(content.keys.signing).toString("base64url") } });
-    if (!verify(null, labelled("message", [blobs(this.id()), read.all.slice(0, read.at)]), author, read.bytes())) throw new Error("wrong signature");
+    const author = createPublicKey({
+      format: "jwk",
+      key: { kty: "OKP", crv: "Ed25519", x: Buffer.from(content.keys.signing).toString("base64url") },
+    });
+    if (!verify(null, labelled("message", [blobs(this.id()), read.all.slice(0, read.at)]), author, read.bytes()))
+      throw new Error("wrong signature");
     return JSON.parse(content.body).text;
   }
 

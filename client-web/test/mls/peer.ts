@@ -4,7 +4,20 @@ import { createGroupInfo } from "ts-mls/createCommit.js";
 import { decodeKeyPackage, encodeKeyPackage } from "ts-mls/keyPackage.js";
 import { decodeRatchetTree, encodeRatchetTree } from "ts-mls/ratchetTree.js";
 import {
-  base64, binary, certificateFields, encode, firstRoster, newCertificate, newIdentity, newKeyBox, RoomKey, Secret, sized, suite, SUITE, type Certificate,
+  base64,
+  binary,
+  certificateFields,
+  encode,
+  firstRoster,
+  newCertificate,
+  newIdentity,
+  newKeyBox,
+  RoomKey,
+  Secret,
+  sized,
+  suite,
+  SUITE,
+  type Certificate,
 } from "./formats.js";
 
 export interface SignIn {
@@ -23,7 +36,12 @@ export class Peer {
   #package: Awaited<ReturnType<typeof mls.generateKeyPackageWithKey>> | undefined;
   readonly #keys = new Map<number, RoomKey>();
 
-  private constructor(readonly signIn: SignIn, readonly room: string, readonly certificate: Certificate, readonly secret: Secret) {}
+  private constructor(
+    readonly signIn: SignIn,
+    readonly room: string,
+    readonly certificate: Certificate,
+    readonly secret: Secret,
+  ) {}
 
   static async create(signIn: SignIn, room: string, code = new Secret()) {
     const [person, secret] = [new Secret(), new Secret()];
@@ -36,7 +54,9 @@ export class Peer {
   async publishPackage() {
     const [bytes, expires_at] = [encodeKeyPackage((await this.#newPackage()).publicPackage), Date.now() + 3_600_000];
     const signature = this.secret.sign("key package", [expires_at, sized(bytes)]);
-    await this.signIn.call("POST", "/v1/me/keys/packages", { packages: [{ certificate: this.certificate, expires_at, key_package: base64(bytes), signature }] });
+    await this.signIn.call("POST", "/v1/me/keys/packages", {
+      packages: [{ certificate: this.certificate, expires_at, key_package: base64(bytes), signature }],
+    });
   }
 
   /** Switches encryption on, with somebody who has one device. */
@@ -49,8 +69,14 @@ export class Peer {
     const own = await this.#newPackage();
     const state = await mls.createGroup(encode([this.room, 1]), own.publicPackage, own.privatePackage, extensions, suite);
     const add: mls.Proposal = { proposalType: "add", add: { keyPackage: decodeKeyPackage(binary(theirs.key_package), 0)![0] } };
-    const { newState, welcome } = await mls.createCommit({ state, cipherSuite: suite }, { ratchetTreeExtension: true, extraProposals: [add] });
-    await this.#submit(newState, { tree: base64(encodeRatchetTree(newState.ratchetTree)), welcome: print({ version, wireformat: "mls_welcome", welcome: welcome! }) });
+    const { newState, welcome } = await mls.createCommit(
+      { state, cipherSuite: suite },
+      { ratchetTreeExtension: true, extraProposals: [add] },
+    );
+    await this.#submit(newState, {
+      tree: base64(encodeRatchetTree(newState.ratchetTree)),
+      welcome: print({ version, wireformat: "mls_welcome", welcome: welcome! }),
+    });
   }
 
   async join() {
@@ -68,7 +94,10 @@ export class Peer {
   /** Renews its keys, and removes the devices at these leaves. */
   async commit(...leaves: number[]) {
     const extraProposals = leaves.map((removed): mls.Proposal => ({ proposalType: "remove", remove: { removed } }));
-    const { newState, commit } = await mls.createCommit({ state: this.#state!, cipherSuite: suite }, { wireAsPublicMessage: true, extraProposals });
+    const { newState, commit } = await mls.createCommit(
+      { state: this.#state!, cipherSuite: suite },
+      { wireAsPublicMessage: true, extraProposals },
+    );
     await this.#submit(newState, { message: print(commit) });
   }
 
@@ -79,10 +108,19 @@ export class Peer {
 
   async catchUp() {
     const { head, commits: summaries } = await this.#call("GET", "group?from=1");
-    for (let from = this.epoch + 1; from <= head; ) {
+    for (let from = this.epoch + 1; from <= head;) {
       for (const { message, welcome, number } of (await this.#call("GET", `group/commits?from=${from}`)).commits) {
         if (this.#state) await this.follow(message);
-        else if (welcome) await this.#enter(await mls.joinGroup(parse(welcome).welcome, this.#package!.publicPackage, this.#package!.privatePackage, mls.emptyPskIndex, suite));
+        else if (welcome)
+          await this.#enter(
+            await mls.joinGroup(
+              parse(welcome).welcome,
+              this.#package!.publicPackage,
+              this.#package!.privatePackage,
+              mls.emptyPskIndex,
+              suite,
+            ),
+          );
         from = number + 1;
       }
     }
@@ -101,7 +139,10 @@ export class Peer {
   async read(): Promise<(string | undefined)[]> {
     await this.catchUp();
     const { entries } = await this.#call("GET", "entries?limit=200");
-    return entries.filter(({ kind }: any) => kind === "message").reverse().map(({ body, from }: any) => this.#keys.get(body.commit)?.open(body.sealed, from));
+    return entries
+      .filter(({ kind }: any) => kind === "message")
+      .reverse()
+      .map(({ body, from }: any) => this.#keys.get(body.commit)?.open(body.sealed, from));
   }
 
   get key() {
@@ -116,7 +157,13 @@ export class Peer {
 
   async #newPackage() {
     const credential = { credentialType: "basic", identity: encode(certificateFields(this.certificate)) } as const;
-    const capabilities: mls.Capabilities = { versions: [version], ciphersuites: [SUITE], extensions: [ROSTER], proposals: [], credentials: ["basic"] };
+    const capabilities: mls.Capabilities = {
+      versions: [version],
+      ciphersuites: [SUITE],
+      extensions: [ROSTER],
+      proposals: [],
+      credentials: ["basic"],
+    };
     const pair = { signKey: this.secret.derive("signing key"), publicKey: binary(this.secret.signingKey()) };
     return (this.#package = await mls.generateKeyPackageWithKey(credential, capabilities, mls.defaultLifetime, [], pair, suite));
   }
@@ -137,7 +184,15 @@ export class Peer {
     const groupInfo = await createGroupInfo(next.groupContext, next.confirmationTag, next, [extension], suite);
     const [key, last] = [await this.#keyOf(next), this.#keys.get(this.epoch)];
     const group_info = print({ version, wireformat: "mls_group_info", groupInfo });
-    await this.#call("POST", "group/commits", { number: key.epoch, key: key.id(), last_key: last && key.sealLast(last), group_info, shared_keys: [], wanted: [], ...parts });
+    await this.#call("POST", "group/commits", {
+      number: key.epoch,
+      key: key.id(),
+      last_key: last && key.sealLast(last),
+      group_info,
+      shared_keys: [],
+      wanted: [],
+      ...parts,
+    });
     await this.#enter(next);
   }
 }

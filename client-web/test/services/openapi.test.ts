@@ -17,7 +17,13 @@ let key = "";
 
 /** Runs a program in the server's folder, and gives what it prints. */
 async function run(program: string, ...options: string[]): Promise<string> {
-  const env = { ...process.env, PYTHONPATH: tools && join(tools, "python"), no_proxy: "127.0.0.1", ROOKERY_URL: server.url, ROOKERY_KEY: key };
+  const env = {
+    ...process.env,
+    PYTHONPATH: tools && join(tools, "python"),
+    no_proxy: "127.0.0.1",
+    ROOKERY_URL: server.url,
+    ROOKERY_KEY: key,
+  };
   const failed = (error: Error & { stdout: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`));
   return (await promisify(execFile)(program, options, { cwd: server.folder, env, timeout: 400_000 }).catch(failed)).stdout.trim();
 }
@@ -48,14 +54,21 @@ test.concurrent("a generated Python client compiles and sends a message with a f
 });
 
 // Compiling the generator takes over a minute.
-test.runIf(process.env["ROOKERY_TEST_LONG"])("the manual's commands generate a Go client for a backend with a hook", { timeout: 600_000 }, async () => {
-  key = server.admin(["create-key", "shop"])[0]!["key"] as string;
-  await run("sh", "-ec", /```sh\n(.*?)```/s.exec(readFileSync(root("docs/build/generated-clients.md"), "utf8"))![1]!);
-  await run("go", "build", "-o", "shop", "shop.go");
-  const [printed, chat] = [run("./shop"), new Backend(server.url, key)];
-  await until(async () => (await chat.entries("order-17").catch(() => [])).some(({ type }) => type === "message"), "the backend's message");
-  const ada = new Rookery({ server: server.url, token: () => chat.token("ada") });
-  await ada.start();
-  await ada.rest.post((await chat.getRoom("order-17")).room_id, { kind: "message", body: { text: "Thanks" } }).finally(() => ada.close());
-  expect(await printed).toBe("Your order Shipped\nada wrote 6 characters");
-});
+test.runIf(process.env["ROOKERY_TEST_LONG"])(
+  "the manual's commands generate a Go client for a backend with a hook",
+  { timeout: 600_000 },
+  async () => {
+    key = server.admin(["create-key", "shop"])[0]!["key"] as string;
+    await run("sh", "-ec", /```sh\n(.*?)```/s.exec(readFileSync(root("docs/build/generated-clients.md"), "utf8"))![1]!);
+    await run("go", "build", "-o", "shop", "shop.go");
+    const [printed, chat] = [run("./shop"), new Backend(server.url, key)];
+    await until(
+      async () => (await chat.entries("order-17").catch(() => [])).some(({ type }) => type === "message"),
+      "the backend's message",
+    );
+    const ada = new Rookery({ server: server.url, token: () => chat.token("ada") });
+    await ada.start();
+    await ada.rest.post((await chat.getRoom("order-17")).room_id, { kind: "message", body: { text: "Thanks" } }).finally(() => ada.close());
+    expect(await printed).toBe("Your order Shipped\nada wrote 6 characters");
+  },
+);

@@ -12,7 +12,8 @@ export type Language = "TypeScript" | "Python";
 
 const PAGES = ["docs/start/chat-in-your-product.md", "docs/build/embedding.md", "docs/build/streaming.md"];
 export const printed = PAGES.flatMap((page) => blocksOf(page, readFileSync(join(root, page), "utf8")));
-const find = (language: string, text: string): string => printed.find((block) => block.language === language && block.code.includes(text))!.code;
+const find = (language: string, text: string): string =>
+  printed.find((block) => block.language === language && block.code.includes(text))!.code;
 
 export const manual = {
   tutorial: { serve: find("sh", "rookery serve"), shop: find("js", "createServer"), start: find("sh", "npm install") },
@@ -45,8 +46,13 @@ export async function createProject(server: Server, language: Language, code?: s
   if (language === "Python") return project;
   writeFileSync(join(project, "package.json"), '{ "type": "module" }');
   await build({
-    entryPoints: [join(project, "backend.ts")], outdir: project, bundle: true, platform: "node", format: "esm",
-    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/index.ts") }, nodePaths: [join(root, "client-web/node_modules")],
+    entryPoints: [join(project, "backend.ts")],
+    outdir: project,
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    alias: { "@rookery/sdk/backend": join(root, "client-web/sdk/src/backend/index.ts") },
+    nodePaths: [join(root, "client-web/node_modules")],
   });
   return project;
 }
@@ -59,12 +65,14 @@ export class Shop {
 
   constructor(project: string, language: Language, env: Record<string, string>, isWebApp = true) {
     // Optimising the HTTP parser would take most of the CPU of a short life.
-    const [command, ...args] = language === "Python"
-      ? [python(), "-u", ...(isWebApp ? ["-m", "flask", "--app", "backend", "run", "--port", "0"] : ["backend.py"])]
-      : [process.execPath, "--liftoff-only", "backend.js"];
+    const [command, ...args] =
+      language === "Python"
+        ? [python(), "-u", ...(isWebApp ? ["-m", "flask", "--app", "backend", "run", "--port", "0"] : ["backend.py"])]
+        : [process.execPath, "--liftoff-only", "backend.js"];
     this.#child = spawn(command!, args, { cwd: project, env, stdio: ["ignore", "pipe", "pipe"] });
     this.#closed = once(this.#child, "close");
-    for (const stream of [this.#child.stdout!, this.#child.stderr!]) stream.on("data", (chunk: Buffer) => void (this.output += chunk.toString()));
+    for (const stream of [this.#child.stdout!, this.#child.stderr!])
+      stream.on("data", (chunk: Buffer) => void (this.output += chunk.toString()));
   }
 
   /** Waits until it listens. */

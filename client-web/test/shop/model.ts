@@ -14,7 +14,10 @@ interface CompletionRequest {
 export class Completion {
   isClosed = false;
 
-  constructor(readonly request: CompletionRequest, private readonly response: ServerResponse) {
+  constructor(
+    readonly request: CompletionRequest,
+    private readonly response: ServerResponse,
+  ) {
     response.on("close", () => (this.isClosed = true)).writeHead(200, { "content-type": "text/event-stream" });
     this.#chunk([{ index: 0, delta: { role: "assistant", content: null } }]);
   }
@@ -32,7 +35,9 @@ export class Completion {
   }
 
   #chunk(choices: object[]): void {
-    this.response.write(`data: ${JSON.stringify({ id: "1", object: "chat.completion.chunk", created: 0, model: this.request.model, choices })}\n\n`);
+    this.response.write(
+      `data: ${JSON.stringify({ id: "1", object: "chat.completion.chunk", created: 0, model: this.request.model, choices })}\n\n`,
+    );
   }
 }
 
@@ -52,7 +57,11 @@ export class Model {
   /** Returns the environment that leads the client libraries here. */
   async listen(): Promise<Record<string, string>> {
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
-    return { OPENAI_BASE_URL: `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/v1`, OPENAI_API_KEY: "none", MODEL: "stand-in" };
+    return {
+      OPENAI_BASE_URL: `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/v1`,
+      OPENAI_API_KEY: "none",
+      MODEL: "stand-in",
+    };
   }
 
   next(): Promise<Completion> {

@@ -33,7 +33,11 @@ afterAll(async () => {
 });
 
 const hears = (text: string) => browser.find("article[data-seq]", RegExp(text));
-const showsPicture = () => until(() => browser.run('return [...document.querySelectorAll("article[data-seq] img")].some((one) => one.naturalWidth > 200)'), "the picture");
+const showsPicture = () =>
+  until(
+    () => browser.run('return [...document.querySelectorAll("article[data-seq] img")].some((one) => one.naturalWidth > 200)'),
+    "the picture",
+  );
 
 async function signIn(): Promise<void> {
   await browser.click("button[aria-pressed]", /^Sign in$/);

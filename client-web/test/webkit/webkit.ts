@@ -51,7 +51,10 @@ export class WebKit {
   find(selector: string, pattern = /(?:)/): Promise<string> {
     const script = `return [...${ROOT}.querySelectorAll(arguments[0])]
       .findLast((one) => !one.disabled && [one.ariaLabel ?? "", one.textContent.trim()].some((text) => RegExp(arguments[1]).test(text))) ?? {}`;
-    return until(async () => Object.values(await this.run<Record<string, string>>(script, selector, pattern.source))[0], `${selector} with ${pattern}`);
+    return until(
+      async () => Object.values(await this.run<Record<string, string>>(script, selector, pattern.source))[0],
+      `${selector} with ${pattern}`,
+    );
   }
 
   async lacks(selector: string): Promise<void> {
@@ -71,7 +74,10 @@ export class WebKit {
   }
 
   async #command<T>(path: string, body?: object): Promise<T> {
-    const response = await fetch(this.#url + path, body && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+    const response = await fetch(
+      this.#url + path,
+      body && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) },
+    );
     if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
     return ((await response.json()) as { value: T }).value;
   }

@@ -56,6 +56,14 @@
 </div>
 
 <style>
-  .admin { display: grid; grid-template: minmax(0, 1fr) / 248px minmax(0, 1fr); height: 100dvh; }
-  @media (max-width: 45em) { .admin { grid-template: auto minmax(0, 1fr) / minmax(0, 1fr); } }
+  .admin {
+    display: grid;
+    grid-template: minmax(0, 1fr) / 248px minmax(0, 1fr);
+    height: 100dvh;
+  }
+  @media (max-width: 45em) {
+    .admin {
+      grid-template: auto minmax(0, 1fr) / minmax(0, 1fr);
+    }
+  }
 </style>

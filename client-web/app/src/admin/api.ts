@@ -6,14 +6,41 @@ import type { Password } from "../signin/proof.svelte.js";
 import type { UserGroup } from "../team/groups.js";
 import type { Cursor } from "./paged.js";
 import type {
-  Account, AccountCount, AccountDetails, AccountFilter, ActivityEntry, ActivityFilter, AdminRoom, Backend, ClaimMail, ConfiguredProvider, DailyUsage, HandOver,
-  Health, Integration, Invitation, InvitationRequest, InvitedRecipient, KeyRequest, Report, ReportedFile, ResetLink, Retention, RoomMember, RoomName, Settings,
-  SettingsChange, StorageUse, UnclaimedAccount, UnclaimedCounts,
+  Account,
+  AccountCount,
+  AccountDetails,
+  AccountFilter,
+  ActivityEntry,
+  ActivityFilter,
+  AdminRoom,
+  Backend,
+  ClaimMail,
+  ConfiguredProvider,
+  DailyUsage,
+  HandOver,
+  Health,
+  Integration,
+  Invitation,
+  InvitationRequest,
+  InvitedRecipient,
+  KeyRequest,
+  Report,
+  ReportedFile,
+  ResetLink,
+  Retention,
+  RoomMember,
+  RoomName,
+  Settings,
+  SettingsChange,
+  StorageUse,
+  UnclaimedAccount,
+  UnclaimedCounts,
 } from "./resources.js";
 
 export const PAGE_SIZE = 50;
 
-const ask = <T = void>(method: string, path: string, body?: unknown): Promise<T> => chat.rookery.auth.request<T>(method, `/v1/${path}`, body);
+const ask = <T = void>(method: string, path: string, body?: unknown): Promise<T> =>
+  chat.rookery.auth.request<T>(method, `/v1/${path}`, body);
 
 function page<T>(path: string, cursor: Cursor, filter: object = {}): Promise<List<T>> {
   const given = Object.entries({ limit: PAGE_SIZE, cursor, ...filter }).filter(([, value]) => (value ?? "") !== "");
@@ -40,12 +67,15 @@ export const api = {
   unlink: (user: Id, password: Password) => ask("POST", `admin/users/${user}/unlink`, { password }),
 
   resetLinks: () => ask<List<ResetLink>>("GET", "admin/reset-links"),
-  createResetLink: (user: Id, password: Password) => ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
+  createResetLink: (user: Id, password: Password) =>
+    ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
   revokeResetLink: (user: Id) => ask("DELETE", `admin/users/${user}/reset-link`),
   invitations: (cursor: Cursor) => page<Invitation>("admin/invites", cursor),
   invite: (request: InvitationRequest) => ask<Invitation & { url: string }>("POST", "invites", request),
-  inviteList: (recipients: string, request: InvitationRequest) => ask<List<InvitedRecipient>>("POST", "admin/invite-lists", { recipients, ...request }),
-  unclaimed: (cursor: Cursor) => page<UnclaimedAccount>("admin/unclaimed-accounts", cursor) as Promise<List<UnclaimedAccount> & UnclaimedCounts>,
+  inviteList: (recipients: string, request: InvitationRequest) =>
+    ask<List<InvitedRecipient>>("POST", "admin/invite-lists", { recipients, ...request }),
+  unclaimed: (cursor: Cursor) =>
+    page<UnclaimedAccount>("admin/unclaimed-accounts", cursor) as Promise<List<UnclaimedAccount> & UnclaimedCounts>,
   mailClaimLinks: (users?: Id[]) => ask<List<ClaimMail>>("POST", "admin/claim-mails", { users }),
   revokeInvitation: (id: Id) => ask("DELETE", `admin/invites/${id}`),
   roomInvitations: (cursor: Cursor) => page<Invitation>("admin/room-invites", cursor),
@@ -68,7 +98,8 @@ export const api = {
   setOwner: (room: Id, user: Id, password: Password) => ask("PUT", `admin/rooms/${room}/owner`, { user, password }),
   setArchived: (room: Id, archived: boolean) => ask("PUT", `admin/rooms/${room}/archived`, { archived }),
   /** Without `retention`, the server's default applies. */
-  setRetention: (room: Id, retention: Retention | undefined, password: Password) => ask("PUT", `admin/rooms/${room}/retention`, { retention, password }),
+  setRetention: (room: Id, retention: Retention | undefined, password: Password) =>
+    ask("PUT", `admin/rooms/${room}/retention`, { retention, password }),
   deleteRoom: (room: Id, password: Password) => ask("POST", `admin/rooms/${room}/delete`, { password }),
 
   settings: () => ask<Settings>("GET", "admin/settings"),

@@ -19,7 +19,8 @@ export const size = (bytes: number): string => sizeName(bytes, language.locale);
 export const date = (at: number): string => formatTime(at, { dateStyle: "medium" });
 
 export const retentionName = ({ max_age_days, max_entries }: Retention): string =>
-  [max_age_days && words.keepsDays(max_age_days), max_entries && words.keepsEntries(max_entries)].filter(Boolean).join(" · ") || words.keepsAll;
+  [max_age_days && words.keepsDays(max_age_days), max_entries && words.keepsEntries(max_entries)].filter(Boolean).join(" · ") ||
+  words.keepsAll;
 
 /** A link from the server, with the address of this page: the server may know itself by another name. */
 export const onThisPage = (url: string): string => location.origin + location.pathname + new URL(url).hash;

@@ -26,7 +26,10 @@ export class Paged<T> {
   readonly #subscribe = createSubscriber((notify) => void (this.#notify = notify));
 
   /** `least`: `more` follows short pages until it has this many new items. */
-  constructor(readonly keyOf: (item: T) => string, private readonly least = 1) {}
+  constructor(
+    readonly keyOf: (item: T) => string,
+    private readonly least = 1,
+  ) {}
 
   /** Reactive. */
   get state(): Readonly<State<T>> {

@@ -22,12 +22,14 @@
   }
 
   /** This application names its devices in English. */
-  const labelOf = ({ label }: Device): string => label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
+  const labelOf = ({ label }: Device): string =>
+    label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
 
-  const signOutDevice = (device: Device) => attempt.run(async () => {
-    await (chat.encryption ?? rest).signOutDevice(device.device);
-    await list();
-  });
+  const signOutDevice = (device: Device) =>
+    attempt.run(async () => {
+      await (chat.encryption ?? rest).signOutDevice(device.device);
+      await list();
+    });
 </script>
 
 <section class="form part" aria-labelledby="devices">
@@ -35,12 +37,27 @@
   <ul>
     {#each devices as device (device.device)}
       <li class="line">
-        <span class="grow"><span class="cut">{labelOf(device)}{device.current ? t.thisOne : device.expired ? t.sessionExpired : ""}</span><span class="soft tiny">{t.lastUsed(moment(device.last_used_at))}</span>{@render chat.encryption?.deviceMark(device)}</span>
-        {#if !device.current}<button class="button small danger" type="button" onclick={() => signOutDevice(device)} aria-label={t.signOutDevice(labelOf(device))}>{t.signOut}</button>{/if}
+        <span class="grow">
+          <span class="cut">{labelOf(device)}{device.current ? t.thisOne : device.expired ? t.sessionExpired : ""}</span><span
+            class="soft tiny"
+          >
+            {t.lastUsed(moment(device.last_used_at))}
+          </span>{@render chat.encryption?.deviceMark(device)}
+        </span>
+        {#if !device.current}<button
+            class="button small danger"
+            type="button"
+            onclick={() => signOutDevice(device)}
+            aria-label={t.signOutDevice(labelOf(device))}
+          >
+            {t.signOut}
+          </button>{/if}
       </li>
     {/each}
   </ul>
-  {#if devices.length > 1}<div class="line"><button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button></div>{/if}
+  {#if devices.length > 1}<div class="line">
+      <button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button>
+    </div>{/if}
   <Failure error={attempt.failure} />
 </section>
 {@render chat.encryption?.keySettings()}
@@ -49,11 +66,23 @@
 <BlockedPeople />
 <OwnData />
 {#if isAsking}
-  <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
-    onconfirm={() => { isAsking = false; void attempt.run(() => (chat.encryption ?? rest).signOutEverywhere()); }} />
+  <ConfirmDialog
+    title={t.askSignOutEverywhere}
+    text={t.askSignOutEverywhereWhy}
+    act={t.signOut}
+    onclose={() => (isAsking = false)}
+    onconfirm={() => {
+      isAsking = false;
+      void attempt.run(() => (chat.encryption ?? rest).signOutEverywhere());
+    }}
+  />
 {/if}
 
 <style>
-  li { padding: 0.3rem 0; }
-  li .soft { display: block; }
+  li {
+    padding: 0.3rem 0;
+  }
+  li .soft {
+    display: block;
+  }
 </style>

@@ -23,14 +23,24 @@
     <input type="file" accept="image/*" hidden bind:this={input} {onchange} />
     <div class="line">
       <button class="button small" type="button" onclick={() => input.click()}>{isSet ? t.changePicture : t.choosePicture}</button>
-      {#if isSet}<button class="button small danger" type="button" onclick={() => attempt.run(() => onsave(null))}>{t.removePicture}</button>{/if}
+      {#if isSet}<button class="button small danger" type="button" onclick={() => attempt.run(() => onsave(null))}>
+          {t.removePicture}
+        </button>{/if}
     </div>
     {#if attempt.failure}<p class="error tiny" role="alert">{pictureReason(attempt.failure)}</p>{/if}
   </div>
-  {#if chosen}{#await import("./CropDialog.svelte") then { default: CropDialog }}<CropDialog file={chosen} {onsave} onclose={() => (chosen = null)} />{/await}{/if}
+  {#if chosen}{#await import("./CropDialog.svelte") then { default: CropDialog }}<CropDialog
+        file={chosen}
+        {onsave}
+        onclose={() => (chosen = null)}
+      />{/await}{/if}
 {/if}
 
 <style>
-  .field { margin-top: var(--s1); }
-  .line { flex-wrap: wrap; }
+  .field {
+    margin-top: var(--s1);
+  }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

@@ -9,7 +9,13 @@
 </script>
 
 <Dialog title={t.askBan(name)} {onclose}>
-  <form class="form" onsubmit={(event) => { event.preventDefault(); onconfirm(reason.trim()); }}>
+  <form
+    class="form"
+    onsubmit={(event) => {
+      event.preventDefault();
+      onconfirm(reason.trim());
+    }}
+  >
     <p class="soft">{t.askBanWhy}</p>
     <div class="field">
       <label for={id}>{t.reason} <span class="soft">{t.optional}</span></label>

@@ -8,7 +8,13 @@
   let blocked = $state.raw<Profile[]>([]);
   const id = $props.id();
 
-  $effect(() => void rest.blocks().then(({ items }) => (blocked = items), () => {}));
+  $effect(
+    () =>
+      void rest.blocks().then(
+        ({ items }) => (blocked = items),
+        () => {},
+      ),
+  );
 
   async function unblock(profile: Profile) {
     await rest.unblock(profile.id);
@@ -20,7 +26,15 @@
   <section class="form part" aria-labelledby={id}>
     <h3 {id}>{t.blockedPeople}</h3>
     <ul>
-      {#each blocked.map(chat.person) as profile (profile.id)}<li class="line"><span class="grow cut" dir="auto">{profile.display_name} <span class="soft">{handleOf(profile)}</span></span><button class="button small" type="button" onclick={() => unblock(profile).catch(chat.tellError)}>{t.unblock}</button></li>{/each}
+      {#each blocked.map(chat.person) as profile (profile.id)}<li class="line">
+          <span class="grow cut" dir="auto">{profile.display_name} <span class="soft">{handleOf(profile)}</span></span><button
+            class="button small"
+            type="button"
+            onclick={() => unblock(profile).catch(chat.tellError)}
+          >
+            {t.unblock}
+          </button>
+        </li>{/each}
     </ul>
   </section>
 {/if}

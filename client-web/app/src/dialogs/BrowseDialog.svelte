@@ -19,7 +19,10 @@
   let next = $state<string | null>(null);
   /** The text that `found` is for; null before the first answer. */
   let searched = $state<string | null>(null);
-  const highlighted = new Highlighted(() => (searched && searched === text.trim() ? found : []), ({ id }) => id);
+  const highlighted = new Highlighted(
+    () => (searched && searched === text.trim() ? found : []),
+    ({ id }) => id,
+  );
   let failure = $state.raw<unknown>(null);
 
   $effect(() => {
@@ -62,8 +65,17 @@
 
 <Dialog title={t.browseRooms} {onclose} wide>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchByNameOrTopic} bind:value={text} autofocus autocomplete="off" spellcheck="false"
-    onkeydown={(event) => highlighted.onkeydown(event, open)} />
+  <input
+    class="input"
+    type="search"
+    aria-label={t.searchRooms}
+    placeholder={t.searchByNameOrTopic}
+    bind:value={text}
+    autofocus
+    autocomplete="off"
+    spellcheck="false"
+    onkeydown={(event) => highlighted.onkeydown(event, open)}
+  />
   <Failure error={failure} />
   <ul aria-live="polite">
     {#each found as room (room.id)}
@@ -75,21 +87,68 @@
           <span class="topic soft" dir="auto">{room.topic || t.noTopic}</span>
           <span class="soft tiny">{t.members(room.member_count ?? 0)}</span>
         </span>
-        {#if !member && isReadable(room)}<button class="button small" type="button" onclick={() => preview(room)} aria-label={words.previewOf(room.name ?? "")}>{words.preview}</button>{/if}
-        <button class="button small" class:primary={!member} type="button" onclick={() => open(room)} aria-label={member ? t.openNamed(room.name ?? "") : t.joinNamed(room.name ?? "")}>{member ? t.open : t.join}</button>
+        {#if !member && isReadable(room)}<button
+            class="button small"
+            type="button"
+            onclick={() => preview(room)}
+            aria-label={words.previewOf(room.name ?? "")}
+          >
+            {words.preview}
+          </button>{/if}
+        <button
+          class="button small"
+          class:primary={!member}
+          type="button"
+          onclick={() => open(room)}
+          aria-label={member ? t.openNamed(room.name ?? "") : t.joinNamed(room.name ?? "")}
+        >
+          {member ? t.open : t.join}
+        </button>
       </li>
     {:else}
-      {#if searched !== null}<li class="soft">{t.nothingFound} {#if chat.permissions.create_rooms}<button type="button" class="button small" onclick={oncreate}>{t.createRoom}</button>{:else}{t.administratorsCreateRooms}{/if}</li>{/if}
+      {#if searched !== null}<li class="soft">
+          {t.nothingFound}
+          {#if chat.permissions.create_rooms}<button type="button" class="button small" onclick={oncreate}>
+              {t.createRoom}
+            </button>{:else}{t.administratorsCreateRooms}{/if}
+        </li>{/if}
     {/each}
   </ul>
   {#if next}<button class="button" type="button" onclick={() => search(text.trim(), next!)}>{t.showMore}</button>{/if}
 </Dialog>
 
 <style>
-  li { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); }
-  li[data-highlighted="true"] { border-radius: var(--radius); background: var(--accent-wash); }
-  li:last-child { border: 0; }
-  .sign { position: relative; display: grid; place-items: center; width: 36px; height: 36px; flex: none; border-radius: var(--radius); background: var(--side); color: var(--soft); }
-  strong { font-weight: 600; }
-  .topic { display: block; font-size: var(--text-m); overflow-wrap: anywhere; }
+  li {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    padding: var(--s3) var(--s2);
+    border-bottom: 1px solid var(--line);
+  }
+  li[data-highlighted="true"] {
+    border-radius: var(--radius);
+    background: var(--accent-wash);
+  }
+  li:last-child {
+    border: 0;
+  }
+  .sign {
+    position: relative;
+    display: grid;
+    place-items: center;
+    width: 36px;
+    height: 36px;
+    flex: none;
+    border-radius: var(--radius);
+    background: var(--side);
+    color: var(--soft);
+  }
+  strong {
+    font-weight: 600;
+  }
+  .topic {
+    display: block;
+    font-size: var(--text-m);
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -3,7 +3,8 @@
   import Dialog from "../parts/Dialog.svelte";
 
   /** Asks before something that can't be taken back. `act`: the word on the button. */
-  let { title, text, act, onclose, onconfirm }: { title: string; text: string; act: string; onclose: () => void; onconfirm: () => void } = $props();
+  let { title, text, act, onclose, onconfirm }: { title: string; text: string; act: string; onclose: () => void; onconfirm: () => void } =
+    $props();
 </script>
 
 <Dialog {title} {onclose}>

@@ -27,7 +27,10 @@
     const url = URL.createObjectURL(file);
     const image = new Image();
     image.src = url;
-    image.decode().then(() => (source = image), () => (isBroken = true));
+    image.decode().then(
+      () => (source = image),
+      () => (isBroken = true),
+    );
     return () => URL.revokeObjectURL(url);
   });
 
@@ -66,7 +69,9 @@
     [canvas.width, canvas.height] = [side, side];
     canvas.getContext("2d")!.drawImage(source!, left, top, width, height, 0, 0, side, side);
     // Photos have no transparent parts; other pictures may.
-    const cut = await new Promise<Blob | null>((resolve) => canvas.toBlob(resolve, file.type === "image/jpeg" ? "image/jpeg" : "image/png", 0.92));
+    const cut = await new Promise<Blob | null>((resolve) =>
+      canvas.toBlob(resolve, file.type === "image/jpeg" ? "image/jpeg" : "image/png", 0.92),
+    );
     if (!cut) return void (isBroken = true);
     await attempt.run(() => onsave(cut));
   }
@@ -77,13 +82,36 @@
   {:else}
     <!-- The arrow keys move the picture. -->
     <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions -->
-    <div class="frame" role="group" aria-label={t.cutHelp} tabindex="0" {onkeydown} {onpointerdown} {onpointermove} onpointerup={() => (held = null)} onpointercancel={() => (held = null)}
-      onwheel={(event) => { event.preventDefault(); zoom(Math.exp(-event.deltaY / 400)); }}>
+    <div
+      class="frame"
+      role="group"
+      aria-label={t.cutHelp}
+      tabindex="0"
+      {onkeydown}
+      {onpointerdown}
+      {onpointermove}
+      onpointerup={() => (held = null)}
+      onpointercancel={() => (held = null)}
+      onwheel={(event) => {
+        event.preventDefault();
+        zoom(Math.exp(-event.deltaY / 400));
+      }}
+    >
       {#if source}<img src={source.src} alt="" draggable="false" {@attach laid} />{/if}
       <span class="round"></span>
     </div>
     <p class="soft tiny">{t.cutHelp}</p>
-    <label class="line"><span>{t.zoom}</span><input class="grow" type="range" min="1" max={MOST} step="0.05" value={view.scale} oninput={(event) => zoom(Number(event.currentTarget.value) / view.scale)} /></label>
+    <label class="line">
+      <span>{t.zoom}</span><input
+        class="grow"
+        type="range"
+        min="1"
+        max={MOST}
+        step="0.05"
+        value={view.scale}
+        oninput={(event) => zoom(Number(event.currentTarget.value) / view.scale)}
+      />
+    </label>
   {/if}
   <Failure error={attempt.failure} why={pictureReason} />
   <div class="line end">
@@ -93,8 +121,29 @@
 </Dialog>
 
 <style>
-  .frame { position: relative; display: grid; place-content: center; justify-self: center; width: 280px; height: 280px; overflow: hidden; border-radius: var(--radius); background: var(--press); cursor: grab; touch-action: none; user-select: none; }
-  img { max-width: none; }
+  .frame {
+    position: relative;
+    display: grid;
+    place-content: center;
+    justify-self: center;
+    width: 280px;
+    height: 280px;
+    overflow: hidden;
+    border-radius: var(--radius);
+    background: var(--press);
+    cursor: grab;
+    touch-action: none;
+    user-select: none;
+  }
+  img {
+    max-width: none;
+  }
   /* People are shown in a circle. */
-  .round { position: absolute; inset: 0; border-radius: 50%; box-shadow: 0 0 0 200px rgb(0 0 0 / 35%); pointer-events: none; }
+  .round {
+    position: absolute;
+    inset: 0;
+    border-radius: 50%;
+    box-shadow: 0 0 0 200px rgb(0 0 0 / 35%);
+    pointer-events: none;
+  }
 </style>

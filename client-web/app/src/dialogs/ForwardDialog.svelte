@@ -22,9 +22,17 @@
   let text = $state("");
   const MOST = 50;
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
-  const found = $derived(order.of(chat.rooms).filter((room) => mayPost(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const found = $derived(
+    order
+      .of(chat.rooms)
+      .filter((room) => mayPost(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim())))
+      .slice(0, MOST),
+  );
   const search = searchRooms(() => text);
-  const highlighted = new Highlighted(() => found, ({ id }) => id);
+  const highlighted = new Highlighted(
+    () => found,
+    ({ id }) => id,
+  );
 
   async function choose(room: ListedRoom) {
     if (!chat.encryption || (await chat.encryption.mayForward(from, room))) to = room;
@@ -35,14 +43,33 @@
   {#if to}<ForwardForm {line} {from} {to} bind:comment onback={() => (to = null)} {onclose} />
   {:else}
     <!-- svelte-ignore a11y_autofocus -->
-    <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchRooms} bind:value={text} autofocus autocomplete="off" {@attach (input) => input.focus()}
-      oninput={() => highlighted.goTo(null)} onkeydown={(event) => highlighted.onkeydown(event, choose)} />
+    <input
+      class="input"
+      type="search"
+      aria-label={t.searchRooms}
+      placeholder={t.searchRooms}
+      bind:value={text}
+      autofocus
+      autocomplete="off"
+      {@attach (input) => input.focus()}
+      oninput={() => highlighted.goTo(null)}
+      onkeydown={(event) => highlighted.onkeydown(event, choose)}
+    />
     <p class="unseen" role="status">{highlighted.item ? chat.title(highlighted.item) : ""}</p>
     <ul>
       {#each found as room (room.id)}
         <li>
-          <button class="item" type="button" data-highlighted={highlighted.is(room)} {@attach highlighted.is(room) && inSight}
-            onpointermove={() => highlighted.goTo(room)} onfocus={() => highlighted.goTo(room)} onclick={() => choose(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button>
+          <button
+            class="item"
+            type="button"
+            data-highlighted={highlighted.is(room)}
+            {@attach highlighted.is(room) && inSight}
+            onpointermove={() => highlighted.goTo(room)}
+            onfocus={() => highlighted.goTo(room)}
+            onclick={() => choose(room)}
+          >
+            <RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span>
+          </button>
         </li>
       {:else}{#if !search.isPartial}<li class="soft">{t.nothingFound}</li>{/if}{/each}
     </ul>
@@ -51,5 +78,8 @@
 </Dialog>
 
 <style>
-  ul { max-height: 320px; overflow-y: auto; }
+  ul {
+    max-height: 320px;
+    overflow-y: auto;
+  }
 </style>

@@ -14,7 +14,14 @@
   import { forwardTexts as words } from "../texts/forward.js";
 
   /** The second step of forwarding: the comment. `from`: the room of the message. */
-  let { line, from, to, comment = $bindable(), onback, onclose }: { line: MessageLine; from: Id; to: ListedRoom; comment: string; onback: () => void; onclose: () => void } = $props();
+  let {
+    line,
+    from,
+    to,
+    comment = $bindable(),
+    onback,
+    onclose,
+  }: { line: MessageLine; from: Id; to: ListedRoom; comment: string; onback: () => void; onclose: () => void } = $props();
   let form = $state<HTMLFormElement>();
   let field = $state<MessageField>();
   let busy = $state(false);
@@ -56,14 +63,22 @@
 
 {#if outcome}
   <div class="form">
-    <div class="form" role="alert"><p>{outcome.notice}</p>{#each outcome.unnotified as note}<p class="note unnotified">{note}</p>{/each}</div>
-    <div class="line end"><button class="button primary" type="button" onclick={onclose} {@attach (button) => button.focus()}>{t.close}</button></div>
+    <div class="form" role="alert">
+      <p>{outcome.notice}</p>
+      {#each outcome.unnotified as note}<p class="note unnotified">{note}</p>{/each}
+    </div>
+    <div class="line end">
+      <button class="button primary" type="button" onclick={onclose} {@attach (button) => button.focus()}>{t.close}</button>
+    </div>
   </div>
 {:else}
   <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
   <form class="form" bind:this={form} {onsubmit} {onkeydown}>
     <MessageField bind:this={field} bind:value={comment} room={to} label={words.comment} rows={2} isOptional />
-    <blockquote><strong class="cut" dir="auto">{chat.author(line.from)}</strong><p class="soft" dir="auto">{gistOfLine(line)}</p></blockquote>
+    <blockquote>
+      <strong class="cut" dir="auto">{chat.author(line.from)}</strong>
+      <p class="soft" dir="auto">{gistOfLine(line)}</p>
+    </blockquote>
     {#if failure || excess > 0}<p class="note danger" role="alert">{excess > 0 ? t.tooLong(excess) : failure}</p>{/if}
     {#if busy && line.files.length}<p class="soft" role="status">{fileTexts.loadingFiles}</p>{/if}
     <div class="line end">
@@ -74,9 +89,28 @@
 {/if}
 
 <style>
-  form { grid-template-columns: minmax(0, 1fr); }
-  blockquote { margin: 0; padding-inline-start: var(--s3); border-inline-start: 3px solid var(--line); }
-  blockquote p { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
-  .unnotified { background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
-  .line { flex-wrap: wrap; }
+  form {
+    grid-template-columns: minmax(0, 1fr);
+  }
+  blockquote {
+    margin: 0;
+    padding-inline-start: var(--s3);
+    border-inline-start: 3px solid var(--line);
+  }
+  blockquote p {
+    display: -webkit-box;
+    overflow: hidden;
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 4;
+    line-clamp: 4;
+  }
+  .unnotified {
+    background: var(--warn-wash);
+    color: var(--warn);
+    overflow-wrap: anywhere;
+  }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

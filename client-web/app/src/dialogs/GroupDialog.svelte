@@ -27,16 +27,20 @@
   let leaving = $state(false);
   const attempt = new Attempt(() => onclose());
 
-  const rename = attempt.submit(async () => chat.rookery.learnRoom({ ...room, ...(await rest.changeRoom(room.id, { name: name.trim() })), role: room.role }));
-  const addHere = (profile: Profile) => attempt.run(async () => {
-    await inviteUser(room.id, profile);
-    chat.rookery.learnRoom(await rest.room(room.id));
-  });
-  const beginAnew = ({ id }: Profile) => attempt.run(async () => {
-    const { encrypted } = room;
-    const next = await chat.writeToGroup([...people.map((one) => one.id), id]);
-    if (encrypted) chat.encryption?.offer(next);
-  });
+  const rename = attempt.submit(async () =>
+    chat.rookery.learnRoom({ ...room, ...(await rest.changeRoom(room.id, { name: name.trim() })), role: room.role }),
+  );
+  const addHere = (profile: Profile) =>
+    attempt.run(async () => {
+      await inviteUser(room.id, profile);
+      chat.rookery.learnRoom(await rest.room(room.id));
+    });
+  const beginAnew = ({ id }: Profile) =>
+    attempt.run(async () => {
+      const { encrypted } = room;
+      const next = await chat.writeToGroup([...people.map((one) => one.id), id]);
+      if (encrypted) chat.encryption?.offer(next);
+    });
   const leave = () => attempt.run(() => chat.leave(room.id));
 </script>
 
@@ -46,18 +50,34 @@
     {#if added}
       <div class="note form" role="group" aria-label={roomTexts.addNamed(added.display_name)}>
         <p>{roomTexts.howToAdd(added.display_name)}</p>
-        <button class="choice" type="button" onclick={() => beginAnew(added!)}><strong>{roomTexts.beginAnew}</strong><span class="soft tiny">{roomTexts.beginAnewHelp(added.display_name)}</span></button>
-        <button class="choice" type="button" onclick={() => addHere(added!)}><strong>{roomTexts.addHere}</strong><span class="soft tiny">{roomTexts.addHereHelp(added.display_name)}</span></button>
+        <button class="choice" type="button" onclick={() => beginAnew(added!)}>
+          <strong>{roomTexts.beginAnew}</strong><span class="soft tiny">{roomTexts.beginAnewHelp(added.display_name)}</span>
+        </button>
+        <button class="choice" type="button" onclick={() => addHere(added!)}>
+          <strong>{roomTexts.addHere}</strong><span class="soft tiny">{roomTexts.addHereHelp(added.display_name)}</span>
+        </button>
         <div class="line end"><button class="button" type="button" onclick={() => (added = null)}>{t.cancel}</button></div>
       </div>
     {:else if adding}<PeopleSearch act={t.add} without={people.map(({ id }) => id)} onchoose={(profile) => (added = profile)} />
     {:else if people.length < MOST_OTHERS && !chat.isRestricted}
-      <div><button class="button" type="button" onclick={() => (adding = true)}><Icon name="invite" size={16} />{t.addSomebody}</button></div>
+      <div>
+        <button class="button" type="button" onclick={() => (adding = true)}><Icon name="invite" size={16} />{t.addSomebody}</button>
+      </div>
     {/if}
   </section>
-  {#if room.role !== "member"}<div class="line part"><RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} /></div>{/if}
+  {#if room.role !== "member"}<div class="line part">
+      <RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} />
+    </div>{/if}
   <form class="line part" onsubmit={rename}>
-    <div class="field grow"><label for="group-name">{roomTexts.conversationName} <span class="soft">{t.optional}</span></label><input class="input" id="group-name" bind:value={name} maxlength="64" autocomplete="off" /></div>
+    <div class="field grow">
+      <label for="group-name">{roomTexts.conversationName} <span class="soft">{t.optional}</span></label><input
+        class="input"
+        id="group-name"
+        bind:value={name}
+        maxlength="64"
+        autocomplete="off"
+      />
+    </div>
     <button class="button low" disabled={!name.trim()}>{t.save}</button>
   </form>
   <RoomNotifications {room} />
@@ -71,11 +91,25 @@
         <button class="button danger" type="button" onclick={leave}>{t.leave}</button>
       </div>
     </div>
-  {:else}<div><button class="button danger" type="button" onclick={() => (leaving = true)}><Icon name="leave" size={18} />{t.leave}</button></div>{/if}
+  {:else}<div>
+      <button class="button danger" type="button" onclick={() => (leaving = true)}><Icon name="leave" size={18} />{t.leave}</button>
+    </div>{/if}
 </Dialog>
 
 <style>
-  .choice { display: grid; gap: 2px; padding: var(--s2) var(--s3); border: 1px solid var(--line-strong); border-radius: var(--radius); background: var(--raised); text-align: start; }
-  .choice:hover { border-color: var(--accent); }
-  .low { align-self: flex-end; }
+  .choice {
+    display: grid;
+    gap: 2px;
+    padding: var(--s2) var(--s3);
+    border: 1px solid var(--line-strong);
+    border-radius: var(--radius);
+    background: var(--raised);
+    text-align: start;
+  }
+  .choice:hover {
+    border-color: var(--accent);
+  }
+  .low {
+    align-self: flex-end;
+  }
 </style>

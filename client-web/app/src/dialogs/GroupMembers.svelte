@@ -25,42 +25,65 @@
   $effect(() => {
     if (!roster) return;
     let isCurrent = true;
-    rest.members(roomId).then(({ items }) => {
-      if (isCurrent) withoutOwner = items.filter((member) => member.without_owner).map(({ user }) => user.id);
-    }, () => {});
+    rest.members(roomId).then(
+      ({ items }) => {
+        if (isCurrent) withoutOwner = items.filter((member) => member.without_owner).map(({ user }) => user.id);
+      },
+      () => {},
+    );
     return () => (isCurrent = false);
   });
 
-  const remove = ({ id }: Profile) => attempt.run(async () => {
-    removing = null;
-    await rest.kick(roomId, id);
-    chat.learnRoomNow(await rest.room(roomId));
-    // The button that had the keyboard is gone.
-    await tick();
-    list?.focus();
-  });
+  const remove = ({ id }: Profile) =>
+    attempt.run(async () => {
+      removing = null;
+      await rest.kick(roomId, id);
+      chat.learnRoomNow(await rest.room(roomId));
+      // The button that had the keyboard is gone.
+      await tick();
+      list?.focus();
+    });
 </script>
 
 <ul tabindex="-1" aria-label={t.memberList} bind:this={list}>
   {#each members as one (one.id)}
     <li class="line">
       <Avatar size="small" name={one.display_name} colour={one.colour} avatar={one.avatar} />
-      <span class="cut" dir="auto">{one.display_name}{one.id === chat.me?.id ? t.isYou : ""}</span><span class="soft tiny">@{one.name}</span>
+      <span class="cut" dir="auto">{one.display_name}{one.id === chat.me?.id ? t.isYou : ""}</span><span class="soft tiny">
+        @{one.name}
+      </span>
       <AccountBadge profile={one} withState />
       {#if one.bot}
         {#if withoutOwner.includes(one.id)}<WithoutOwner />{/if}
-        <button class="button small danger" type="button" aria-label={t.removeBot(one.display_name)} onclick={() => (removing = one)}>{t.remove}</button>
+        <button class="button small danger" type="button" aria-label={t.removeBot(one.display_name)} onclick={() => (removing = one)}>
+          {t.remove}
+        </button>
       {/if}
     </li>
   {/each}
 </ul>
 <Failure error={attempt.failure} />
 {#if removing}
-  <ConfirmDialog title={t.askRemove(removing.display_name)} text={t.askRemoveBotWhy} act={t.remove} onclose={() => (removing = null)} onconfirm={() => void remove(removing!)} />
+  <ConfirmDialog
+    title={t.askRemove(removing.display_name)}
+    text={t.askRemoveBotWhy}
+    act={t.remove}
+    onclose={() => (removing = null)}
+    onconfirm={() => void remove(removing!)}
+  />
 {/if}
 
 <style>
-  ul { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); outline: none; }
-  li:has(button) { flex-wrap: wrap; }
-  button { margin-inline-start: auto; }
+  ul {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+    outline: none;
+  }
+  li:has(button) {
+    flex-wrap: wrap;
+  }
+  button {
+    margin-inline-start: auto;
+  }
 </style>

@@ -27,24 +27,28 @@
   });
 
   const list = () => attempt.run(async () => (invites = (await rest.invites(room.id)).items));
-  const invite = (profile: Profile) => attempt.run(async () => {
-    await inviteUser(room.id, profile);
-    told = t.wasInvited(profile.display_name);
-  });
-  const make = () => attempt.run(async () => {
-    made = await rest.createInvite(room.id, once ? { max_uses: 1 } : {});
-    await list();
-  });
-  const revoke = (one: Invite) => attempt.run(async () => {
-    revoking = null;
-    await rest.revokeInvite(room.id, one.id);
-    if (made?.id === one.id) made = null;
-    await list();
-  });
-  const copy = () => attempt.run(async () => {
-    await navigator.clipboard.writeText(url);
-    told = t.linkCopied;
-  });
+  const invite = (profile: Profile) =>
+    attempt.run(async () => {
+      await inviteUser(room.id, profile);
+      told = t.wasInvited(profile.display_name);
+    });
+  const make = () =>
+    attempt.run(async () => {
+      made = await rest.createInvite(room.id, once ? { max_uses: 1 } : {});
+      await list();
+    });
+  const revoke = (one: Invite) =>
+    attempt.run(async () => {
+      revoking = null;
+      await rest.revokeInvite(room.id, one.id);
+      if (made?.id === one.id) made = null;
+      await list();
+    });
+  const copy = () =>
+    attempt.run(async () => {
+      await navigator.clipboard.writeText(url);
+      told = t.linkCopied;
+    });
 </script>
 
 <Dialog title={roomTexts.inviteTo(chat.title(room))} {onclose} wide>
@@ -67,7 +71,15 @@
       {#if invites.length}
         <ul>
           {#each invites as one (one.id)}
-            <li class="line"><span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button class="button small danger" type="button" onclick={() => (revoking = one)}>{t.revoke}</button></li>
+            <li class="line">
+              <span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button
+                class="button small danger"
+                type="button"
+                onclick={() => (revoking = one)}
+              >
+                {t.revoke}
+              </button>
+            </li>
           {/each}
         </ul>
       {/if}
@@ -76,10 +88,23 @@
   <p role="status" class="tiny">{told}</p>
   <Failure error={attempt.failure} />
 </Dialog>
-{#if revoking}<ConfirmDialog title={t.askRevoke} text={t.askRevokeWhy} act={t.revoke} onclose={() => (revoking = null)} onconfirm={() => revoke(revoking!)} />{/if}
+{#if revoking}<ConfirmDialog
+    title={t.askRevoke}
+    text={t.askRevokeWhy}
+    act={t.revoke}
+    onclose={() => (revoking = null)}
+    onconfirm={() => revoke(revoking!)}
+  />{/if}
 
 <style>
-  section { display: grid; gap: 0.6rem; }
-  p:empty { display: none; }
-  li { padding: 0.15rem 0; }
+  section {
+    display: grid;
+    gap: 0.6rem;
+  }
+  p:empty {
+    display: none;
+  }
+  li {
+    padding: 0.15rem 0;
+  }
 </style>

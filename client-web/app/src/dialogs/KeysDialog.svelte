@@ -12,18 +12,49 @@
     const { does, keyGroups, shift } = words;
     const [control, alt] = isMac ? ["⌘", "⌥"] : [t.controlKey, "Alt"];
     return [
-      [keyGroups.moving, [
-        [does.find, control, "K"], [does.inbox, control, "J"], [does.step, alt, "↑ ↓"], [does.unread, alt, shift, "↑ ↓"],
-        [words.markAllRead, shift, "Esc"], [does.keys, control, "/"], [does.close, "Esc"],
-      ]],
-      [keyGroups.inbox, [
-        [does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"], [does.renew, "U"],
-        [does.openItem, alt, "↑ ↓"], [does.openNew, alt, shift, "↑ ↓"], [does.toList, "Esc"],
-      ]],
-      [keyGroups.list, [[does.step, "↑ ↓"], [does.menu, "Tab", "Enter"], [does.favourite, alt, shift, "↑ ↓"]]],
-      [keyGroups.writing, [
-        [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ # : /"], [does.messages, shift, "Tab"],
-      ]],
+      [
+        keyGroups.moving,
+        [
+          [does.find, control, "K"],
+          [does.inbox, control, "J"],
+          [does.step, alt, "↑ ↓"],
+          [does.unread, alt, shift, "↑ ↓"],
+          [words.markAllRead, shift, "Esc"],
+          [does.keys, control, "/"],
+          [does.close, "Esc"],
+        ],
+      ],
+      [
+        keyGroups.inbox,
+        [
+          [does.item, "↑ ↓"],
+          [does.filter, "← →"],
+          [t.open, "Enter"],
+          [does.done, "E"],
+          [does.renew, "U"],
+          [does.openItem, alt, "↑ ↓"],
+          [does.openNew, alt, shift, "↑ ↓"],
+          [does.toList, "Esc"],
+        ],
+      ],
+      [
+        keyGroups.list,
+        [
+          [does.step, "↑ ↓"],
+          [does.menu, "Tab", "Enter"],
+          [does.favourite, alt, shift, "↑ ↓"],
+        ],
+      ],
+      [
+        keyGroups.writing,
+        [
+          [t.send, "Enter"],
+          [does.line, shift, "Enter"],
+          [does.edit, "↑"],
+          [does.suggest, "@ # : /"],
+          [does.messages, shift, "Tab"],
+        ],
+      ],
       [formattingTexts.formatting, FORMATS.map((format) => [formattingTexts.formats[format], ...keyNames(format)])],
     ];
   });
@@ -35,7 +66,12 @@
       <h3>{name}</h3>
       <dl>
         {#each lines as [does, ...keys] (does)}
-          <div class="line"><dt class="grow">{does}</dt><dd>{#each keys as key (key)}<kbd>{key}</kbd>{/each}</dd></div>
+          <div class="line">
+            <dt class="grow">{does}</dt>
+            <dd>
+              {#each keys as key (key)}<kbd>{key}</kbd>{/each}
+            </dd>
+          </div>
         {/each}
       </dl>
     </section>
@@ -43,6 +79,18 @@
 </Dialog>
 
 <style>
-  dl { display: grid; gap: var(--s1); margin: var(--s1) 0 0; color: var(--soft); font-size: var(--text-m); }
-  dd { display: flex; gap: var(--s1); margin: 0; color: var(--ink); white-space: nowrap; }
+  dl {
+    display: grid;
+    gap: var(--s1);
+    margin: var(--s1) 0 0;
+    color: var(--soft);
+    font-size: var(--text-m);
+  }
+  dd {
+    display: flex;
+    gap: var(--s1);
+    margin: 0;
+    color: var(--ink);
+    white-space: nowrap;
+  }
 </style>

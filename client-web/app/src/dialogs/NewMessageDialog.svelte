@@ -17,7 +17,10 @@
   let search: PeopleSearch;
   /** The user, for notes, and those with whom they have talked last. */
   const MOST_RECENT = 5;
-  const recent = chat.rooms.filter((room) => room.peer && !isNotices(room) && isActive(chat.peerOf(room))).sort((a, b) => (b.last?.at ?? 0) - (a.last?.at ?? 0)).slice(0, MOST_RECENT);
+  const recent = chat.rooms
+    .filter((room) => room.peer && !isNotices(room) && isActive(chat.peerOf(room)))
+    .sort((a, b) => (b.last?.at ?? 0) - (a.last?.at ?? 0))
+    .slice(0, MOST_RECENT);
   const first = [...recent.map(({ peer }) => peer!), ...(chat.me ? [chat.me] : [])];
 
   function add(profile: Profile) {
@@ -40,11 +43,29 @@
   {#if chosen.length}
     <ul class="chosen" aria-label={t.people}>
       {#each chosen as { id, display_name } (id)}
-        <li><button class="button small" type="button" aria-label={t.removeNamed(display_name)} onclick={() => (chosen = chosen.filter((one) => one.id !== id))}><span class="cut" dir="auto">{display_name}</span><Icon name="close" size={14} /></button></li>
+        <li>
+          <button
+            class="button small"
+            type="button"
+            aria-label={t.removeNamed(display_name)}
+            onclick={() => (chosen = chosen.filter((one) => one.id !== id))}
+          >
+            <span class="cut" dir="auto">{display_name}</span><Icon name="close" size={14} />
+          </button>
+        </li>
       {/each}
     </ul>
   {/if}
-  <PeopleSearch bind:this={search} act={t.choose} everybody {first} without={chosen.length ? [chat.rookery.me, ...chosen.map(({ id }) => id)] : []} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
+  <PeopleSearch
+    bind:this={search}
+    act={t.choose}
+    everybody
+    {first}
+    without={chosen.length ? [chat.rookery.me, ...chosen.map(({ id }) => id)] : []}
+    onchoose={add}
+    ondone={open}
+    full={chosen.length >= MOST_OTHERS}
+  />
   <label class="line"><input type="checkbox" bind:checked={encrypts} />{t.encrypt}</label>
   <Failure error={attempt.failure} />
   <div class="line end">
@@ -54,7 +75,16 @@
 </Dialog>
 
 <style>
-  .chosen { display: flex; flex-wrap: wrap; gap: var(--s2); }
-  .chosen li { max-width: 100%; }
-  .chosen .button { max-width: 100%; background: var(--accent-wash); }
+  .chosen {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s2);
+  }
+  .chosen li {
+    max-width: 100%;
+  }
+  .chosen .button {
+    max-width: 100%;
+    background: var(--accent-wash);
+  }
 </style>

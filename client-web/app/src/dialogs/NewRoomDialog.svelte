@@ -18,7 +18,10 @@
   const submit = attempt.submit(async () => {
     if (encrypts) await chat.rookery.encryption();
     const room = await chat.rookery.rest.createRoom({
-      name: name.trim(), visibility, history: wholeHistory ? "all" : "since_joined", ...(topic.trim() && { topic: topic.trim() }),
+      name: name.trim(),
+      visibility,
+      history: wholeHistory ? "all" : "since_joined",
+      ...(topic.trim() && { topic: topic.trim() }),
     });
     chat.rookery.learnRoom({ head: 1, unread: 0, read_seq: 1, ...room, role: "owner" });
     router.go(roomHref(room.id));
@@ -39,11 +42,21 @@
     </div>
     <fieldset>
       <legend>{t.visibility}</legend>
-      <label><input type="radio" bind:group={visibility} value="public" disabled={encrypts} /><span><strong>{t.public}</strong><br /><span class="soft tiny">{roomTexts.publicHelp}</span></span></label>
-      <label><input type="radio" bind:group={visibility} value="private" /><span><strong>{t.private}</strong><br /><span class="soft tiny">{roomTexts.privateHelp}</span></span></label>
+      <label>
+        <input type="radio" bind:group={visibility} value="public" disabled={encrypts} /><span>
+          <strong>{t.public}</strong><br /><span class="soft tiny">{roomTexts.publicHelp}</span>
+        </span>
+      </label>
+      <label>
+        <input type="radio" bind:group={visibility} value="private" /><span>
+          <strong>{t.private}</strong><br /><span class="soft tiny">{roomTexts.privateHelp}</span>
+        </span>
+      </label>
     </fieldset>
     <label class="check"><input type="checkbox" bind:checked={wholeHistory} /><span>{roomTexts.newMembersRead}</span></label>
-    <label class="check"><input type="checkbox" bind:checked={encrypts} onchange={() => (visibility = "private")} /><span>{t.encrypt}</span></label>
+    <label class="check">
+      <input type="checkbox" bind:checked={encrypts} onchange={() => (visibility = "private")} /><span>{t.encrypt}</span>
+    </label>
     <Failure error={attempt.failure} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
@@ -53,10 +66,39 @@
 </Dialog>
 
 <style>
-  fieldset { display: grid; gap: 0.4rem; margin: 0; padding: 0; border: 0; }
-  legend { margin-bottom: 0.3rem; padding: 0; font-size: 0.87rem; font-weight: 550; }
-  fieldset label { display: flex; gap: 0.7rem; align-items: flex-start; padding: 0.6rem 0.8rem; border: 1px solid var(--line); border-radius: var(--radius); cursor: pointer; }
-  fieldset label:has(:checked) { border-color: var(--accent); background: var(--accent-wash); }
-  input[type="radio"], input[type="checkbox"] { margin-top: 0.3rem; }
-  .check { display: flex; gap: 0.6rem; cursor: pointer; }
+  fieldset {
+    display: grid;
+    gap: 0.4rem;
+    margin: 0;
+    padding: 0;
+    border: 0;
+  }
+  legend {
+    margin-bottom: 0.3rem;
+    padding: 0;
+    font-size: 0.87rem;
+    font-weight: 550;
+  }
+  fieldset label {
+    display: flex;
+    gap: 0.7rem;
+    align-items: flex-start;
+    padding: 0.6rem 0.8rem;
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    cursor: pointer;
+  }
+  fieldset label:has(:checked) {
+    border-color: var(--accent);
+    background: var(--accent-wash);
+  }
+  input[type="radio"],
+  input[type="checkbox"] {
+    margin-top: 0.3rem;
+  }
+  .check {
+    display: flex;
+    gap: 0.6rem;
+    cursor: pointer;
+  }
 </style>

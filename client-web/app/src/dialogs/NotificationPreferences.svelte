@@ -40,22 +40,56 @@
   <h3 id="{id}-title">{t.notifications}</h3>
   <label class="line"><input type="checkbox" checked={notifications.on} onchange={enable} />{t.notifyHere}</label>
   {#if refused}<p class="note danger" role="alert">{t.notAllowed}</p>{/if}
-  <label class="line"><input type="checkbox" checked={wantsSound()} onchange={(event) => chooseSound(event.currentTarget.checked)} />{words.playSound}</label>
-  <label class="line"><input type="checkbox" checked={notifications.showText} onchange={(event) => notifications.changeShowText(event.currentTarget.checked)} />{t.showText}</label>
-  <label class="line"><input type="checkbox" checked={from !== until} onchange={(event) => notifications.changeQuiet(event.currentTarget.checked ? NIGHT : NONE)} />{t.quietHours}</label>
+  <label class="line">
+    <input type="checkbox" checked={wantsSound()} onchange={(event) => chooseSound(event.currentTarget.checked)} />{words.playSound}
+  </label>
+  <label class="line">
+    <input
+      type="checkbox"
+      checked={notifications.showText}
+      onchange={(event) => notifications.changeShowText(event.currentTarget.checked)}
+    />{t.showText}
+  </label>
+  <label class="line">
+    <input
+      type="checkbox"
+      checked={from !== until}
+      onchange={(event) => notifications.changeQuiet(event.currentTarget.checked ? NIGHT : NONE)}
+    />{t.quietHours}
+  </label>
   {#if from !== until}
     <div class="line">
-      <div class="field"><label for="{id}-from">{t.quietFrom}</label><input class="input" id="{id}-from" type="time" value={timeOf(from)} onchange={(event) => change("from", event.currentTarget.value)} /></div>
-      <div class="field"><label for="{id}-until">{t.quietUntil}</label><input class="input" id="{id}-until" type="time" value={timeOf(until)} onchange={(event) => change("until", event.currentTarget.value)} /></div>
+      <div class="field">
+        <label for="{id}-from">{t.quietFrom}</label><input
+          class="input"
+          id="{id}-from"
+          type="time"
+          value={timeOf(from)}
+          onchange={(event) => change("from", event.currentTarget.value)}
+        />
+      </div>
+      <div class="field">
+        <label for="{id}-until">{t.quietUntil}</label><input
+          class="input"
+          id="{id}-until"
+          type="time"
+          value={timeOf(until)}
+          onchange={(event) => change("until", event.currentTarget.value)}
+        />
+      </div>
     </div>
   {/if}
   {#if notifications.quietDays !== undefined}<QuietDays />{/if}
   <div>
     <button class="button" type="button" onclick={test}>{words.test}</button>
-    <div role="status">{#each findings as finding (finding)}<p class="note finding" class:danger={finding !== "shown"}>{words.findings[finding]}</p>{/each}</div>
+    <div role="status">
+      {#each findings as finding (finding)}<p class="note finding" class:danger={finding !== "shown"}>{words.findings[finding]}</p>{/each}
+    </div>
   </div>
 </section>
 
 <style>
-  .finding { margin-top: var(--s2); }
+  .finding {
+    margin-top: var(--s2);
+  }
 </style>

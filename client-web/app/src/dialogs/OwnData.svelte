@@ -10,11 +10,12 @@
   let hasBegun = $state(false);
   const attempt = new Attempt(() => (hasBegun = true));
 
-  const download = () => attempt.run(async () => {
-    hasBegun = false;
-    const { url } = await chat.rookery.auth.request<{ url: string }>("POST", "/v1/me/export");
-    save(new URL(server + url, location.href).href, "rookery-export.zip");
-  });
+  const download = () =>
+    attempt.run(async () => {
+      hasBegun = false;
+      const { url } = await chat.rookery.auth.request<{ url: string }>("POST", "/v1/me/export");
+      save(new URL(server + url, location.href).href, "rookery-export.zip");
+    });
 </script>
 
 <section class="form part" aria-labelledby="own-data">

@@ -37,10 +37,18 @@
       <li {@attach watchOnScreen(pin.from)}>
         <p class="soft tiny"><strong dir="auto">{chat.author(pin.from)}</strong> · {shortMoment(writtenAt(pin))}</p>
         {#if pin.sealed}<p class="soft">{chat.encryption?.whyHidden(pin)}</p>
-        {:else}<div class="text" dir="auto"><Markup text={withoutHint(textOf(pin), pin.body)} mentions={mentionsOf(pin)} groups={groupsOf(pin.body)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>{/if}
+        {:else}<div class="text" dir="auto">
+            <Markup text={withoutHint(textOf(pin), pin.body)} mentions={mentionsOf(pin)} groups={groupsOf(pin.body)} /><Files
+              files={filesOf(pin)}
+              place={{ room: room.id, seq: pin.seq }}
+              onopen={(file) => view(pin, file)}
+            />
+          </div>{/if}
         <div class="line">
           <button class="button small" type="button" onclick={() => open(pin)}>{t.showInRoom}</button>
-          {#if mayPin(room)}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}
+          {#if mayPin(room)}<button class="button small" type="button" onclick={() => unpin(pin)}>
+              <Icon name="unpin" size={15} />{t.unpin}
+            </button>{/if}
         </div>
       </li>
     {:else}<li class="soft">{t.nothingPinned}</li>{/each}
@@ -48,10 +56,30 @@
 </Dialog>
 
 <style>
-  ul { display: grid; gap: var(--s3); }
-  li { display: grid; gap: var(--s1); padding: var(--s3) var(--s4); border: 1px solid var(--line); border-radius: var(--radius-l); }
-  li.soft { border: 0; padding: 0; }
-  strong { color: var(--ink); font-weight: 600; }
-  .text { max-height: 22rem; overflow-y: auto; }
-  .line { margin-top: var(--s1); }
+  ul {
+    display: grid;
+    gap: var(--s3);
+  }
+  li {
+    display: grid;
+    gap: var(--s1);
+    padding: var(--s3) var(--s4);
+    border: 1px solid var(--line);
+    border-radius: var(--radius-l);
+  }
+  li.soft {
+    border: 0;
+    padding: 0;
+  }
+  strong {
+    color: var(--ink);
+    font-weight: 600;
+  }
+  .text {
+    max-height: 22rem;
+    overflow-y: auto;
+  }
+  .line {
+    margin-top: var(--s1);
+  }
 </style>

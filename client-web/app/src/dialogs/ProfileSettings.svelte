@@ -20,13 +20,22 @@
   let savedTitle = $state<string>();
   const attempt = new Attempt();
 
-  onMount(() => void rest.me().then((me) => (savedTitle = title = me.title ?? ""), () => {}));
+  onMount(
+    () =>
+      void rest.me().then(
+        (me) => (savedTitle = title = me.title ?? ""),
+        () => {},
+      ),
+  );
 
   const save = attempt.submit(async () => {
     const [wanted, wantsTime] = [title.trim(), hasLocalTime];
     const hasNewTitle = savedTitle !== undefined && wanted !== savedTitle;
     const me = await rest.changeMe({
-      display_name: name.trim(), colour, ...(hasNewTitle && { title: wanted }), ...(wantsTime !== showsLocalTime() && { time_zone: wantsTime ? deviceZone() : "" }),
+      display_name: name.trim(),
+      colour,
+      ...(hasNewTitle && { title: wanted }),
+      ...(wantsTime !== showsLocalTime() && { time_zone: wantsTime ? deviceZone() : "" }),
     });
     showLocalTime(wantsTime);
     auth.profileChanged(me);
@@ -46,23 +55,54 @@
     </div>
   </div>
   <div class="pair">
-    <div class="field grow"><label for="display-name">{t.displayName}</label><input class="input" id="display-name" bind:value={name} required maxlength="64" autocomplete="nickname" /></div>
-    <div class="field"><label for="colour">{t.colour}</label><input class="input colour" id="colour" type="color" bind:value={colour} /></div>
+    <div class="field grow">
+      <label for="display-name">{t.displayName}</label><input
+        class="input"
+        id="display-name"
+        bind:value={name}
+        required
+        maxlength="64"
+        autocomplete="nickname"
+      />
+    </div>
+    <div class="field">
+      <label for="colour">{t.colour}</label><input class="input colour" id="colour" type="color" bind:value={colour} />
+    </div>
   </div>
   {#if !chat.me?.external}
     <div class="field">
       <label for="job-title">{words.jobTitle}</label>
-      <input class="input" id="job-title" bind:value={title} disabled={savedTitle === undefined} maxlength="64" dir="auto" autocomplete="organization-title" />
+      <input
+        class="input"
+        id="job-title"
+        bind:value={title}
+        disabled={savedTitle === undefined}
+        maxlength="64"
+        dir="auto"
+        autocomplete="organization-title"
+      />
     </div>
     <label class="line"><input type="checkbox" bind:checked={hasLocalTime} />{words.showLocalTime}</label>
   {/if}
   <Failure error={attempt.failure} />
-  <div class="line"><p role="status" class="grow tiny">{attempt.told}</p><button class="button primary" disabled={!name.trim()}>{t.save}</button></div>
+  <div class="line">
+    <p role="status" class="grow tiny">{attempt.told}</p>
+    <button class="button primary" disabled={!name.trim()}>{t.save}</button>
+  </div>
 </form>
 <ReceiptSettings />
 
 <style>
-  .who { gap: var(--s4); }
-  .pair { display: flex; gap: var(--s3); align-items: flex-end; }
-  .colour { width: 4rem; padding: var(--s1); }
+  .who {
+    gap: var(--s4);
+  }
+  .pair {
+    display: flex;
+    gap: var(--s3);
+    align-items: flex-end;
+  }
+  .colour {
+    width: 4rem;
+    padding: var(--s1);
+  }
 </style>

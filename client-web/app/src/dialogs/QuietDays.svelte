@@ -21,23 +21,38 @@
   function choose(chosen: Days) {
     [wanted, failure] = [chosen, null];
     saving = saving.then(async () => {
-      await notifications.changeSilence({ quiet_days: { days: chosen, time_zone: deviceZone() } }).catch((error: unknown) => (failure = error));
+      await notifications
+        .changeSilence({ quiet_days: { days: chosen, time_zone: deviceZone() } })
+        .catch((error: unknown) => (failure = error));
       if (wanted === chosen) wanted = undefined;
     });
   }
 </script>
 
-<label class="line"><input type="checkbox" bind:checked={() => days.length > 0, (isOn) => choose(isOn ? WEEKEND : [])} />{words.quietDays}</label>
+<label class="line">
+  <input type="checkbox" bind:checked={() => days.length > 0, (isOn) => choose(isOn ? WEEKEND : [])} />{words.quietDays}
+</label>
 {#if days.length}
   <div class="days" role="group" aria-label={words.quietDays}>
     {#each WEEK as day, at (day)}
-      <button class="button small" class:primary={days.includes(day)} type="button" aria-pressed={days.includes(day)}
-        onclick={() => choose(WEEK.filter((one) => days.includes(one) !== (one === day)))}>{nameOf(at)}</button>
+      <button
+        class="button small"
+        class:primary={days.includes(day)}
+        type="button"
+        aria-pressed={days.includes(day)}
+        onclick={() => choose(WEEK.filter((one) => days.includes(one) !== (one === day)))}
+      >
+        {nameOf(at)}
+      </button>
     {/each}
   </div>
 {/if}
 <Failure error={failure} />
 
 <style>
-  .days { display: flex; flex-wrap: wrap; gap: var(--s1); }
+  .days {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s1);
+  }
 </style>

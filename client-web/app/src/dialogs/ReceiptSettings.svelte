@@ -8,7 +8,14 @@
 <section class="form part" aria-labelledby={id}>
   <h3 {id}>{words.receipts}</h3>
   <div>
-    <label class="line"><input type="checkbox" aria-describedby="{id}-help" checked={sharesReceipts()} onchange={(event) => shareReceipts(event.currentTarget.checked)} />{words.shareReceipts}</label>
+    <label class="line">
+      <input
+        type="checkbox"
+        aria-describedby="{id}-help"
+        checked={sharesReceipts()}
+        onchange={(event) => shareReceipts(event.currentTarget.checked)}
+      />{words.shareReceipts}
+    </label>
     <p class="soft tiny" id="{id}-help">{words.receiptsHelp}</p>
   </div>
 </section>

@@ -31,7 +31,8 @@
     router.go(roomHref(room.id, seq));
   }
 
-  const close = (seq: number) => rest.closeReports(room.id, seq).then(() => (reports = reports.filter((report) => report.seq !== seq)), chat.tellError);
+  const close = (seq: number) =>
+    rest.closeReports(room.id, seq).then(() => (reports = reports.filter((report) => report.seq !== seq)), chat.tellError);
 
   function remove(seq: number) {
     deleting = null;
@@ -49,7 +50,9 @@
         <li>
           <p dir="auto"><strong>{authorName(author && chat.person(author))}</strong></p>
           <ReportedTexts reports={about} noText={room.encrypted ? words.notRevealed : t.files(1)} />
-          {#each about as { reporter, at, reason: why } (reporter.id)}<p class="soft tiny" dir="auto">{t.reportedBy(chat.person(reporter).display_name, shortMoment(at))}{why ? `: ${why}` : ""}</p>{/each}
+          {#each about as { reporter, at, reason: why } (reporter.id)}<p class="soft tiny" dir="auto">
+              {t.reportedBy(chat.person(reporter).display_name, shortMoment(at))}{why ? `: ${why}` : ""}
+            </p>{/each}
           <div class="line">
             <button class="button small" type="button" onclick={() => show(seq)}>{t.showInRoom}</button>
             <button class="button small danger" type="button" onclick={() => (deleting = seq)}>{t.delete}</button>
@@ -61,10 +64,30 @@
     {#if next}<button class="button small" type="button" onclick={() => load().catch(chat.tellError)}>{t.showMore}</button>{/if}
   </section>
 {/if}
-{#if deleting !== null}<ConfirmDialog title={t.deleteThis} text={t.deleteForAll} act={t.delete} onclose={() => (deleting = null)} onconfirm={() => remove(deleting!)} />{/if}
+{#if deleting !== null}<ConfirmDialog
+    title={t.deleteThis}
+    text={t.deleteForAll}
+    act={t.delete}
+    onclose={() => (deleting = null)}
+    onconfirm={() => remove(deleting!)}
+  />{/if}
 
 <style>
-  ul { display: grid; gap: var(--s3); max-height: 320px; overflow-y: auto; }
-  li { display: grid; gap: var(--s1); padding: var(--s3); border: 1px solid var(--line); border-radius: var(--radius); overflow-wrap: anywhere; }
-  .line { margin-top: var(--s1); }
+  ul {
+    display: grid;
+    gap: var(--s3);
+    max-height: 320px;
+    overflow-y: auto;
+  }
+  li {
+    display: grid;
+    gap: var(--s1);
+    padding: var(--s3);
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    overflow-wrap: anywhere;
+  }
+  .line {
+    margin-top: var(--s1);
+  }
 </style>

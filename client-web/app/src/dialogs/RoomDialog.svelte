@@ -35,43 +35,66 @@
 
   const save = attempt.submit(async () => {
     const changed = await rest.changeRoom(room.id, {
-      ...(name.trim() !== room.name && { name: name.trim() }), ...(topic.trim() !== (room.topic ?? "") && { topic: topic.trim() }),
-      ...(visibility !== room.visibility && { visibility: visibility as "public" | "private" }), ...(slow !== room.slow_mode_s && { slow_mode_s: slow }),
+      ...(name.trim() !== room.name && { name: name.trim() }),
+      ...(topic.trim() !== (room.topic ?? "") && { topic: topic.trim() }),
+      ...(visibility !== room.visibility && { visibility: visibility as "public" | "private" }),
+      ...(slow !== room.slow_mode_s && { slow_mode_s: slow }),
     });
     chat.rookery.learnRoom({ ...room, ...changed, role: room.role });
   });
   const leave = () => attempt.run(() => chat.leave(room.id));
   const remove = () => attempt.run(() => chat.deleteRoom(room.id));
   const archive = () => attempt.run(() => rest.archiveRoom(room.id));
-  const unarchive = () => attempt.run(() => rest.unarchiveRoom(room.id).catch((error: unknown) => {
-    throw error instanceof Refusal && error.code === "forbidden" ? new Refusal("other", words.archivedByAdministrator, error.status) : error;
-  }));
+  const unarchive = () =>
+    attempt.run(() =>
+      rest.unarchiveRoom(room.id).catch((error: unknown) => {
+        throw error instanceof Refusal && error.code === "forbidden"
+          ? new Refusal("other", words.archivedByAdministrator, error.status)
+          : error;
+      }),
+    );
   const questions = $derived({
     leave: { text: t.askLeave, act: t.leave, run: leave },
     archive: { text: words.askArchive, act: words.archive, run: archive },
     delete: { text: roomTexts.askDeleteRoom, act: t.delete, run: remove },
   });
-  const block = () => attempt.run(async () => {
-    await rest.block(room.peer!.id);
-    chat.tell(roomTexts.isBlocked(room.peer!.display_name));
-  });
+  const block = () =>
+    attempt.run(async () => {
+      await rest.block(room.peer!.id);
+      chat.tell(roomTexts.isBlocked(room.peer!.display_name));
+    });
 </script>
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
   {#if room.archived}<p class="note">{archivedNote(room)}</p>{/if}
   {#if admin && !room.archived}
-    <div class="line"><RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} /></div>
+    <div class="line">
+      <RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} />
+    </div>
     <form class="form" onsubmit={save}>
-      <div class="field"><label for="name">{t.name}</label><input class="input" id="name" bind:value={name} required maxlength="64" autocomplete="off" /></div>
-      <div class="field"><label for="topic">{t.topic}</label><input class="input" id="topic" bind:value={topic} maxlength="256" autocomplete="off" /></div>
+      <div class="field">
+        <label for="name">{t.name}</label><input class="input" id="name" bind:value={name} required maxlength="64" autocomplete="off" />
+      </div>
+      <div class="field">
+        <label for="topic">{t.topic}</label><input class="input" id="topic" bind:value={topic} maxlength="256" autocomplete="off" />
+      </div>
       <div class="field">
         <label for="visibility">{t.visibility}</label>
-        <select class="input" id="visibility" disabled={room.encrypted || (chat.isRestricted && room.visibility !== "public")} bind:value={visibility}><option value="public">{t.public}</option><option value="private">{t.private}</option></select>
+        <select
+          class="input"
+          id="visibility"
+          disabled={room.encrypted || (chat.isRestricted && room.visibility !== "public")}
+          bind:value={visibility}
+        >
+          <option value="public">{t.public}</option><option value="private">{t.private}</option>
+        </select>
       </div>
       <div class="field">
         <label for="slow">{roomTexts.slowMode}</label>
         <select class="input" id="slow" bind:value={slow}>
-          {#each [0, 5, 15, 60, 300, 3600] as seconds (seconds)}<option value={seconds}>{seconds === 0 ? t.off : t.duration(seconds)}</option>{/each}
+          {#each [0, 5, 15, 60, 300, 3600] as seconds (seconds)}<option value={seconds}>
+              {seconds === 0 ? t.off : t.duration(seconds)}
+            </option>{/each}
         </select>
       </div>
       <div class="line end"><button class="button primary">{t.save}</button></div>
@@ -98,15 +121,27 @@
     </div>
   {:else}
     <div class="line actions">
-      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{roomTexts.block(room.peer?.display_name ?? "")}</button>{/if}
-      {#if direct}<button class="button" type="button" onclick={() => attempt.run(() => closeConversation(room))}><Icon name="close" size={18} />{listTexts.closeConversation}</button>
-      {:else}<button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>{/if}
-      {#if owner}<button class="button" type="button" onclick={room.archived ? unarchive : () => (asking = "archive")}><Icon name="archive" size={18} />{room.archived ? words.unarchive : words.archive}</button>{/if}
-      {#if owner && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
+      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>
+          {roomTexts.block(room.peer?.display_name ?? "")}
+        </button>{/if}
+      {#if direct}<button class="button" type="button" onclick={() => attempt.run(() => closeConversation(room))}>
+          <Icon name="close" size={18} />{listTexts.closeConversation}
+        </button>
+      {:else}<button class="button danger" type="button" onclick={() => (asking = "leave")}>
+          <Icon name="leave" size={18} />{t.leave}
+        </button>{/if}
+      {#if owner}<button class="button" type="button" onclick={room.archived ? unarchive : () => (asking = "archive")}>
+          <Icon name="archive" size={18} />{room.archived ? words.unarchive : words.archive}
+        </button>{/if}
+      {#if owner && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}>
+          <Icon name="trash" size={18} />{t.delete}
+        </button>{/if}
     </div>
   {/if}
 </Dialog>
 
 <style>
-  .actions { flex-wrap: wrap; }
+  .actions {
+    flex-wrap: wrap;
+  }
 </style>

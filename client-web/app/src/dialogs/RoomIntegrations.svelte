@@ -16,12 +16,19 @@
   let previews = $state<{ enabled: boolean; on_server: boolean } | null>(null);
   let isOpen = $state(false);
 
-  onMount(() => void ask<typeof previews>("GET").then((found) => (previews = found), () => {}));
+  onMount(
+    () =>
+      void ask<typeof previews>("GET").then(
+        (found) => (previews = found),
+        () => {},
+      ),
+  );
 
-  const encrypt = () => attempt.run(async () => {
-    await chat.rookery.encryption();
-    chat.encryption?.offer(room.id);
-  });
+  const encrypt = () =>
+    attempt.run(async () => {
+      await chat.rookery.encryption();
+      chat.encryption?.offer(room.id);
+    });
 
   async function change(enabled: boolean) {
     previews!.enabled = enabled;
@@ -33,17 +40,26 @@
 
 {#if room.encrypted}{@render chat.encryption?.integrationsNote()}
 {:else}
-  {#if room.visibility !== "public" && room.durability === "durable"}<div class="part"><button class="button" type="button" onclick={encrypt}>{t.encrypt}</button></div>{/if}
+  {#if room.visibility !== "public" && room.durability === "durable"}<div class="part">
+      <button class="button" type="button" onclick={encrypt}>{t.encrypt}</button>
+    </div>{/if}
   <section class="form part" aria-labelledby={id}>
     <h3 {id}>{t.integrations}</h3>
     <div class="field">
-      <label class="line"><input type="checkbox" disabled={!previews} bind:checked={() => previews?.enabled ?? false, change} />{t.showPreviews}</label>
+      <label class="line">
+        <input type="checkbox" disabled={!previews} bind:checked={() => previews?.enabled ?? false, change} />{t.showPreviews}
+      </label>
       {#if previews?.on_server === false}<small>{t.noPagePreviews}</small>{/if}
     </div>
     <Failure error={attempt.failure} />
-    {#if !isConversation(room) && !chat.isRestricted}<div><button class="button" type="button" onclick={() => (isOpen = true)}>{t.webhooksAndCommands}</button></div>{/if}
+    {#if !isConversation(room) && !chat.isRestricted}<div>
+        <button class="button" type="button" onclick={() => (isOpen = true)}>{t.webhooksAndCommands}</button>
+      </div>{/if}
     {#if isOpen}
-      {#await import("../integrations/IntegrationsDialog.svelte") then { default: IntegrationsDialog }}<IntegrationsDialog {room} onclose={() => (isOpen = false)} />
+      {#await import("../integrations/IntegrationsDialog.svelte") then { default: IntegrationsDialog }}<IntegrationsDialog
+          {room}
+          onclose={() => (isOpen = false)}
+        />
       {:catch}<p class="note danger" role="alert">{t.reasons["unreachable"]}</p>{/await}
     {/if}
   </section>

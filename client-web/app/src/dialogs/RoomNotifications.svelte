@@ -22,7 +22,12 @@
   <div class="grid">
     <div class="field">
       <label for="{id}-level">{t.notifyOf}</label>
-      <select class="input" id="{id}-level" value={levelOf(room, choice)} onchange={(event) => notifications.choose(room.id, { level: event.currentTarget.value as Level })}>
+      <select
+        class="input"
+        id="{id}-level"
+        value={levelOf(room, choice)}
+        onchange={(event) => notifications.choose(room.id, { level: event.currentTarget.value as Level })}
+      >
         {#each LEVELS as level (level)}<option value={level}>{t.levels[level]}</option>{/each}
       </select>
     </div>
@@ -38,5 +43,9 @@
 </section>
 
 <style>
-  .grid { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: var(--s3); }
+  .grid {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(140px, 1fr));
+    gap: var(--s3);
+  }
 </style>

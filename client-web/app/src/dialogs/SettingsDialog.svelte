@@ -35,26 +35,78 @@
   <div class="settings">
     <div class="tabs" role="tablist" aria-label={t.settings}>
       {#each sections as { name, icon }, at (at)}
-        <button class="item" id="{id}-{at}" type="button" role="tab" aria-selected={at === chosen} aria-controls={id} tabindex={at === chosen ? 0 : -1} onclick={() => (chosen = at)} {onkeydown}><Icon name={icon} size={16} />{name}</button>
+        <button
+          class="item"
+          id="{id}-{at}"
+          type="button"
+          role="tab"
+          aria-selected={at === chosen}
+          aria-controls={id}
+          tabindex={at === chosen ? 0 : -1}
+          onclick={() => (chosen = at)}
+          {onkeydown}
+        >
+          <Icon name={icon} size={16} />{name}
+        </button>
       {/each}
     </div>
     <div class="panel" {id} role="tabpanel" aria-labelledby="{id}-{chosen}"><Content /></div>
-    <button class="item leave" type="button" onclick={() => chat.signOut().catch(chat.tellError)}><Icon name="leave" size={16} />{t.signOut}</button>
+    <button class="item leave" type="button" onclick={() => chat.signOut().catch(chat.tellError)}>
+      <Icon name="leave" size={16} />{t.signOut}
+    </button>
   </div>
 </Dialog>
 
 <style>
   /* One height for all sections, so that the tabs stay in their places. */
-  .settings { display: grid; grid-template: "tabs panel" minmax(0, 1fr) "leave panel" auto / auto minmax(0, 1fr); gap: var(--s2) var(--s4); height: min(28rem, calc(100dvh - 8rem)); }
-  .tabs { grid-area: tabs; overflow: auto; }
-  .item { gap: var(--s2); outline-offset: -2px; white-space: nowrap; }
-  .item[aria-selected="false"]:hover { background: var(--hover); }
-  .leave { grid-area: leave; }
-  .panel { grid-area: panel; display: grid; grid-template-columns: minmax(0, 1fr); align-content: start; gap: var(--s4); padding: var(--s1); overflow-y: auto; }
-  .panel > :global(.part:first-child) { padding-top: 0; border: 0; }
+  .settings {
+    display: grid;
+    grid-template: "tabs panel" minmax(0, 1fr) "leave panel" auto / auto minmax(0, 1fr);
+    gap: var(--s2) var(--s4);
+    height: min(28rem, calc(100dvh - 8rem));
+  }
+  .tabs {
+    grid-area: tabs;
+    overflow: auto;
+  }
+  .item {
+    gap: var(--s2);
+    outline-offset: -2px;
+    white-space: nowrap;
+  }
+  .item[aria-selected="false"]:hover {
+    background: var(--hover);
+  }
+  .leave {
+    grid-area: leave;
+  }
+  .panel {
+    grid-area: panel;
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    align-content: start;
+    gap: var(--s4);
+    padding: var(--s1);
+    overflow-y: auto;
+  }
+  .panel > :global(.part:first-child) {
+    padding-top: 0;
+    border: 0;
+  }
   @media (max-width: 45em) {
-    .settings { grid-template: "tabs" auto "panel" minmax(0, 1fr) "leave" auto / minmax(0, 1fr); height: min(36rem, calc(100dvh - 7rem)); }
-    .tabs { display: flex; flex-wrap: wrap; padding-bottom: var(--s2); border-bottom: 1px solid var(--line); }
-    .tabs .item { width: auto; padding-inline: var(--s2); }
+    .settings {
+      grid-template: "tabs" auto "panel" minmax(0, 1fr) "leave" auto / minmax(0, 1fr);
+      height: min(36rem, calc(100dvh - 7rem));
+    }
+    .tabs {
+      display: flex;
+      flex-wrap: wrap;
+      padding-bottom: var(--s2);
+      border-bottom: 1px solid var(--line);
+    }
+    .tabs .item {
+      width: auto;
+      padding-inline: var(--s2);
+    }
   }
 </style>

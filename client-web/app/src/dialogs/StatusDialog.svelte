@@ -19,11 +19,16 @@
 
   function until(): number | undefined {
     switch (end) {
-      case "kept": return present?.until;
-      case "hour": return Date.now() + HOUR_MS;
-      case "today": return midnight(Date.now(), 1);
-      case "time": return new Date(time).getTime();
-      case "none": return undefined;
+      case "kept":
+        return present?.until;
+      case "hour":
+        return Date.now() + HOUR_MS;
+      case "today":
+        return midnight(Date.now(), 1);
+      case "time":
+        return new Date(time).getTime();
+      case "none":
+        return undefined;
     }
   }
 
@@ -36,7 +41,18 @@
   <form class="form" onsubmit={attempt.submit(() => set(text.trim()))}>
     <div class="pair">
       <!-- svelte-ignore a11y_autofocus -->
-      <div class="field grow"><label for="{id}-text">{t.doing}</label><input class="input" id="{id}-text" bind:value={text} maxlength="100" placeholder={t.doingExample} autocomplete="off" dir="auto" autofocus /></div>
+      <div class="field grow">
+        <label for="{id}-text">{t.doing}</label><input
+          class="input"
+          id="{id}-text"
+          bind:value={text}
+          maxlength="100"
+          placeholder={t.doingExample}
+          autocomplete="off"
+          dir="auto"
+          autofocus
+        />
+      </div>
       <div class="field">
         <label for="{id}-end">{t.howLong}</label>
         <select class="input" id="{id}-end" bind:value={end}>
@@ -44,7 +60,15 @@
           {#each Object.entries(t.statusEnds) as [name, label] (name)}<option value={name}>{label}</option>{/each}
         </select>
       </div>
-      {#if end === "time"}<div class="field"><label for="{id}-time">{t.statusEnd}</label><input class="input" id="{id}-time" type="datetime-local" required bind:value={time} /></div>{/if}
+      {#if end === "time"}<div class="field">
+          <label for="{id}-time">{t.statusEnd}</label><input
+            class="input"
+            id="{id}-time"
+            type="datetime-local"
+            required
+            bind:value={time}
+          />
+        </div>{/if}
     </div>
     <Failure error={attempt.failure} />
     <div class="line end">
@@ -55,6 +79,13 @@
 </Dialog>
 
 <style>
-  .pair { display: flex; flex-wrap: wrap; gap: var(--s3); align-items: flex-end; }
-  .pair .grow { min-width: 180px; }
+  .pair {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s3);
+    align-items: flex-end;
+  }
+  .pair .grow {
+    min-width: 180px;
+  }
 </style>

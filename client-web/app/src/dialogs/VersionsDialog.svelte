@@ -27,7 +27,9 @@
   async function load() {
     const page = await chat.rookery.rest.versions(room.id, line.seq, older);
     for (const entry of page.items) fold.add(entry);
-    loaded = fold.of(page.items[0]!).versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) }));
+    loaded = fold
+      .of(page.items[0]!)
+      .versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) }));
     older = page.older;
   }
 </script>
@@ -36,13 +38,29 @@
   {#if older}<button class="button small" type="button" onclick={() => load().catch(chat.tellError)}>{words.olderEdits}</button>{/if}
   <ol>
     {#each loaded ?? line.versions as version}
-      <li><time class="soft tiny" datetime={new Date(version.at).toISOString()}>{moment(version.at)}</time><div dir="auto">{#if version.text}<Markup text={version.text} />{:else}{nameFiles(version.files)}{/if}</div></li>
+      <li>
+        <time class="soft tiny" datetime={new Date(version.at).toISOString()}>{moment(version.at)}</time>
+        <div dir="auto">
+          {#if version.text}<Markup text={version.text} />{:else}{nameFiles(version.files)}{/if}
+        </div>
+      </li>
     {/each}
   </ol>
 </Dialog>
 
 <style>
-  ol { display: grid; gap: var(--s3); margin: 0; padding: 0; list-style: none; }
-  li { padding-bottom: var(--s3); border-bottom: 1px solid var(--line); }
-  li:last-child { border: 0; }
+  ol {
+    display: grid;
+    gap: var(--s3);
+    margin: 0;
+    padding: 0;
+    list-style: none;
+  }
+  li {
+    padding-bottom: var(--s3);
+    border-bottom: 1px solid var(--line);
+  }
+  li:last-child {
+    border: 0;
+  }
 </style>

@@ -25,7 +25,12 @@
     for (const { id } of files) attachments.remove(key, id);
     chat.tell(words.discarded, () => {
       drafts.change(key, { text: [text, drafts.get(key).text].filter(Boolean).join("\n"), reply, edit });
-      if (files.length) void attachments.add(room.id, key, files.map(({ file }) => file));
+      if (files.length)
+        void attachments.add(
+          room.id,
+          key,
+          files.map(({ file }) => file),
+        );
     });
   }
 </script>
@@ -37,20 +42,43 @@
     {@const isLocal = !isSaved(draft) || !draft.text.trim()}
     <span class="sign"><RoomSign {room} size={room.peer || room.people ? "normal" : "small"} /></span>
     <span class="grow">
-      <span class="line"><strong class="grow cut" dir="auto">{chat.title(room)}</strong>{#if draft.at}<span class="soft tiny">{shortMoment(draft.at)}</span>{/if}</span>
+      <span class="line">
+        <strong class="grow cut" dir="auto">{chat.title(room)}</strong>{#if draft.at}<span class="soft tiny">
+            {shortMoment(draft.at)}
+          </span>{/if}
+      </span>
       {#if thread !== undefined}<span class="unseen">{t.thread}</span><Quoted room={room.id} seq={thread} />{/if}
       <span class="text" dir="auto">{gist(draft.text.trim() ? draft.text : (draft.edit?.text ?? ""))}</span>
-      {#if files.length}<span class="line soft"><Icon name="attach" size={14} /><span class="cut" dir="auto">{files.join(", ")}</span></span>{/if}
+      {#if files.length}<span class="line soft">
+          <Icon name="attach" size={14} /><span class="cut" dir="auto">{files.join(", ")}</span>
+        </span>{/if}
       {#if isLocal || files.length}<span class="soft tiny">{isLocal ? words.onlyHere : words.filesOnlyHere}</span>{/if}
     </span>
   {/snippet}
   {#snippet actions(item)}
-    <button class="icon-button" type="button" aria-label={words.discard} title={words.discard} onclick={() => discard(item)}><Icon name="trash" size={16} /></button>
+    <button class="icon-button" type="button" aria-label={words.discard} title={words.discard} onclick={() => discard(item)}>
+      <Icon name="trash" size={16} />
+    </button>
   {/snippet}
-  {#snippet status()}{#if !items.length}<Icon name="edit" size={32} /><p>{words.empty}</p>{/if}{/snippet}
+  {#snippet status()}{#if !items.length}<Icon name="edit" size={32} />
+      <p>{words.empty}</p>{/if}{/snippet}
 </ListView>
 
 <style>
-  .sign { display: grid; place-items: center; flex: none; width: 36px; height: 36px; }
-  .text { display: -webkit-box; overflow: hidden; font-size: var(--text-l); overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 3; line-clamp: 3; }
+  .sign {
+    display: grid;
+    place-items: center;
+    flex: none;
+    width: 36px;
+    height: 36px;
+  }
+  .text {
+    display: -webkit-box;
+    overflow: hidden;
+    font-size: var(--text-l);
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 3;
+    line-clamp: 3;
+  }
 </style>

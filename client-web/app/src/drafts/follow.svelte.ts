@@ -40,8 +40,14 @@ function onmerge(place: string): void {
 /** Synchronises the drafts for as long as the calling component exists. */
 export function followDrafts(): void {
   const sync = new DraftSync({
-    requests: rookery.rest.drafts, mayStore, wasSent, onmerge, head: (room) => rookery.room(room)?.head ?? 0,
-    places: () => drafts.storedPlaces, get: (place) => drafts.stored(place), put: (place, change) => drafts.store(place, change),
+    requests: rookery.rest.drafts,
+    mayStore,
+    wasSent,
+    onmerge,
+    head: (room) => rookery.room(room)?.head ?? 0,
+    places: () => drafts.storedPlaces,
+    get: (place) => drafts.stored(place),
+    put: (place, change) => drafts.store(place, change),
   });
   const isOnline = $derived(chat.started && chat.link.state === "ready");
   $effect(() => {

@@ -15,9 +15,11 @@ export interface ListedDraft {
 /** Those with text or files, in rooms of which the user is a member. The newest comes first. */
 export function listedDrafts(): ListedDraft[] {
   const places = new Set([...drafts.places, ...attachments.places]);
-  return [...places].sort((a, b) => (drafts.get(b).at ?? 0) - (drafts.get(a).at ?? 0)).flatMap((key) => {
-    const { room: id, thread } = fieldAt(key);
-    const room = chat.room(id);
-    return room?.role ? { key, room, thread } : [];
-  });
+  return [...places]
+    .sort((a, b) => (drafts.get(b).at ?? 0) - (drafts.get(a).at ?? 0))
+    .flatMap((key) => {
+      const { room: id, thread } = fieldAt(key);
+      const room = chat.room(id);
+      return room?.role ? { key, room, thread } : [];
+    });
 }

@@ -10,7 +10,8 @@ export const BLANK: Content = { text: "" };
 const PARAGRAPH = "\n\n";
 
 export const isBlank = ({ text }: Content): boolean => !text.trim();
-export const isSame = (a: Content, b: Content): boolean => (isBlank(a) && isBlank(b)) || (a.text === b.text && a.reply?.seq === b.reply?.seq);
+export const isSame = (a: Content, b: Content): boolean =>
+  (isBlank(a) && isBlank(b)) || (a.text === b.text && a.reply?.seq === b.reply?.seq);
 
 /** The server does not check a draft's body, and another application may have written it. */
 export function contentOf({ text, reply }: Body): Content {

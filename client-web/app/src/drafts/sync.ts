@@ -88,7 +88,10 @@ export class DraftSync {
     clearTimeout(this.#typing.get(place));
     // Other devices must not offer a sent text any longer than necessary.
     if (!isInOtherTab && isBlank(this.sources.get(place))) return this.#paused(place);
-    this.#typing.set(place, setTimeout(() => this.#paused(place), isInOtherTab ? 2 * PAUSE_MS : PAUSE_MS));
+    this.#typing.set(
+      place,
+      setTimeout(() => this.#paused(place), isInOtherTab ? 2 * PAUSE_MS : PAUSE_MS),
+    );
   }
 
   /** The user has left the field, so saving does not wait for a pause. */
@@ -99,11 +102,12 @@ export class DraftSync {
   /** The server has announced a change. A deleted draft has no version. */
   announced(change: Field & { version?: string }): void {
     const isNews = () => this.#versionAt(placeOf(change)) !== change.version;
-    if (isNews()) setTimeout(() => {
-      if (!isNews()) return;
-      this.#toLoad.add(change.room);
-      void this.#run();
-    }, ECHO_MS);
+    if (isNews())
+      setTimeout(() => {
+        if (!isNews()) return;
+        this.#toLoad.add(change.room);
+        void this.#run();
+      }, ECHO_MS);
   }
 
   #paused(place: string): void {
@@ -161,7 +165,8 @@ export class DraftSync {
     const isGone = !stored && !!(base ?? offer) && !isBlank(sources.get(place));
     // The server also deletes the drafts of a room that was encrypted or left. This browser then has the only copy.
     const wasDropped = isGone && !(await sources.mayStore(room));
-    const wasOfferTaken = !!offer && (stored ? isSame(contentOf(stored.body), offer) : isGone && !wasDropped && (await sources.wasSent(room, offer)));
+    const wasOfferTaken =
+      !!offer && (stored ? isSame(contentOf(stored.body), offer) : isGone && !wasDropped && (await sources.wasSent(room, offer)));
     if (!this.#isOnline) return;
     // Another tab has been faster, and may have seen a newer version.
     if (this.#versionAt(place) !== before) return void (this.#versionAt(place) !== stored?.version && this.#toLoad.add(room));
@@ -196,7 +201,11 @@ export class DraftSync {
       }
       if (!(await sources.mayStore(field.room))) return void this.#refused.set(place, content);
       sources.put(place, { synced: { base, offer: { ...content, after: sources.head(field.room) } } });
-      const stored = await sources.requests.save(field.room, { ...(field.thread && { thread: field.thread }), body: content, ...(base && { base: base.version }) });
+      const stored = await sources.requests.save(field.room, {
+        ...(field.thread && { thread: field.thread }),
+        body: content,
+        ...(base && { base: base.version }),
+      });
       sources.put(place, { synced: { base: this.#baseOf(stored) } });
     } catch (error) {
       if (!isFinal(error)) throw error;

@@ -11,10 +11,16 @@
 </script>
 
 {#if blocked.mayAdd(room, user)}
-  <button class="item danger" role="menuitem" type="button" {onclick}><Icon name="block" /><span>{blockTexts.blockPerson(isolated(chat.name(user)))}</span></button>
+  <button class="item danger" role="menuitem" type="button" {onclick}>
+    <Icon name="block" /><span>{blockTexts.blockPerson(isolated(chat.name(user)))}</span>
+  </button>
 {/if}
 
 <style>
   /* Cutting a long name would remove the verb in German. */
-  span { min-width: 0; overflow-wrap: anywhere; white-space: normal; }
+  span {
+    min-width: 0;
+    overflow-wrap: anywhere;
+    white-space: normal;
+  }
 </style>

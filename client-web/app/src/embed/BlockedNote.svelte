@@ -24,5 +24,8 @@
 </div>
 
 <style>
-  .note { margin: 0 var(--s3) var(--s2); background: var(--side); }
+  .note {
+    margin: 0 var(--s3) var(--s2);
+    background: var(--side);
+  }
 </style>

@@ -20,12 +20,26 @@
 
 <div class="line">
   <span {id} dir="auto">{text}</span>
-  <button class="button small" type="button" aria-describedby={id} onclick={({ currentTarget }) => attempt.busy || attempt.run(() => unblock(currentTarget))}>{t.unblock}</button>
+  <button
+    class="button small"
+    type="button"
+    aria-describedby={id}
+    onclick={({ currentTarget }) => attempt.busy || attempt.run(() => unblock(currentTarget))}
+  >
+    {t.unblock}
+  </button>
 </div>
 <Failure error={attempt.failure} />
 
 <style>
-  .line { flex-wrap: wrap; }
-  span { flex: 1 1 auto; overflow-wrap: anywhere; }
-  button { flex: none; }
+  .line {
+    flex-wrap: wrap;
+  }
+  span {
+    flex: 1 1 auto;
+    overflow-wrap: anywhere;
+  }
+  button {
+    flex: none;
+  }
 </style>

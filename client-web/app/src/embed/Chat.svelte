@@ -40,12 +40,22 @@
     if (look) style.setProperty("--page-font-size", look.fontSize);
   }
 
-  const label = $derived((!isInbox && chat.started && chat.rooms.find(({ external_id }) => external_id === options.room)?.name) || words.chat);
+  const label = $derived(
+    (!isInbox && chat.started && chat.rooms.find(({ external_id }) => external_id === options.room)?.name) || words.chat,
+  );
   emitUsers(untrack(() => owner));
 </script>
 
 <span class="probe" {@attach (probe) => watchPage(probe, (seen) => (look = seen))}><span></span></span>
-<div class="chat" role="group" aria-label={label} lang={pageLocale ?? language.code} data-theme={palette?.theme} {@attach paint} {@attach guarded}>
+<div
+  class="chat"
+  role="group"
+  aria-label={label}
+  lang={pageLocale ?? language.code}
+  data-theme={palette?.theme}
+  {@attach paint}
+  {@attach guarded}
+>
   {#if !chat.started}<Waiting problem={session.problem} {owner} />
   {:else if isInbox}<Inbox {owner} {isHidden} />
   {:else}
@@ -68,7 +78,13 @@
 <style>
   /* It has the page's styles, and its transitions tell when they change, also with reduced motion. */
   .probe {
-    position: absolute; width: 1px; height: 1px; opacity: 0; background-color: var(--rookery-background, transparent); border: 0 solid var(--rookery-accent, transparent);
-    transition-duration: 1ms !important; transition-property: color, background-color, border-top-color, font-size, visibility;
+    position: absolute;
+    width: 1px;
+    height: 1px;
+    opacity: 0;
+    background-color: var(--rookery-background, transparent);
+    border: 0 solid var(--rookery-accent, transparent);
+    transition-duration: 1ms !important;
+    transition-property: color, background-color, border-top-color, font-size, visibility;
   }
 </style>

@@ -20,10 +20,14 @@
   $effect(() => {
     problem = null;
     if (!isMissing) return;
-    return untrack(() => awaitRoom(chat.rookery, name, (error, isAbsent) => {
-      const found: Problem = isAbsent ? { code: "no_room", message: `the backend has no room "${name}" with this user as a member` } : problemOf(error);
-      if (found.code !== problem?.code) owner.emit("rookery-error", (problem = found));
-    }));
+    return untrack(() =>
+      awaitRoom(chat.rookery, name, (error, isAbsent) => {
+        const found: Problem = isAbsent
+          ? { code: "no_room", message: `the backend has no room "${name}" with this user as a member` }
+          : problemOf(error);
+        if (found.code !== problem?.code) owner.emit("rookery-error", (problem = found));
+      }),
+    );
   });
 </script>
 

@@ -27,14 +27,20 @@
 
   // Messages that arrive in front of the user don't count for the moment until they are marked.
   const beingRead = $derived((!chat.hasMoreRooms && chat.room(chat.reading ?? "")?.unread) || 0);
-  emitChanges(untrack(() => owner), "rookery-unread", () => ({ room: "", count: chat.roomTotals.unread - beingRead }));
+  emitChanges(
+    untrack(() => owner),
+    "rookery-unread",
+    () => ({ room: "", count: chat.roomTotals.unread - beingRead }),
+  );
 
   // The open room reports its own messages.
-  onMount(() => chat.rookery.on("news", ({ room: id, entries }) => {
-    const room = chat.rookery.room(id);
-    if (room?.external_id === undefined || chat.rookery.timelines.isOpen(id)) return;
-    for (const entry of entries) owner.emit("rookery-message", { ...messageDetail(room, entry), muted: mutes.has(id) });
-  }));
+  onMount(() =>
+    chat.rookery.on("news", ({ room: id, entries }) => {
+      const room = chat.rookery.room(id);
+      if (room?.external_id === undefined || chat.rookery.timelines.isOpen(id)) return;
+      for (const entry of entries) owner.emit("rookery-message", { ...messageDetail(room, entry), muted: mutes.has(id) });
+    }),
+  );
 
   /** In a narrow element, the button that was pressed disappears, so the keyboard moves to what replaces it. */
   async function open(room: string) {
@@ -57,7 +63,15 @@
           {#snippet header(room)}
             {#if room || isNarrow}
               <div class="header line" part="header">
-                {#if isNarrow}<button class="icon-button" type="button" aria-label={words.toConversations} bind:this={back} onclick={() => open("")}><Icon name="back" /></button>{/if}
+                {#if isNarrow}<button
+                    class="icon-button"
+                    type="button"
+                    aria-label={words.toConversations}
+                    bind:this={back}
+                    onclick={() => open("")}
+                  >
+                    <Icon name="back" />
+                  </button>{/if}
                 {#if room}
                   <Party {room}>
                     {#snippet children(title, subject)}
@@ -76,20 +90,51 @@
       {/key}
     </div>
   {:else if !isNarrow}
-    <div class="instead soft"><span class="sign"><Icon name="message" size={24} /></span>{#if chat.rooms.length}<p>{words.chooseConversation}</p>{/if}</div>
+    <div class="instead soft">
+      <span class="sign"><Icon name="message" size={24} /></span>{#if chat.rooms.length}<p>{words.chooseConversation}</p>{/if}
+    </div>
   {/if}
 </div>
 
 <style>
-  .inbox { display: flex; flex: 1; min-height: 0; }
-  .list, .pane { display: flex; flex-direction: column; min-width: 0; }
-  .list { flex: none; width: clamp(240px, 34%, 22rem); border-inline-end: 1px solid var(--line); }
-  .pane { flex: 1; }
-  .narrow .list { flex: 1; border: 0; }
-  .narrow .pane { position: absolute; inset: 0; }
+  .inbox {
+    display: flex;
+    flex: 1;
+    min-height: 0;
+  }
+  .list,
+  .pane {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+  }
+  .list {
+    flex: none;
+    width: clamp(240px, 34%, 22rem);
+    border-inline-end: 1px solid var(--line);
+  }
+  .pane {
+    flex: 1;
+  }
+  .narrow .list {
+    flex: 1;
+    border: 0;
+  }
+  .narrow .pane {
+    position: absolute;
+    inset: 0;
+  }
   /* Unlike `display: none`, this keeps the scroll position. */
-  .covered { visibility: hidden; }
-  .header { gap: var(--s3); }
-  .icon-button { margin-inline: calc(-1 * var(--s2)); }
-  .icon-button:dir(rtl) { scale: -1 1; }
+  .covered {
+    visibility: hidden;
+  }
+  .header {
+    gap: var(--s3);
+  }
+  .icon-button {
+    margin-inline: calc(-1 * var(--s2));
+  }
+  .icon-button:dir(rtl) {
+    scale: -1 1;
+  }
 </style>

@@ -44,7 +44,12 @@
   /** The list is one stop of the Tab key. Inside, the arrows go from row to row. */
   function onkeydown(event: KeyboardEvent & { currentTarget: Element }) {
     const [list, row] = [event.currentTarget, (event.target as Element).closest("li")];
-    const next = { ArrowDown: row?.nextElementSibling, ArrowUp: row?.previousElementSibling, Home: list.firstElementChild, End: list.lastElementChild }[event.key];
+    const next = {
+      ArrowDown: row?.nextElementSibling,
+      ArrowUp: row?.previousElementSibling,
+      Home: list.firstElementChild,
+      End: list.lastElementChild,
+    }[event.key];
     if (!next) return;
     event.preventDefault();
     hold();
@@ -59,25 +64,65 @@
 
 {#if chat.rooms.length >= SEARCH_FROM || listing.isFiltered}
   <div class="line filters" part="search">
-    <input class="input grow" type="search" maxlength="64" placeholder={words.searchSubjects} aria-label={words.searchSubjects} bind:value={query} />
-    <button class="button" class:primary={isUnreadOnly} type="button" aria-pressed={isUnreadOnly} onclick={() => (isUnreadOnly = !isUnreadOnly)}>{words.unreadOnly}</button>
+    <input
+      class="input grow"
+      type="search"
+      maxlength="64"
+      placeholder={words.searchSubjects}
+      aria-label={words.searchSubjects}
+      bind:value={query}
+    />
+    <button
+      class="button"
+      class:primary={isUnreadOnly}
+      type="button"
+      aria-pressed={isUnreadOnly}
+      onclick={() => (isUnreadOnly = !isUnreadOnly)}
+    >
+      {words.unreadOnly}
+    </button>
   </div>
 {/if}
 {#key listing}
   <div class="scrolled">
     <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
     <ul aria-label={words.conversations} {onkeydown} onpointermove={hold} onpointerdown={hold}>
-      {#each rooms as room (room.id)}<InboxRow {room} isCurrent={room.external_id === current} isTabStop={room.id === tabStop} onclick={() => open(room)} />{/each}
+      {#each rooms as room (room.id)}<InboxRow
+          {room}
+          isCurrent={room.external_id === current}
+          isTabStop={room.id === tabStop}
+          onclick={() => open(room)}
+        />{/each}
     </ul>
-    {#if listing.failure}<p class="soft" role="alert">{reason(listing.failure)} <button class="link" type="button" onclick={() => listing.more()}>{t.tryAgain}</button></p>
+    {#if listing.failure}<p class="soft" role="alert">
+        {reason(listing.failure)} <button class="link" type="button" onclick={() => listing.more()}>{t.tryAgain}</button>
+      </p>
     {:else if listing.hasMore}<p class="soft" {@attach !listing.isLoading && loadsMore}>{t.moment}</p>
     {:else if !rooms.length}<p class="soft" role="status">{listing.isFiltered ? t.nothingFound : t.noConversations}</p>{/if}
   </div>
 {/key}
 
 <style>
-  .filters { padding: var(--s3) var(--s3) var(--s1); font-size: var(--text-m); }
-  .filters .button { padding-inline: var(--s3); }
-  .scrolled { flex: 1; min-height: 0; padding: var(--s2); overflow-y: auto; overscroll-behavior: contain; scroll-padding: var(--s4); scrollbar-width: thin; }
-  p { padding: var(--s4); overflow-anchor: none; font-size: var(--text-m); text-align: center; }
+  .filters {
+    padding: var(--s3) var(--s3) var(--s1);
+    font-size: var(--text-m);
+  }
+  .filters .button {
+    padding-inline: var(--s3);
+  }
+  .scrolled {
+    flex: 1;
+    min-height: 0;
+    padding: var(--s2);
+    overflow-y: auto;
+    overscroll-behavior: contain;
+    scroll-padding: var(--s4);
+    scrollbar-width: thin;
+  }
+  p {
+    padding: var(--s4);
+    overflow-anchor: none;
+    font-size: var(--text-m);
+    text-align: center;
+  }
 </style>

@@ -22,7 +22,12 @@
   const people = $derived(members.every(({ bot }) => bot) ? members : members.filter(({ bot }) => !bot));
   const [first] = $derived(people);
   const hasOthers = $derived(members.length === MOST_NAMED && (room.member_count ?? Infinity) > MOST_NAMED + 1);
-  const names = $derived(people.map((one) => isolated(authorName(one))).concat(hasOthers ? "…" : []).join(", "));
+  const names = $derived(
+    people
+      .map((one) => isolated(authorName(one)))
+      .concat(hasOthers ? "…" : [])
+      .join(", "),
+  );
   const title = $derived(users ? names || room.name || words.chat : "");
   const load = whileOnScreen(() => parties.show(id));
 </script>
@@ -34,5 +39,9 @@
 {@render children(title || "\u00a0", (title !== room.name && room.name) || "")}
 
 <style>
-  .party { --avatar: 2.5rem; display: flex; flex: none; }
+  .party {
+    --avatar: 2.5rem;
+    display: flex;
+    flex: none;
+  }
 </style>

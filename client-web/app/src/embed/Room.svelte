@@ -74,27 +74,83 @@
   });
 </script>
 
-<div class="room" {@attach dropZone((files) => composer?.attach(files), (isOver) => (isDropping = isOver))}>
+<div
+  class="room"
+  {@attach dropZone(
+    (files) => composer?.attach(files),
+    (isOver) => (isDropping = isOver),
+  )}
+>
   {#if isDropping && mayPost(room)}<DropNote />{/if}
-  <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
-    onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} onseen={(entries, upto) => threadMarks.seen(id, entries, upto)} />
+  <MessageList
+    bind:this={messages}
+    {room}
+    {timeline}
+    {pending}
+    {target}
+    isCovered={isHidden || !isOnScreen}
+    onbegin={(intent) => composer?.begin(intent)}
+    onwrite={() => composer?.focus()}
+    onseen={(entries, upto) => threadMarks.seen(id, entries, upto)}
+  />
   <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>
-  {#if session.problem && session.problem.code !== "unreachable" && !chat.looksConnected}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
+  {#if session.problem && session.problem.code !== "unreachable" && !chat.looksConnected}<p class="note danger" role="alert">
+      {words.problems[session.problem.code]}
+    </p>{/if}
   <ConnectionNote />
   <BlockedNote room={id} {timeline} />
   {#if room.archived}<p class="note closed" role="status">{words.conversationClosed}</p>
   {:else}<Composer bind:this={composer} {room} oneditlast={() => messages?.editLast() ?? false} />{/if}
-  <div class="notice" role="status">{#if chat.notice}<p>{chat.notice}</p>{/if}</div>
+  <div class="notice" role="status">
+    {#if chat.notice}<p>{chat.notice}</p>{/if}
+  </div>
 </div>
 {#if viewer.current}<Viewer item={viewer.current} />{/if}
 
 <style>
-  .room { --gutter: var(--author); position: relative; display: flex; flex: 1; flex-direction: column; min-height: 0; padding-bottom: var(--s3); }
-  .room > * { flex: none; }
-  .typing { height: 1.375rem; padding: 0 var(--s4); line-height: 1.375rem; }
-  .note { margin: 0 var(--s3); }
-  .danger { margin-bottom: var(--s2); }
-  .closed { padding: var(--s3); background: var(--side); color: var(--soft); text-align: center; }
-  .notice { position: absolute; z-index: 3; inset: var(--s3) var(--s4) auto; display: grid; justify-items: center; pointer-events: none; }
-  .notice p { padding: var(--s2) var(--s4); border-radius: var(--radius-l); background: var(--ink); color: var(--page); font-size: var(--text-m); overflow-wrap: anywhere; }
+  .room {
+    --gutter: var(--author);
+    position: relative;
+    display: flex;
+    flex: 1;
+    flex-direction: column;
+    min-height: 0;
+    padding-bottom: var(--s3);
+  }
+  .room > * {
+    flex: none;
+  }
+  .typing {
+    height: 1.375rem;
+    padding: 0 var(--s4);
+    line-height: 1.375rem;
+  }
+  .note {
+    margin: 0 var(--s3);
+  }
+  .danger {
+    margin-bottom: var(--s2);
+  }
+  .closed {
+    padding: var(--s3);
+    background: var(--side);
+    color: var(--soft);
+    text-align: center;
+  }
+  .notice {
+    position: absolute;
+    z-index: 3;
+    inset: var(--s3) var(--s4) auto;
+    display: grid;
+    justify-items: center;
+    pointer-events: none;
+  }
+  .notice p {
+    padding: var(--s2) var(--s4);
+    border-radius: var(--radius-l);
+    background: var(--ink);
+    color: var(--page);
+    font-size: var(--text-m);
+    overflow-wrap: anywhere;
+  }
 </style>

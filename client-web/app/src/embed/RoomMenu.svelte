@@ -32,14 +32,30 @@
 </script>
 
 <span class="line menu" part="menu">
-  {#if isMuted}<span class="soft" role="img" aria-label={words.conversationMuted} title={words.conversationMuted}><Icon name="muted" size={16} /></span>{/if}
-  <button class="icon-button" type="button" aria-label={words.conversationMenu} title={words.conversationMenu} aria-haspopup="menu" aria-expanded={opened === "menu"}
-    bind:this={button} onclick={() => (opened = opened ? null : "menu")}><Icon name="more" /></button>
+  {#if isMuted}<span class="soft" role="img" aria-label={words.conversationMuted} title={words.conversationMuted}>
+      <Icon name="muted" size={16} />
+    </span>{/if}
+  <button
+    class="icon-button"
+    type="button"
+    aria-label={words.conversationMenu}
+    title={words.conversationMenu}
+    aria-haspopup="menu"
+    aria-expanded={opened === "menu"}
+    bind:this={button}
+    onclick={() => (opened = opened ? null : "menu")}
+  >
+    <Icon name="more" />
+  </button>
 </span>
 {#if opened === "menu"}
   <Popover anchor={button!} label={words.conversationMenu} {onclose}>
-    <button class="item" role="menuitem" type="button" onclick={toggleMuted}><Icon name={isMuted ? "bell" : "muted"} />{isMuted ? words.unmuteConversation : words.muteConversation}</button>
-    {#if blocked.users.length}<button class="item" role="menuitem" type="button" onclick={() => (opened = "blocked")}><Icon name="people" />{t.blockedPeople}</button>{/if}
+    <button class="item" role="menuitem" type="button" onclick={toggleMuted}>
+      <Icon name={isMuted ? "bell" : "muted"} />{isMuted ? words.unmuteConversation : words.muteConversation}
+    </button>
+    {#if blocked.users.length}<button class="item" role="menuitem" type="button" onclick={() => (opened = "blocked")}>
+        <Icon name="people" />{t.blockedPeople}
+      </button>{/if}
     {#each parties.users.get(room.id) ?? [] as user (user)}<BlockItem {room} {user} onclick={() => (opened = { block: user })} />{/each}
   </Popover>
 {:else if opened === "blocked"}
@@ -51,5 +67,10 @@
 
 <style>
   /* The header keeps the height of its texts. */
-  .menu { flex: none; gap: var(--s1); margin-block: calc(-1 * var(--s2)); margin-inline-end: calc(-1 * var(--s2)); }
+  .menu {
+    flex: none;
+    gap: var(--s1);
+    margin-block: calc(-1 * var(--s2));
+    margin-inline-end: calc(-1 * var(--s2));
+  }
 </style>

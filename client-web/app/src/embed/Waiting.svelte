@@ -20,8 +20,17 @@
 {:else}<p class="instead soft loading" role="status">{t.moment}</p>{/if}
 
 <style>
-  .tiny { max-width: 26rem; margin: var(--s2) auto 0; }
+  .tiny {
+    max-width: 26rem;
+    margin: var(--s2) auto 0;
+  }
   /* Mostly the room is there sooner. */
-  .loading { animation: appear 200ms 600ms backwards; }
-  @keyframes appear { from { opacity: 0; } }
+  .loading {
+    animation: appear 200ms 600ms backwards;
+  }
+  @keyframes appear {
+    from {
+      opacity: 0;
+    }
+  }
 </style>

@@ -17,16 +17,22 @@ export function awaitRoom(rookery: Rookery, name: string, onfailure: (error: unk
 
   function request(): void {
     timer = undefined;
-    rookery.rest.externalRoom(name).then((room) => rookery.learnRoom(room), (error: unknown) => {
-      if (isOver) return;
-      const isAbsent = error instanceof Refusal && error.status >= 400 && error.status < 429;
-      if (!isAbsent) later(RETRY_MS);
-      onfailure(error, isAbsent);
-    });
+    rookery.rest.externalRoom(name).then(
+      (room) => rookery.learnRoom(room),
+      (error: unknown) => {
+        if (isOver) return;
+        const isAbsent = error instanceof Refusal && error.status >= 400 && error.status < 429;
+        if (!isAbsent) later(RETRY_MS);
+        onfailure(error, isAbsent);
+      },
+    );
   }
 
   const { connection } = rookery;
-  const stops = [connection.on("ready", () => later()), connection.on("frame", (frame) => frame.type === "heads" && frame.rooms.length && later())];
+  const stops = [
+    connection.on("ready", () => later()),
+    connection.on("frame", (frame) => frame.type === "heads" && frame.rooms.length && later()),
+  ];
   request();
   return () => {
     isOver = true;

@@ -26,7 +26,8 @@ export class Calls {
   async run<T>(call: (client: Client) => Promise<T>): Promise<T> {
     if (this.#client) return call(this.#client);
     if (this.#problem && !TEMPORARY.includes(this.#problem.code)) throw errorOf(this.#problem);
-    if (this.#waiting.size >= MOST_WAITING) throw errorOf({ code: "too_many", message: `${MOST_WAITING} calls are waiting for the sign-in` });
+    if (this.#waiting.size >= MOST_WAITING)
+      throw errorOf({ code: "too_many", message: `${MOST_WAITING} calls are waiting for the sign-in` });
     return new Promise((resolve, reject) => {
       const giveUp = () => {
         this.#waiting.delete(waiting);

@@ -7,23 +7,60 @@ export interface Problem {
   message: string;
 }
 
-export interface MessageDetail { room: string; seq: number; at: number; text: string; own: boolean; system: boolean; data: unknown; trusted: unknown }
-export interface NewMessageDetail extends MessageDetail { muted: boolean }
-export interface RoomDetail { room: string; name: string; topic: string; closed: boolean; data: unknown; trusted: unknown }
+export interface MessageDetail {
+  room: string;
+  seq: number;
+  at: number;
+  text: string;
+  own: boolean;
+  system: boolean;
+  data: unknown;
+  trusted: unknown;
+}
+export interface NewMessageDetail extends MessageDetail {
+  muted: boolean;
+}
+export interface RoomDetail {
+  room: string;
+  name: string;
+  topic: string;
+  closed: boolean;
+  data: unknown;
+  trusted: unknown;
+}
 /** `id` is the server's: users don't learn each other's ids in the product. */
-export interface UserDetail { id: string; own: boolean; bot: boolean; name: string; picture: string | undefined; data: unknown; trusted: unknown }
+export interface UserDetail {
+  id: string;
+  own: boolean;
+  bot: boolean;
+  name: string;
+  picture: string | undefined;
+  data: unknown;
+  trusted: unknown;
+}
 
 /** The result of `send`. `text` is what was stored. `unknown`: the message is stored, but could not be read again. */
-export interface Sent { room: string; seq: number; text: string; verdict: "accepted" | "replaced" | "unknown"; reason: string }
+export interface Sent {
+  room: string;
+  seq: number;
+  text: string;
+  verdict: "accepted" | "replaced" | "unknown";
+  reason: string;
+}
 /** Why `send` or `prefill` has failed. `reason` is the message hook's, for the user. */
-export interface CallError extends Error { code: string; reason?: string }
+export interface CallError extends Error {
+  code: string;
+  reason?: string;
+}
 
 /** Templates, plural forms, functions, or groups of these, by the names of the built-in texts. */
 export type PageTexts = Record<string, unknown>;
 
 /** Returns what to show instead of a message's text and cards, or nothing. `signal` aborts when that is no longer shown. */
-export type MessageRenderer =
-  (message: MessageDetail & { edited: boolean; closed: boolean; from: UserDetail }, context: { signal: AbortSignal }) => Node | string | null | undefined;
+export type MessageRenderer = (
+  message: MessageDetail & { edited: boolean; closed: boolean; from: UserDetail },
+  context: { signal: AbortSignal },
+) => Node | string | null | undefined;
 
 export interface Options {
   /** The backend's id of the open room. Empty in an inbox without one. */

@@ -9,12 +9,25 @@ export type Described = Pick<Entry, "seq" | "at" | "from" | "body">;
 export function messageDetail(room: ListedRoom, message: Described): MessageDetail {
   const { seq, at, from, body } = message;
   return {
-    room: room.external_id!, seq, at, text: textOf(message), own: from === chat.me?.id, system: isSystemIn(room, from), data: body?.["data"], trusted: body?.["trusted"],
+    room: room.external_id!,
+    seq,
+    at,
+    text: textOf(message),
+    own: from === chat.me?.id,
+    system: isSystemIn(room, from),
+    data: body?.["data"],
+    trusted: body?.["trusted"],
   };
 }
 
-export const roomDetail = ({ external_id, name, topic, archived, data, trusted }: ListedRoom): RoomDetail =>
-  ({ room: external_id!, name: name ?? "", topic: topic ?? "", closed: !!archived, data, trusted });
+export const roomDetail = ({ external_id, name, topic, archived, data, trusted }: ListedRoom): RoomDetail => ({
+  room: external_id!,
+  name: name ?? "",
+  topic: topic ?? "",
+  closed: !!archived,
+  data,
+  trusted,
+});
 
 export function userDetail(id: Id): UserDetail {
   const own = id === chat.me?.id;

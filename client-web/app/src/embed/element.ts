@@ -59,14 +59,30 @@ class RookeryChat extends HTMLElement {
     this.#root.adoptedStyleSheets = [frame];
   }
 
-  get room(): string { return this.getAttribute("room") ?? ""; }
-  set room(room: string | null | undefined) { this.#reflect("room", room); }
-  get tokenUrl(): string { return this.getAttribute("token-url") ?? ""; }
-  set tokenUrl(url: string | null | undefined) { this.#reflect("token-url", url); }
-  get server(): string { return this.getAttribute("server") || import.meta.url.replace(/\/embed\/[^/]*$/, ""); }
-  set server(url: string | null | undefined) { this.#reflect("server", url); }
-  get unread(): number { return this.#unread; }
-  get token(): TokenSource | undefined { return this.#token; }
+  get room(): string {
+    return this.getAttribute("room") ?? "";
+  }
+  set room(room: string | null | undefined) {
+    this.#reflect("room", room);
+  }
+  get tokenUrl(): string {
+    return this.getAttribute("token-url") ?? "";
+  }
+  set tokenUrl(url: string | null | undefined) {
+    this.#reflect("token-url", url);
+  }
+  get server(): string {
+    return this.getAttribute("server") || import.meta.url.replace(/\/embed\/[^/]*$/, "");
+  }
+  set server(url: string | null | undefined) {
+    this.#reflect("server", url);
+  }
+  get unread(): number {
+    return this.#unread;
+  }
+  get token(): TokenSource | undefined {
+    return this.#token;
+  }
 
   /** Another function does not sign in again: frameworks pass a new one with each render. */
   set token(token: TokenSource | undefined) {
@@ -74,13 +90,17 @@ class RookeryChat extends HTMLElement {
     this.#token = token;
   }
 
-  get texts(): PageTexts | undefined { return this.#texts; }
+  get texts(): PageTexts | undefined {
+    return this.#texts;
+  }
   set texts(texts: PageTexts | null | undefined) {
     this.#texts = texts ?? undefined;
     this.#schedule("apply");
   }
 
-  get renderMessage(): MessageRenderer | undefined { return this.#renderMessage; }
+  get renderMessage(): MessageRenderer | undefined {
+    return this.#renderMessage;
+  }
   set renderMessage(render: MessageRenderer | null | undefined) {
     this.#renderMessage = render ?? undefined;
     this.#schedule("apply");
@@ -138,14 +158,23 @@ class RookeryChat extends HTMLElement {
   }
 
   #update(): void {
-    const missing = !this.room && !this.#isInbox ? "the attribute room" : !this.tokenUrl && !this.#token ? "the attribute token-url, or the property token" : "";
+    const missing =
+      !this.room && !this.#isInbox
+        ? "the attribute room"
+        : !this.tokenUrl && !this.#token
+          ? "the attribute token-url, or the property token"
+          : "";
     if (this.#wanted === "restart" || !this.isConnected || missing) this.#stop();
     const anew = this.#wanted !== "apply";
     this.#wanted = null;
     if (anew) this.#unread = 0;
     clearTimeout(this.#timer);
     if (!this.isConnected) return;
-    if (missing) this.#timer = setTimeout(() => this.#fail({ code: "incomplete", message: `<${this.localName}> needs ${missing}.` }), INCOMPLETE_AFTER_MS);
+    if (missing)
+      this.#timer = setTimeout(
+        () => this.#fail({ code: "incomplete", message: `<${this.localName}> needs ${missing}.` }),
+        INCOMPLETE_AFTER_MS,
+      );
     else if (this.#running) this.#show(anew);
     else void this.#start();
   }
@@ -160,8 +189,11 @@ class RookeryChat extends HTMLElement {
       if (this.#running !== running) return returnClient(query, client);
       running.client = client;
       client.open({
-        root: this.#root, token: () => (this.#token ? this.#token() : fetchToken(this.tokenUrl)),
-        emit: (type, detail) => this.#emit(type, detail), choose: (room) => this.#choose(room), restart: () => this.restart(),
+        root: this.#root,
+        token: () => (this.#token ? this.#token() : fetchToken(this.tokenUrl)),
+        emit: (type, detail) => this.#emit(type, detail),
+        choose: (room) => this.#choose(room),
+        restart: () => this.restart(),
         signedIn: () => this.#wanted !== "restart" && this.#calls.signedIn(client),
       });
       this.#show(true);

@@ -19,7 +19,10 @@ export class Listing {
   readonly #matching = $derived(chat.rooms.filter((room) => room.role && room.external_id !== undefined && this.#matches(room)));
   readonly rooms: ListedRoom[] = $derived(this.#matching.slice(0, this.#most));
 
-  constructor(private readonly query: string, private readonly isUnreadOnly: boolean) {
+  constructor(
+    private readonly query: string,
+    private readonly isUnreadOnly: boolean,
+  ) {
     this.isFiltered = !!query || isUnreadOnly;
   }
 
@@ -52,7 +55,11 @@ export class Listing {
   }
 
   async #find(): Promise<void> {
-    const { next = null } = await chat.rookery.findRooms({ ...(this.query && { q: this.query }), ...(this.isUnreadOnly && { unread: true }), cursor: this.#next });
+    const { next = null } = await chat.rookery.findRooms({
+      ...(this.query && { q: this.query }),
+      ...(this.isUnreadOnly && { unread: true }),
+      cursor: this.#next,
+    });
     this.#next = next;
   }
 }

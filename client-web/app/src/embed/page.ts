@@ -22,7 +22,9 @@ function withAncestors(element: Element): Element[] {
 /** Lets the browser convert any colour, such as `oklch(…)`. `scratch` is an element for that. */
 function rgbaOf(colour: string, scratch: HTMLElement): Rgba {
   scratch.style.color = `color-mix(in srgb, ${colour}, ${colour})`;
-  const [red = 0, green = 0, blue = 0, alpha = 1] = (getComputedStyle(scratch).color.match(/-?[\d.]+(?:e-?\d+)?/g) ?? []).map((part) => Math.min(1, Math.max(0, Number(part))));
+  const [red = 0, green = 0, blue = 0, alpha = 1] = (getComputedStyle(scratch).color.match(/-?[\d.]+(?:e-?\d+)?/g) ?? []).map((part) =>
+    Math.min(1, Math.max(0, Number(part))),
+  );
   return [red, green, blue, alpha];
 }
 
@@ -43,8 +45,12 @@ function lookAt(probe: HTMLElement): PageLook {
   const background = flatten("#ffffff", layers.map(rgba));
   const accent = rgba(borderTopColor);
   return {
-    text: flatten(background, [rgba(color)]), background, accent: accent[3] ? flatten(background, [accent]) : undefined, fontSize,
-    language: localeOf(around.find((one) => one.hasAttribute("lang"))?.getAttribute("lang") ?? ""), isHidden: visibility !== "visible",
+    text: flatten(background, [rgba(color)]),
+    background,
+    accent: accent[3] ? flatten(background, [accent]) : undefined,
+    fontSize,
+    language: localeOf(around.find((one) => one.hasAttribute("lang"))?.getAttribute("lang") ?? ""),
+    isHidden: visibility !== "visible",
   };
 }
 
@@ -61,7 +67,11 @@ export function watchPage(probe: HTMLElement, onlook: (look: PageLook) => void):
   sizes.observe(probe);
   const stops = [
     on(probe, "transitionend", look),
-    on(document, "transitionend", ({ propertyName, target }) => propertyName === "background-color" && withAncestors(probe).includes(target as Element) && look()),
+    on(
+      document,
+      "transitionend",
+      ({ propertyName, target }) => propertyName === "background-color" && withAncestors(probe).includes(target as Element) && look(),
+    ),
     () => languages.disconnect(),
     () => sizes.disconnect(),
   ];

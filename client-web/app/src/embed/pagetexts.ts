@@ -10,11 +10,16 @@ const isGroup = (value: unknown): value is Record<string, unknown> => typeof val
 /** The name of an event's text in the group `happened`. */
 export function eventName(what: Happening): string {
   switch (what.type) {
-    case "membership": return what.change === "role" ? (what.role ?? "owner") : what.change;
-    case "closed": return what.isArchived ? "closed" : "reopened";
-    case "pin": return what.isPinned ? "pinned" : "unpinned";
-    case "topic": return what.topic ? "topic" : "topicRemoved";
-    default: return what.type;
+    case "membership":
+      return what.change === "role" ? (what.role ?? "owner") : what.change;
+    case "closed":
+      return what.isArchived ? "closed" : "reopened";
+    case "pin":
+      return what.isPinned ? "pinned" : "unpinned";
+    case "topic":
+      return what.topic ? "topic" : "topicRemoved";
+    default:
+      return what.type;
   }
 }
 
@@ -30,8 +35,14 @@ function fill(own: unknown, values: unknown[], locale: string | undefined): stri
   const count = values.map((value) => (Array.isArray(value) ? value.length : value)).find((value) => typeof value === "number");
   const template = isGroup(own) ? (own[new Intl.PluralRules(locale).select(count ?? NaN)] ?? own["other"]) : own;
   const written = (value: unknown): string =>
-    Array.isArray(value) ? new Intl.ListFormat(locale).format(value) : typeof value === "number" ? value.toLocaleString(locale) : String(value);
-  return typeof template === "string" ? template.replace(/\{(\d)\}/g, (place, at: string) => written(values[Number(at)] ?? place)) : undefined;
+    Array.isArray(value)
+      ? new Intl.ListFormat(locale).format(value)
+      : typeof value === "number"
+        ? value.toLocaleString(locale)
+        : String(value);
+  return typeof template === "string"
+    ? template.replace(/\{(\d)\}/g, (place, at: string) => written(values[Number(at)] ?? place))
+    : undefined;
 }
 
 /** A value with the shape of `builtIn`, which also stands in for everything that `own` lacks. */
@@ -47,11 +58,15 @@ export function pageText(texts: PageTexts, name: string, builtIn: unknown, local
   const own = texts[name];
   if (own === undefined) return builtIn;
   if (name === "joinedTogether" || name === "leftTogether") {
-    return (names: string[], others: number) => fill(own, [others ? [...names, `+${others}`] : names], locale) ?? (builtIn as Sentence)(names, others);
+    return (names: string[], others: number) =>
+      fill(own, [others ? [...names, `+${others}`] : names], locale) ?? (builtIn as Sentence)(names, others);
   }
   if (name !== "happened") return merge(builtIn, own, locale);
   return ((what, from, nameOf, isNamed) => {
-    const subject = "user" in what ? nameOf(what.user) : "name" in what ? what.name : "topic" in what ? what.topic : "reason" in what ? what.reason : "";
-    return fill(isGroup(own) && own[eventName(what)], [nameOf(from), subject], locale) ?? (builtIn as Sentence)(what, from, nameOf, isNamed);
+    const subject =
+      "user" in what ? nameOf(what.user) : "name" in what ? what.name : "topic" in what ? what.topic : "reason" in what ? what.reason : "";
+    return (
+      fill(isGroup(own) && own[eventName(what)], [nameOf(from), subject], locale) ?? (builtIn as Sentence)(what, from, nameOf, isNamed)
+    );
   }) satisfies Texts["happened"];
 }

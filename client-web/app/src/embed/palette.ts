@@ -36,10 +36,22 @@ export function paletteOf(text: string, background: string, wanted = ACCENT): Pa
   return {
     theme,
     colours: {
-      page, ink, soft: readable(mix(page, ink, 0.6), ink), side: shade(0.055), hover: shade(0.04), code: shade(0.03), press: worst, line: shade(0.11),
-      "line-strong": shade(0.3), raised: theme === "dark" ? shade(0.035) : page, accent, "accent-wash": wash, "accent-ink": inkOn(accent),
+      page,
+      ink,
+      soft: readable(mix(page, ink, 0.6), ink),
+      side: shade(0.055),
+      hover: shade(0.04),
+      code: shade(0.03),
+      press: worst,
+      line: shade(0.11),
+      "line-strong": shade(0.3),
+      raised: theme === "dark" ? shade(0.035) : page,
+      accent,
+      "accent-wash": wash,
+      "accent-ink": inkOn(accent),
       // A surface needs no contrast with the page, so it has the product's exact colour.
-      own: wanted, "own-ink": inkOn(wanted),
+      own: wanted,
+      "own-ink": inkOn(wanted),
     },
   };
 }

@@ -59,7 +59,11 @@ class Parties {
     try {
       const { items } = await this.rookery.rest.peopleIn(rooms);
       this.rookery.people.learn(items.flatMap(({ users }) => users.map(withStatus)));
-      for (const { room, users } of items) this.users.set(room, users.map(({ id }) => id));
+      for (const { room, users } of items)
+        this.users.set(
+          room,
+          users.map(({ id }) => id),
+        );
     } catch (error) {
       for (const room of rooms) this.#loaded.delete(room);
       throw error;

@@ -18,7 +18,9 @@ let slots = 0;
 /** As JSON, which shows whether anything has changed, and gives the page a copy. Empty if the room is gone. */
 function describe(id: Id, message: Message): string {
   const room = chat.room(id);
-  return room ? JSON.stringify({ ...messageDetail(room, message), edited: message.isEdited, closed: !!room.archived, from: userDetail(message.from) }) : "";
+  return room
+    ? JSON.stringify({ ...messageDetail(room, message), edited: message.isEdited, closed: !!room.archived, from: userDetail(message.from) })
+    : "";
 }
 
 function draw(render: MessageRenderer, message: string, signal: AbortSignal): Node | string | null {
@@ -30,15 +32,17 @@ function draw(render: MessageRenderer, message: string, signal: AbortSignal): No
   }
 }
 
-const inSlot = (content: Node | string): Attachment => (element) => {
-  const name = `rookery-message-${++slots}`;
-  const slot = Object.assign(document.createElement("slot"), { name });
-  const child = Object.assign(document.createElement("div"), { slot: name });
-  child.append(content);
-  element.append(slot);
-  (element.getRootNode() as ShadowRoot).host.append(child);
-  return () => [slot, child].forEach((one) => one.remove());
-};
+const inSlot =
+  (content: Node | string): Attachment =>
+  (element) => {
+    const name = `rookery-message-${++slots}`;
+    const slot = Object.assign(document.createElement("slot"), { name });
+    const child = Object.assign(document.createElement("div"), { slot: name });
+    child.append(content);
+    element.append(slot);
+    (element.getRootNode() as ShadowRoot).host.append(child);
+    return () => [slot, child].forEach((one) => one.remove());
+  };
 
 /** Follows a message for as long as the calling component exists. `show` is null unless the page draws it. */
 export function pageRendering(room: () => Id, line: () => MessageLine): { readonly show: Attachment | null } {
@@ -49,18 +53,25 @@ export function pageRendering(room: () => Id, line: () => MessageLine): { readon
     const content = render && untrack(() => draw(render, current, signal));
     show = content ? inSlot(content) : null;
   });
-  return { get show() { return show; } };
+  return {
+    get show() {
+      return show;
+    },
+  };
 }
 
 /** Returns a test of whether the page draws a message; undefined if it draws none. */
 export function drawnByPage(room: Id): ((message: Message) => boolean) | undefined {
   const render = options.renderMessage;
-  return render && ((message) => {
-    const trial = new AbortController();
-    const content = draw(render, describe(room, message), trial.signal);
-    trial.abort();
-    return !!content;
-  });
+  return (
+    render &&
+    ((message) => {
+      const trial = new AbortController();
+      const content = draw(render, describe(room, message), trial.signal);
+      trial.abort();
+      return !!content;
+    })
+  );
 }
 
 /** Rules that give the page's nodes the page's own values of the variables that `styles` set, such as `--accent`. */

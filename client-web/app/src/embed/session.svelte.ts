@@ -43,7 +43,8 @@ class Session {
     });
     rookery.on("state", ({ state }) => {
       if (state === "ready") this.#connected();
-      else if (state === "waiting" && !chat.started && !this.problem) this.#fail({ code: "unreachable", message: `${server} cannot be reached` });
+      else if (state === "waiting" && !chat.started && !this.problem)
+        this.#fail({ code: "unreachable", message: `${server} cannot be reached` });
     });
   }
 

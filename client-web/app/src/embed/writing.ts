@@ -1,5 +1,15 @@
 /** What `send` and `prefill` of the element do, once its user is signed in. */
-import { Refusal, replacementOf, textOf, type Body, type Entry, type Id, type ListedRoom, type PendingMessage, type Seq } from "@rookery/sdk";
+import {
+  Refusal,
+  replacementOf,
+  textOf,
+  type Body,
+  type Entry,
+  type Id,
+  type ListedRoom,
+  type PendingMessage,
+  type Seq,
+} from "@rookery/sdk";
 import { isObject } from "../../../sdk/src/protocol/decode.js";
 import { byteLength } from "../../../sdk/src/sending/sendable.js";
 import { chat } from "../lib/chat.svelte.js";
@@ -15,7 +25,8 @@ const RESPONSE_MS = 30_000;
 const PREFILLED = `${UNSENT}prefilled.`;
 const { rookery } = chat;
 
-const errorOf = (code: string, message: string, reason?: string): CallError => Object.assign(new Error(message), { code }, reason !== undefined && { reason });
+const errorOf = (code: string, message: string, reason?: string): CallError =>
+  Object.assign(new Error(message), { code }, reason !== undefined && { reason });
 
 /** Calls find their rooms one after the other, so that messages keep their order. */
 let turn: Promise<unknown> = Promise.resolve();
@@ -23,12 +34,14 @@ let turn: Promise<unknown> = Promise.resolve();
 /** Runs `write` with the room that has the backend's id `name`, if the user may write there. */
 function inRoom<T>(name: string, write: (room: ListedRoom) => T): Promise<T> {
   const user = rookery.me;
-  const result = turn.then(() => findRoom(name)).then((room) => {
-    if (!chat.started || rookery.me !== user) throw errorOf("stopped", "the element was removed, or has signed in again");
-    if (room.archived) throw errorOf("closed", `the room "${name}" is closed`);
-    if (!mayPost(room)) throw errorOf("forbidden", `the user may not post in the room "${name}"`);
-    return write(room);
-  });
+  const result = turn
+    .then(() => findRoom(name))
+    .then((room) => {
+      if (!chat.started || rookery.me !== user) throw errorOf("stopped", "the element was removed, or has signed in again");
+      if (room.archived) throw errorOf("closed", `the room "${name}" is closed`);
+      if (!mayPost(room)) throw errorOf("forbidden", `the user may not post in the room "${name}"`);
+      return write(room);
+    });
   turn = result.catch(() => {});
   return result;
 }
@@ -63,7 +76,9 @@ function bodyOf(text: unknown, data: unknown): Body {
 
 function refusalOf({ state, code = "unknown", reason = "" }: PendingMessage): CallError {
   if (state === "unknown") return errorOf("unknown", "the message may have been stored");
-  return code === "rejected" ? errorOf(code, `the message hook has rejected the message: ${reason}`, reason) : errorOf(code, `the server has refused the message: ${code}`);
+  return code === "rejected"
+    ? errorOf(code, `the message hook has rejected the message: ${reason}`, reason)
+    : errorOf(code, `the server has refused the message: ${code}`);
 }
 
 /** Resolves with the position of a queued message when the server has stored it. */
@@ -75,7 +90,11 @@ function stored(room: Id, local: string): Promise<Seq> {
       if (failed) reject(refusalOf(failed));
     };
     const timer = setTimeout(() => reject(errorOf("queued", "the server has not responded yet; the element goes on trying")), RESPONSE_MS);
-    stops.push(() => clearTimeout(timer), rookery.on("pending", check), rookery.on("sent", (sent) => sent.local === local && resolve(sent.seq!)));
+    stops.push(
+      () => clearTimeout(timer),
+      rookery.on("pending", check),
+      rookery.on("sent", (sent) => sent.local === local && resolve(sent.seq!)),
+    );
     check();
   }).finally(() => stops.forEach((stop) => stop()));
 }
@@ -83,7 +102,10 @@ function stored(room: Id, local: string): Promise<Seq> {
 /** An acknowledgement does not say whether the hook has replaced the text; only the entry does. */
 async function readEntry(room: Id, seq: Seq): Promise<Entry | undefined> {
   const { entries, base } = rookery.timeline(room);
-  return entries[seq - base - 1] ?? (await rookery.rest.entries(room, { after: seq - 1 }, 1).catch(() => null))?.entries.find((entry) => entry.seq === seq);
+  return (
+    entries[seq - base - 1] ??
+    (await rookery.rest.entries(room, { after: seq - 1 }, 1).catch(() => null))?.entries.find((entry) => entry.seq === seq)
+  );
 }
 
 export const send: Client["send"] = async (name, text, data): Promise<Sent> => {

@@ -28,7 +28,9 @@
 <Dialog title={words.newDevice} {onclose}>
   {#if isAccepted}
     <p role="alert">{words.digitsAccepted}</p>
-    <div class="line end"><button class="button primary" type="button" onclick={onclose} {@attach (button) => button.focus()}>{words.done}</button></div>
+    <div class="line end">
+      <button class="button primary" type="button" onclick={onclose} {@attach (button) => button.focus()}>{words.done}</button>
+    </div>
   {:else}
     <form class="form" onsubmit={approve}>
       <p>{words.approveHelp}</p>

@@ -10,10 +10,11 @@
   let { code, onclose }: { code: string; onclose: () => void } = $props();
   const attempt = new Attempt();
 
-  const copy = () => attempt.run(async () => {
-    await navigator.clipboard.writeText(code);
-    attempt.told = t.copied;
-  });
+  const copy = () =>
+    attempt.run(async () => {
+      await navigator.clipboard.writeText(code);
+      attempt.told = t.copied;
+    });
 </script>
 
 <Dialog title={words.yourCode} {onclose}>
@@ -24,11 +25,21 @@
   <div class="line end">
     <p class="tiny grow" role="status">{attempt.told}</p>
     <button class="button" type="button" onclick={copy}>{t.copy}</button>
-    <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.codeSaved().then(onclose))}>{words.codeSaved}</button>
+    <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.codeSaved().then(onclose))}>
+      {words.codeSaved}
+    </button>
   </div>
 </Dialog>
 
 <style>
-  code { padding: var(--s3); font: 600 var(--text-xl) / 1.5 var(--mono); text-align: center; text-wrap: balance; user-select: all; }
-  .line { flex-wrap: wrap; }
+  code {
+    padding: var(--s3);
+    font: 600 var(--text-xl) / 1.5 var(--mono);
+    text-align: center;
+    text-wrap: balance;
+    user-select: all;
+  }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

@@ -8,6 +8,15 @@
 <div class="field">
   <label for={id}>{words.recoveryCode}</label>
   <!-- Some browsers send what they check for spelling to a server. -->
-  <input class="input" {id} bind:value={code} maxlength="200" autocomplete="off" autocapitalize="characters" spellcheck="false" aria-describedby="{id}-help" />
+  <input
+    class="input"
+    {id}
+    bind:value={code}
+    maxlength="200"
+    autocomplete="off"
+    autocapitalize="characters"
+    spellcheck="false"
+    aria-describedby="{id}-help"
+  />
   <small id="{id}-help">{help}</small>
 </div>

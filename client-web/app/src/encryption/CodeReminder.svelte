@@ -15,9 +15,13 @@
 {#if isDue}
   <aside class="note line" aria-label={words.recoveryCode}>
     <p>{keys.recoveryCode ? words.codeUnsaved : words.codeElsewhere}</p>
-    {#if keys.recoveryCode}<button class="button small primary" type="button" onclick={() => (keys.dialog = "code")}>{words.showCode}</button>
+    {#if keys.recoveryCode}<button class="button small primary" type="button" onclick={() => (keys.dialog = "code")}>
+        {words.showCode}
+      </button>
     {:else}
-      <button class="button small" type="button" onclick={() => keys.reset(words.askReset).catch(chat.tellError)}>{words.askReset.act}</button>
+      <button class="button small" type="button" onclick={() => keys.reset(words.askReset).catch(chat.tellError)}>
+        {words.askReset.act}
+      </button>
       <button class="button small" type="button" onclick={() => keys.codeSaved().catch(chat.tellError)}>{words.codeSaved}</button>
     {/if}
     <button class="button small" type="button" onclick={() => (isPostponed = true)}>{t.notNow}</button>
@@ -25,7 +29,17 @@
 {/if}
 
 <style>
-  aside { flex: none; flex-wrap: wrap; margin: 0 var(--s2) var(--s2); border: 1px solid var(--accent); }
-  p { flex-basis: 100%; }
-  button { max-width: 100%; white-space: normal; }
+  aside {
+    flex: none;
+    flex-wrap: wrap;
+    margin: 0 var(--s2) var(--s2);
+    border: 1px solid var(--accent);
+  }
+  p {
+    flex-basis: 100%;
+  }
+  button {
+    max-width: 100%;
+    white-space: normal;
+  }
 </style>

@@ -18,19 +18,24 @@
   const attempt = new Attempt();
   const isLocked = $derived(!!keys.account && !keys.isReady && keys.account.state !== "no_keys");
 
-  const load = () => loading.run(async () => {
-    const [all] = await Promise.all([loadMembers(room), keys.api.loadAccount()]);
-    const unconfirmed = keys.rooms.get(room.id)?.people.filter(({ standing }) => standing === "unconfirmed") ?? [];
-    members = { ...all, others: all.others.filter(({ id }) => !unconfirmed.some(({ user }) => user === id)) };
-  });
+  const load = () =>
+    loading.run(async () => {
+      const [all] = await Promise.all([loadMembers(room), keys.api.loadAccount()]);
+      const unconfirmed = keys.rooms.get(room.id)?.people.filter(({ standing }) => standing === "unconfirmed") ?? [];
+      members = { ...all, others: all.others.filter(({ id }) => !unconfirmed.some(({ user }) => user === id)) };
+    });
   onMount(() => void load());
 
-  const switchOn = () => attempt.run(async () => {
-    if (keys.account?.state === "no_keys") await keys.api.createKeys();
-    await keys.api[restarts ? "restart" : "encrypt"](room.id, members!.others.map(({ id }) => id));
-    onclose();
-    if (keys.recoveryCode) keys.dialog = "code";
-  });
+  const switchOn = () =>
+    attempt.run(async () => {
+      if (keys.account?.state === "no_keys") await keys.api.createKeys();
+      await keys.api[restarts ? "restart" : "encrypt"](
+        room.id,
+        members!.others.map(({ id }) => id),
+      );
+      onclose();
+      if (keys.recoveryCode) keys.dialog = "code";
+    });
 
   function cancel() {
     if (!room.encrypted && !attempt.busy) chat.tell(words.notEncrypted);
@@ -43,7 +48,10 @@
   <section class="field" aria-label={words.whoGetsKeys}>
     <h3>{words.whoGetsKeys}</h3>
     {#if members?.isTooMany}<p class="note danger">{words.tooMany(MOST_PEOPLE)}</p>
-    {:else if members}<p>{t.you}{#each members.others as { id, name, display_name } (id)}, <bdi>{display_name}</bdi> <span class="soft tiny">@{name}</span>{/each}</p>
+    {:else if members}<p>
+        {t.you}{#each members.others as { id, name, display_name } (id)}, <bdi>{display_name}</bdi>
+          <span class="soft tiny">@{name}</span>{/each}
+      </p>
     {:else if loading.busy}<p class="soft">{t.moment}</p>{/if}
   </section>
   {#if !restarts}<Limits />{/if}
@@ -52,6 +60,14 @@
     <button class="button" type="button" onclick={cancel}>{t.cancel}</button>
     {#if loading.failure}<button class="button primary" type="button" onclick={load}>{t.tryAgain}</button>
     {:else if isLocked}<button class="button primary" type="button" onclick={() => (keys.dialog = "unlock")}>{words.unlock}</button>
-    {:else}<button class="button primary" class:danger={restarts} type="button" disabled={!members || members.isTooMany || attempt.busy} onclick={switchOn}>{restarts ? words.restart : words.switchOn}</button>{/if}
+    {:else}<button
+        class="button primary"
+        class:danger={restarts}
+        type="button"
+        disabled={!members || members.isTooMany || attempt.busy}
+        onclick={switchOn}
+      >
+        {restarts ? words.restart : words.switchOn}
+      </button>{/if}
   </div>
 </Dialog>

@@ -14,12 +14,20 @@
 {#if place && keys.isReady && (isPermanent || !isDismissed)}
   <div class="note line" class:inset={!isPermanent}>
     <p class="grow">{words.eviction} {words.safePlaces[place]}</p>
-    {#if !isPermanent}<button class="button small" type="button" onclick={() => account.set(DISMISSED, (isDismissed = true))}>{words.evictionNoted}</button>{/if}
+    {#if !isPermanent}<button class="button small" type="button" onclick={() => account.set(DISMISSED, (isDismissed = true))}>
+        {words.evictionNoted}
+      </button>{/if}
   </div>
 {/if}
 
 <style>
-  .note { flex-wrap: wrap; }
-  .inset { margin: var(--s2) var(--s4) 0; }
-  .grow { min-width: min(100%, 18rem); }
+  .note {
+    flex-wrap: wrap;
+  }
+  .inset {
+    margin: var(--s2) var(--s4) 0;
+  }
+  .grow {
+    min-width: min(100%, 18rem);
+  }
 </style>

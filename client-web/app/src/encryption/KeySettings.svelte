@@ -17,15 +17,21 @@
     <p class="soft tiny">{keys.isReady ? words.hasKeys : words.locked}</p>
     <EvictionNote isPermanent />
     <div class="line">
-      {#each keys.requests as device (device)}<button class="button primary" type="button" onclick={() => (keys.approving = device)}>{words.confirmDevice}</button>{/each}
+      {#each keys.requests as device (device)}<button class="button primary" type="button" onclick={() => (keys.approving = device)}>
+          {words.confirmDevice}
+        </button>{/each}
       {#if !keys.isReady}<button class="button" type="button" onclick={() => (keys.dialog = "unlock")}>{words.unlock}</button>
       {:else if keys.recoveryCode}<button class="button" type="button" onclick={() => (keys.dialog = "code")}>{words.showCode}</button>
-      {:else}<button class="button" type="button" onclick={() => attempt.run(() => keys.reset(words.askReset))}>{words.lostCode}</button>{/if}
+      {:else}<button class="button" type="button" onclick={() => attempt.run(() => keys.reset(words.askReset))}>
+          {words.lostCode}
+        </button>{/if}
     </div>
     <Failure error={attempt.failure} />
   </section>
 {/if}
 
 <style>
-  .line { flex-wrap: wrap; }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

@@ -35,7 +35,10 @@
     {@const isStuck = !attempt.busy && (!progress || progress.done < progress.rooms)}
     <p role="alert">{progress ? words.signedOutIn(progress.done, progress.rooms) : t.moment}</p>
     {#if isStuck}<p class="soft">{words.restLater}</p>{/if}
-    {#if !code.trim()}<p class="note">{words.ifStolen} <button class="link" type="button" onclick={() => attempt.run(() => keys.reset(words.askReset))}>{words.askReset.act}</button></p>{/if}
+    {#if !code.trim()}<p class="note">
+        {words.ifStolen}
+        <button class="link" type="button" onclick={() => attempt.run(() => keys.reset(words.askReset))}>{words.askReset.act}</button>
+      </p>{/if}
     <Failure error={attempt.failure} />
     <div class="line end">
       {#if isStuck}<button class="button" type="button" onclick={() => attempt.run(removeFromRooms)}>{t.tryAgain}</button>{/if}

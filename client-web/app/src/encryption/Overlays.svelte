@@ -47,6 +47,17 @@
 {/if}
 
 <style>
-  aside { position: fixed; inset: calc(var(--head) + var(--s2)) var(--s3) auto; z-index: 9; flex-wrap: wrap; max-width: 600px; margin: auto; border: 1px solid var(--accent); box-shadow: var(--shadow); }
-  p { min-width: 14rem; }
+  aside {
+    position: fixed;
+    inset: calc(var(--head) + var(--s2)) var(--s3) auto;
+    z-index: 9;
+    flex-wrap: wrap;
+    max-width: 600px;
+    margin: auto;
+    border: 1px solid var(--accent);
+    box-shadow: var(--shadow);
+  }
+  p {
+    min-width: 14rem;
+  }
 </style>

@@ -20,21 +20,47 @@
     <ol tabindex="0">
       {#each versions as version, at (version.seq)}
         <li class="note">
-          <p class="soft tiny">{[versions.length > 1 && words.version(at + 1), moment(version.at), !version.key && words.wasNotEncrypted].filter(Boolean).join(" · ")}</p>
+          <p class="soft tiny">
+            {[versions.length > 1 && words.version(at + 1), moment(version.at), !version.key && words.wasNotEncrypted]
+              .filter(Boolean)
+              .join(" · ")}
+          </p>
           <p class="text">{textOf(version)}</p>
           {#if cardsOf(version.body).length}<p class="soft">{words.withCards}</p>{/if}
           {#each filesOf(version) as { name, size }}
-            <p class="line"><Icon name="attach" size={14} /><span class="grow"><bdi>{name}</bdi> <span class="soft tiny">{sizeName(size, language.locale)}</span></span></p>
+            <p class="line">
+              <Icon name="attach" size={14} /><span class="grow">
+                <bdi>{name}</bdi> <span class="soft tiny">{sizeName(size, language.locale)}</span>
+              </span>
+            </p>
           {/each}
         </li>
       {/each}
     </ol>
   {/if}
-  <small>{versions.length ? words.revealsOnlyThis : words.revealsNothing} {revealsFiles ? words.revealsFiles : ""} {words.reasonIsReadable}</small>
+  <small>
+    {versions.length ? words.revealsOnlyThis : words.revealsNothing}
+    {revealsFiles ? words.revealsFiles : ""}
+    {words.reasonIsReadable}
+  </small>
 </section>
 
 <style>
-  ol { display: grid; gap: var(--s1); max-height: 35dvh; margin: 0; padding: 0; overflow-y: auto; list-style: none; }
-  li { overflow-wrap: anywhere; }
-  .text { color: var(--ink); white-space: pre-wrap; unicode-bidi: plaintext; }
+  ol {
+    display: grid;
+    gap: var(--s1);
+    max-height: 35dvh;
+    margin: 0;
+    padding: 0;
+    overflow-y: auto;
+    list-style: none;
+  }
+  li {
+    overflow-wrap: anywhere;
+  }
+  .text {
+    color: var(--ink);
+    white-space: pre-wrap;
+    unicode-bidi: plaintext;
+  }
 </style>

@@ -29,7 +29,8 @@
   let unlisted = $state.raw<PersonStatus[]>([]);
 
   const status = $derived(keys.rooms.get(id));
-  const having = (...standings: PersonStatus["standing"][]) => status?.people.filter(({ user, standing }) => user !== chat.me?.id && standings.includes(standing)) ?? [];
+  const having = (...standings: PersonStatus["standing"][]) =>
+    status?.people.filter(({ user, standing }) => user !== chat.me?.id && standings.includes(standing)) ?? [];
   const names = (people: PersonStatus[]) => people.map(({ user }) => nameOf(user)).join(", ");
   const entries = $derived(log.shown(chat.timelines.get(id) ?? chat.rookery.timeline(id)).entries);
   /** The list says who is invited, also to those who can't ask the server for them. */
@@ -49,16 +50,20 @@
     if (!status) return;
     const { people } = status;
     let isCurrent = true;
-    untrack(() => Promise.all([loadMembers(room), keys.decryptPages(id)])).then(([found]) => {
-      if (isCurrent) [members, unlisted] = [found, people.filter((person) => isUnlisted(person, found))];
-    }, () => {});
+    untrack(() => Promise.all([loadMembers(room), keys.decryptPages(id)])).then(
+      ([found]) => {
+        if (isCurrent) [members, unlisted] = [found, people.filter((person) => isUnlisted(person, found))];
+      },
+      () => {},
+    );
     return () => (isCurrent = false);
   });
 
   $effect(() => {
     const { past } = log;
     const oldest = past?.entries.filter((entry) => isMessage(entry) && !entry.masked).slice(0, MOST_UNREADABLE) ?? [];
-    if (past && past.first <= past.base && oldest.length === MOST_UNREADABLE && oldest.every((entry) => entry.sealed)) log.past = { ...past, first: past.base + 1 };
+    if (past && past.first <= past.base && oldest.length === MOST_UNREADABLE && oldest.every((entry) => entry.sealed))
+      log.past = { ...past, first: past.base + 1 };
   });
 
   async function letIn({ user, standing, safety_number }: PersonStatus) {
@@ -69,7 +74,10 @@
 </script>
 
 {#snippet notice(text: string, act?: string, onclick?: () => void)}
-  <div class="note line"><p class="grow">{text}</p>{#if act}<button class="button small" type="button" {onclick}>{act}</button>{/if}</div>
+  <div class="note line">
+    <p class="grow">{text}</p>
+    {#if act}<button class="button small" type="button" {onclick}>{act}</button>{/if}
+  </div>
 {/snippet}
 
 <div class="notices" role="status">
@@ -77,10 +85,14 @@
   <EvictionNote />
   {#if keys.failure && !keys.account}<p class="note danger">{words.cantStart} {reason(keys.failure)}</p>
   {:else if !keys.isLocked(room)}
-    {#if strangers.length && room.role === "member" && room.visibility === "private" && !room.people}{@render notice(words.notJoined(names(strangers)))}
+    {#if strangers.length && room.role === "member" && room.visibility === "private" && !room.people}{@render notice(
+        words.notJoined(names(strangers)),
+      )}
     {:else if strangers.length}<p class="note danger">{words.unlisted(names(strangers))}</p>{/if}
     {#each having("waiting", "new_keys").slice(0, MOST_ASKED) as person (person.user)}
-      {@render notice(words[person.standing === "waiting" ? "waits" : "hasNewKeys"](nameOf(person.user)), words.letIn, () => letIn(person).catch(chat.tellError))}
+      {@render notice(words[person.standing === "waiting" ? "waits" : "hasNewKeys"](nameOf(person.user)), words.letIn, () =>
+        letIn(person).catch(chat.tellError),
+      )}
     {/each}
     {@const others = having("waiting", "new_keys").length - MOST_ASKED}
     {#if others > 0}{@render notice(t.andMore(others), t.showMore, () => (keys.detailed = id))}{/if}
@@ -89,10 +101,26 @@
 </div>
 {#if keys.isLocked(room)}<LockedRoom {room} />{/if}
 {#if keys.restarting === id}<EncryptDialog {room} restarts onclose={() => (keys.restarting = null)} />{/if}
-{#if keys.detailed === id}<PeopleDialog {status} invited={members?.invited ?? []} {unlisted} onletin={letIn} onclose={() => (keys.detailed = null)} />{/if}
+{#if keys.detailed === id}<PeopleDialog
+    {status}
+    invited={members?.invited ?? []}
+    {unlisted}
+    onletin={letIn}
+    onclose={() => (keys.detailed = null)}
+  />{/if}
 
 <style>
-  .notices { flex: none; max-height: 40dvh; overflow-y: auto; }
-  .note { flex-wrap: wrap; margin: var(--s2) var(--s4) 0; overflow-wrap: anywhere; }
-  .grow { min-width: 10rem; }
+  .notices {
+    flex: none;
+    max-height: 40dvh;
+    overflow-y: auto;
+  }
+  .note {
+    flex-wrap: wrap;
+    margin: var(--s2) var(--s4) 0;
+    overflow-wrap: anywhere;
+  }
+  .grow {
+    min-width: 10rem;
+  }
 </style>

@@ -18,11 +18,15 @@
 </script>
 
 {#snippet listMark(room: ListedRoom)}
-  {#if room.encrypted}<span class="mark" title={words.encrypted}><Icon name="lock" size={13} /><span class="unseen">{words.encrypted}</span></span>{/if}
+  {#if room.encrypted}<span class="mark" title={words.encrypted}>
+      <Icon name="lock" size={13} /><span class="unseen">{words.encrypted}</span>
+    </span>{/if}
 {/snippet}
 
 {#snippet headerLock(room: ListedRoom)}
-  {#if room.encrypted}<button class="link lock" type="button" title={words.whoHasKeys} onclick={() => (keys.detailed = room.id)}><span><Icon name="lock" size={13} /></span><span>{words.encrypted}</span></button>{/if}
+  {#if room.encrypted}<button class="link lock" type="button" title={words.whoHasKeys} onclick={() => (keys.detailed = room.id)}>
+      <span><Icon name="lock" size={13} /></span><span>{words.encrypted}</span>
+    </button>{/if}
 {/snippet}
 
 {#snippet roomNotices(room: ListedRoom)}
@@ -35,8 +39,12 @@
 <!-- A locked device knows only about itself. -->
 {#snippet deviceMark({ device, current }: Device)}
   {@const { account } = keys}
-  {#if account?.state === "ready" && account.devices.includes(device)}<span class="device mark tiny"><Icon name="lock" size={13} />{words.deviceReads}</span>
-  {:else if account && account.state !== "no_keys" && (current || keys.isReady)}<span class="device soft tiny">{words.deviceIsLocked}</span>{/if}
+  {#if account?.state === "ready" && account.devices.includes(device)}<span class="device mark tiny">
+      <Icon name="lock" size={13} />{words.deviceReads}
+    </span>
+  {:else if account && account.state !== "no_keys" && (current || keys.isReady)}<span class="device soft tiny">
+      {words.deviceIsLocked}
+    </span>{/if}
 {/snippet}
 
 {#snippet keySettings()}<KeySettings />{/snippet}
@@ -54,9 +62,30 @@
 {/snippet}
 
 <style>
-  .mark { color: var(--accent); }
-  .device { display: flex; align-items: center; gap: var(--s1); }
+  .mark {
+    color: var(--accent);
+  }
+  .device {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+  }
   /* In a narrow header, the whole word wraps to a hidden second line, and only the icon is left. */
-  .lock { display: inline-flex; flex-wrap: wrap; column-gap: var(--s1); max-width: 100%; height: 1.3em; overflow: hidden; margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
-  .lock span { display: flex; align-items: center; height: 100%; }
+  .lock {
+    display: inline-flex;
+    flex-wrap: wrap;
+    column-gap: var(--s1);
+    max-width: 100%;
+    height: 1.3em;
+    overflow: hidden;
+    margin-inline-end: var(--s2);
+    font-weight: 550;
+    vertical-align: top;
+    outline-offset: -2px;
+  }
+  .lock span {
+    display: flex;
+    align-items: center;
+    height: 100%;
+  }
 </style>

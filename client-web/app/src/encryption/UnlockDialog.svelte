@@ -26,14 +26,24 @@
     <div class="field" role="status">
       {#if account?.state === "approved"}<p>{words.askAccepted}</p>
       {:else if account?.state !== "waiting"}<p class="soft">{words.withDeviceHelp}</p>
-      {:else if account.digits}<p>{words.typeThere}</p><code class="note">{account.digits}</code>
+      {:else if account.digits}<p>{words.typeThere}</p>
+        <code class="note">{account.digits}</code>
       {:else}<p>{words.openThere}</p>{/if}
     </div>
     <Failure error={approval.failure} />
     <div class="line end">
-      <button class="button" class:primary={account?.state === "locked"} type="button" onclick={request}>{account?.state === "locked" ? words.askDevice : words.startOver}</button>
+      <button class="button" class:primary={account?.state === "locked"} type="button" onclick={request}>
+        {account?.state === "locked" ? words.askDevice : words.startOver}
+      </button>
       {#if account?.state === "approved"}
-        <button class="button primary" type="button" disabled={approval.busy} onclick={() => approval.run(() => keys.api.finishApproval().then(onclose))}>{words.wasAccepted}</button>
+        <button
+          class="button primary"
+          type="button"
+          disabled={approval.busy}
+          onclick={() => approval.run(() => keys.api.finishApproval().then(onclose))}
+        >
+          {words.wasAccepted}
+        </button>
       {/if}
     </div>
   </section>
@@ -42,11 +52,19 @@
     <Failure error={recovery.failure} />
     <div class="line end"><button class="button" disabled={recovery.busy || !code.trim()}>{words.useCode}</button></div>
   </form>
-  <div class="part"><button class="link" type="button" onclick={() => reset.run(() => keys.reset(words.askResetLocked))}>{words.haveNeither}</button></div>
+  <div class="part">
+    <button class="link" type="button" onclick={() => reset.run(() => keys.reset(words.askResetLocked))}>{words.haveNeither}</button>
+  </div>
   <Failure error={reset.failure} />
 </Dialog>
 
 <style>
-  code { font: 600 var(--text-xxl) / 1.5 var(--mono); letter-spacing: 0.2em; text-align: center; }
-  .line { flex-wrap: wrap; }
+  code {
+    font: 600 var(--text-xxl) / 1.5 var(--mono);
+    letter-spacing: 0.2em;
+    text-align: center;
+  }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

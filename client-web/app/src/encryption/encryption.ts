@@ -9,7 +9,17 @@ import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
 import { remarkOn, whyHidden } from "./remarks.js";
 import { DeviceSearch } from "./search/devicesearch.svelte.js";
-import { codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces } from "./Snippets.svelte";
+import {
+  codeReminder,
+  deviceMark,
+  headerLock,
+  integrationsNote,
+  keySettings,
+  listMark,
+  revealed,
+  roomNotices,
+  searchPlaces,
+} from "./Snippets.svelte";
 
 /** For the administrators' page, which decrypts reported files. */
 export { decryptFile } from "@rookery/sdk/encryption";
@@ -19,7 +29,18 @@ const whyNot = (feature: Feature): string => words.limits[feature];
 let deviceSearch: DeviceSearch | undefined;
 
 const parts = {
-  codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces, remarkOn, whyHidden, whyNot,
+  codeReminder,
+  deviceMark,
+  headerLock,
+  integrationsNote,
+  keySettings,
+  listMark,
+  revealed,
+  roomNotices,
+  searchPlaces,
+  remarkOn,
+  whyHidden,
+  whyNot,
   deviceSearch: () => (deviceSearch ??= new DeviceSearch()),
   isLocked: (room: ListedRoom) => keys.isLocked(room),
   hidesMessages: (room: ListedRoom) => keys.hidesMessages(room),
@@ -75,7 +96,11 @@ function askForCode({ text, ...question }: Question): Promise<boolean> {
 export const attach: typeof attachToClient = (...link) => {
   const hooks = attachToClient(...link);
   // The stored keys may belong to a session that has been revoked since the last visit.
-  if (chat.phase === "signed_out") hooks.signedOut("ended").then((areKept) => session.keysChecked(areKept)).catch(() => {});
+  if (chat.phase === "signed_out")
+    hooks
+      .signedOut("ended")
+      .then((areKept) => session.keysChecked(areKept))
+      .catch(() => {});
   keys.begin(hooks.encryption);
   chat.encryption = parts;
   mount(Overlays, { target: document.body });

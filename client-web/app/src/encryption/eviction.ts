@@ -4,7 +4,15 @@
  */
 
 /** Where the user has to add the application to keep its keys; null if they are not at risk. */
-export function safePlace({ userAgent, maxTouchPoints, standalone }: { userAgent: string; maxTouchPoints: number; standalone?: boolean }): "homeScreen" | "dock" | null {
+export function safePlace({
+  userAgent,
+  maxTouchPoints,
+  standalone,
+}: {
+  userAgent: string;
+  maxTouchPoints: number;
+  standalone?: boolean;
+}): "homeScreen" | "dock" | null {
   if (standalone || !/iPhone|iPad|Macintosh.*Version\/.*Safari/.test(userAgent)) return null;
   // An iPad calls itself a Macintosh.
   return userAgent.includes("Macintosh") && !maxTouchPoints ? "dock" : "homeScreen";

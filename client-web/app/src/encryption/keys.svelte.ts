@@ -104,19 +104,27 @@ class Keys {
       const sealed = pages.past ? entriesIn(pages.past).filter((entry) => entry.sealed) : [];
       const now = await this.api.decryptAgain(room, sealed);
       const changed = new Map(sealed.flatMap((entry, at) => (entry === now[at] ? [] : [[entry, now[at]!]])));
-      if (pages.past && changed.size) pages.past = { ...withEntries(pages.past, (entries) => entries.map((entry) => changed.get(entry) ?? entry)), first: 1 };
+      if (pages.past && changed.size)
+        pages.past = { ...withEntries(pages.past, (entries) => entries.map((entry) => changed.get(entry) ?? entry)), first: 1 };
     }
   }
 
   async #showDecrypted(room: Id): Promise<void> {
     chat.messages.doubt(room);
-    await Promise.all([this.decryptPages(room), chat.pins.of(room) && chat.pins.load(room), chat.threads.followed?.some((one) => one.room === room) && chat.threads.load()]);
+    await Promise.all([
+      this.decryptPages(room),
+      chat.pins.of(room) && chat.pins.load(room),
+      chat.threads.followed?.some((one) => one.room === room) && chat.threads.load(),
+    ]);
   }
 
   async #load(): Promise<void> {
     if (this.#isLoading || document.hidden || chat.link.state !== "ready") return;
     this.#isLoading = true;
-    this.failure = await this.api.loadAccount().then(() => null, (error: unknown) => error);
+    this.failure = await this.api.loadAccount().then(
+      () => null,
+      (error: unknown) => error,
+    );
     this.#isLoading = false;
   }
 }

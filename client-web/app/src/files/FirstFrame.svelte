@@ -21,5 +21,11 @@
 <span role={alt ? "img" : undefined} aria-label={alt || undefined}><canvas {@attach drawn}></canvas></span>
 
 <style>
-  span, canvas { display: block; width: 100%; height: 100%; object-fit: cover; }
+  span,
+  canvas {
+    display: block;
+    width: 100%;
+    height: 100%;
+    object-fit: cover;
+  }
 </style>

@@ -18,8 +18,16 @@
    * A small picture of a file. Its space is there before it: first a blurred one from the message itself, then one that was kept, then
    * that of the server, or the decrypted one. `place`: missing while the file is not sent. `stop`: whether the Tab key stops here.
    */
-  let { file, place, stop = 0, onopen }: {
-    file: FileInfo; place?: Omit<FilePlace, "file"> | undefined; stop?: 0 | -1; onopen?: ((file: FileInfo) => void) | undefined;
+  let {
+    file,
+    place,
+    stop = 0,
+    onopen,
+  }: {
+    file: FileInfo;
+    place?: Omit<FilePlace, "file"> | undefined;
+    stop?: 0 | -1;
+    onopen?: ((file: FileInfo) => void) | undefined;
   } = $props();
 
   /** Wait before a picture that could not be loaded is asked for again, and how often. */
@@ -40,13 +48,17 @@
   const isAnimated = $derived(!!place && !!(file.encrypted ?? link)?.animated);
   const isPlaying = $derived(isAnimated && (wish ?? (!prefersReducedMotion.current && file.size < MOVING_BYTES)));
   // A large picture without a thumbnail stays blurred until it is opened.
-  const still = new DecryptedPicture(() => place && !own && (!!file.encrypted?.thumbnail || file.size < MOVING_BYTES) && { place, file, thumbnail: true });
+  const still = new DecryptedPicture(
+    () => place && !own && (!!file.encrypted?.thumbnail || file.size < MOVING_BYTES) && { place, file, thumbnail: true },
+  );
   const moving = new DecryptedPicture(() => place && isPlaying && { place, file });
   const isRefused = $derived(isDamaged(still.error) || isDamaged(moving.error));
   const smaller = $derived(link && ((isSharp ? link.preview_url : undefined) ?? link.thumbnail_url ?? link.url));
   const src = $derived((isPlaying && (link?.url ?? moving.url)) || own || smaller || kept || still.url);
   /** A small picture has no smaller one that stands still. Only the sender says whether an encrypted one moves. */
-  const isFrozen = $derived(!isPlaying && !own && (link ? isAnimated && src === link.url : isAnimated || (mayMove(file) && prefersReducedMotion.current)));
+  const isFrozen = $derived(
+    !isPlaying && !own && (link ? isAnimated && src === link.url : isAnimated || (mayMove(file) && prefersReducedMotion.current)),
+  );
 
   $effect(() => {
     const at = place && { ...place, file: file.id };
@@ -54,16 +66,22 @@
     if (!at || file.encrypted || (own && !mayMove(file))) return;
     let isCurrent = true;
     if (isOnline) {
-      chat.rookery.files.link(at).then((found) => {
-        if (!found || !isCurrent) return;
-        link = found;
-        if (!own) void keepThumbnail(at, found.thumbnail_url ?? found.url).catch(() => {});
-      }, () => {});
+      chat.rookery.files.link(at).then(
+        (found) => {
+          if (!found || !isCurrent) return;
+          link = found;
+          if (!own) void keepThumbnail(at, found.thumbnail_url ?? found.url).catch(() => {});
+        },
+        () => {},
+      );
     } else if (!own && !link && !kept) {
-      keptThumbnail(at).then((url) => {
-        if (isCurrent) kept = url ?? "";
-        else if (url) URL.revokeObjectURL(url);
-      }, () => {});
+      keptThumbnail(at).then(
+        (url) => {
+          if (isCurrent) kept = url ?? "";
+          else if (url) URL.revokeObjectURL(url);
+        },
+        () => {},
+      );
     }
     return () => (isCurrent = false);
   });
@@ -75,7 +93,9 @@
     }, AGAIN_MS);
     return () => clearTimeout(timer);
   });
-  onDestroy(() => { if (kept) URL.revokeObjectURL(kept); });
+  onDestroy(() => {
+    if (kept) URL.revokeObjectURL(kept);
+  });
 
   /** The address may have ended since it was shown. */
   async function toggle() {
@@ -95,28 +115,86 @@
 
 {#snippet picture(alt: string)}
   <span class="picture" {@attach blurred(isLoaded ? undefined : file.preview)}>
-    {#if isRefused}<span class="refused" title={words.damaged}><Icon name="warn" size={20} /><span class="tiny">{words.damagedShort}</span></span>
+    {#if isRefused}<span class="refused" title={words.damaged}>
+        <Icon name="warn" size={20} /><span class="tiny">{words.damagedShort}</span>
+      </span>
     {:else if src && isFrozen}<FirstFrame {src} {alt} {onload} {onerror} />
     {:else if src}<img {src} {alt} decoding="async" draggable="false" {onload} {onerror} />{/if}
   </span>
 {/snippet}
 
 <div class:playing={isPlaying}>
-  {#if onopen}<button class="open" type="button" tabindex={stop} aria-label="{t.openPicture(file.name)}{isRefused ? `: ${words.damagedShort}` : ""}" onclick={() => onopen(file)}>{@render picture("")}</button>
+  {#if onopen}<button
+      class="open"
+      type="button"
+      tabindex={stop}
+      aria-label="{t.openPicture(file.name)}{isRefused ? `: ${words.damagedShort}` : ''}"
+      onclick={() => onopen(file)}
+    >
+      {@render picture("")}
+    </button>
   {:else}{@render picture(file.name)}{/if}
   {#if isAnimated && !isRefused}
     {@const label = isPlaying ? t.stopPlaying(file.name) : t.play(file.name)}
-    <button class="play" type="button" tabindex={stop} aria-label={label} title={label} onclick={toggle}><Icon name={isPlaying ? "pause" : "play"} size={16} /></button>
+    <button class="play" type="button" tabindex={stop} aria-label={label} title={label} onclick={toggle}>
+      <Icon name={isPlaying ? "pause" : "play"} size={16} />
+    </button>
   {/if}
 </div>
 
 <style>
-  div, .open, .picture, img { display: block; width: 100%; height: 100%; border-radius: inherit; }
-  .picture { background: var(--press) center / 100% 100% no-repeat; }
-  img { object-fit: cover; }
-  .refused { display: grid; place-content: safe center; justify-items: center; gap: var(--s1); height: 100%; padding: var(--s1); overflow: hidden; background: var(--side); color: var(--danger); text-align: center; }
-  .open { padding: 0; border: 0; background: none; cursor: zoom-in; }
-  .open:focus-visible { outline-offset: -3px; }
-  .play { position: absolute; inset: auto auto 4px 4px; display: grid; place-items: center; width: 28px; height: 28px; padding: 0; border: 0; border-radius: 50%; background: rgb(0 0 0 / 65%); color: #fff; }
-  @media (hover: hover) { .playing:not(:hover, :focus-within) .play { opacity: 0; } }
+  div,
+  .open,
+  .picture,
+  img {
+    display: block;
+    width: 100%;
+    height: 100%;
+    border-radius: inherit;
+  }
+  .picture {
+    background: var(--press) center / 100% 100% no-repeat;
+  }
+  img {
+    object-fit: cover;
+  }
+  .refused {
+    display: grid;
+    place-content: safe center;
+    justify-items: center;
+    gap: var(--s1);
+    height: 100%;
+    padding: var(--s1);
+    overflow: hidden;
+    background: var(--side);
+    color: var(--danger);
+    text-align: center;
+  }
+  .open {
+    padding: 0;
+    border: 0;
+    background: none;
+    cursor: zoom-in;
+  }
+  .open:focus-visible {
+    outline-offset: -3px;
+  }
+  .play {
+    position: absolute;
+    inset: auto auto 4px 4px;
+    display: grid;
+    place-items: center;
+    width: 28px;
+    height: 28px;
+    padding: 0;
+    border: 0;
+    border-radius: 50%;
+    background: rgb(0 0 0 / 65%);
+    color: #fff;
+  }
+  @media (hover: hover) {
+    .playing:not(:hover, :focus-within) .play {
+      opacity: 0;
+    }
+  }
 </style>

@@ -8,5 +8,9 @@
 <audio controls aria-label={file.name} {@attach playing(place, file, onfail)}></audio>
 
 <style>
-  audio { flex: 1; min-width: 0; height: 40px; }
+  audio {
+    flex: 1;
+    min-width: 0;
+    height: 40px;
+  }
 </style>

@@ -10,7 +10,11 @@
   let url = $state("");
 
   $effect(() => {
-    if (isOnline && !url && !file.encrypted) chat.rookery.files.link({ ...place, file: file.id }).then((link) => (url = link?.url ?? ""), () => {});
+    if (isOnline && !url && !file.encrypted)
+      chat.rookery.files.link({ ...place, file: file.id }).then(
+        (link) => (url = link?.url ?? ""),
+        () => {},
+      );
   });
 
   /** Browsers allow a page only so many players. */
@@ -21,9 +25,26 @@
 </script>
 
 <!-- Without a time, iPhones show no frame. -->
-{#if url}<video src="{url}#t=0.1" preload="metadata" muted playsinline disablepictureinpicture tabindex="-1" aria-hidden="true" {@attach released}></video>
+{#if url}<video
+    src="{url}#t=0.1"
+    preload="metadata"
+    muted
+    playsinline
+    disablepictureinpicture
+    tabindex="-1"
+    aria-hidden="true"
+    {@attach released}
+  ></video>
 {:else if thumbnail.url}<img src={thumbnail.url} alt="" />{/if}
 
 <style>
-  video, img { position: absolute; inset: 0; width: 100%; height: 100%; object-fit: cover; pointer-events: none; }
+  video,
+  img {
+    position: absolute;
+    inset: 0;
+    width: 100%;
+    height: 100%;
+    object-fit: cover;
+    pointer-events: none;
+  }
 </style>

@@ -72,18 +72,28 @@
 
   $effect(() => {
     if (!isPicture || file.encrypted) return;
-    const { room, seq, file: { id } } = item;
+    const {
+      room,
+      seq,
+      file: { id },
+    } = item;
     let isCurrent = true;
     let made: string | null = null;
     if (isOnline) {
-      chat.rookery.files.link({ room, seq, file: id }).then((found) => {
-        if (isCurrent) [link, isFailed] = [found, !found];
-      }, () => isCurrent && (isFailed = true));
+      chat.rookery.files.link({ room, seq, file: id }).then(
+        (found) => {
+          if (isCurrent) [link, isFailed] = [found, !found];
+        },
+        () => isCurrent && (isFailed = true),
+      );
     } else {
-      keptThumbnail({ room, seq, file: id }).then((url) => {
-        made = url;
-        if (isCurrent) kept = url ?? "";
-      }, () => {});
+      keptThumbnail({ room, seq, file: id }).then(
+        (url) => {
+          made = url;
+          if (isCurrent) kept = url ?? "";
+        },
+        () => {},
+      );
     }
     return () => {
       isCurrent = false;
@@ -91,14 +101,23 @@
     };
   });
 
-  const isClose = $derived(view.scale * devicePixelRatio * Math.max(shown.width, shown.height) > 1280 * ORIGINAL_FROM || view.scale > ORIGINAL_FROM);
+  const isClose = $derived(
+    view.scale * devicePixelRatio * Math.max(shown.width, shown.height) > 1280 * ORIGINAL_FROM || view.scale > ORIGINAL_FROM,
+  );
   $effect(() => {
     if (!isPicture || file.encrypted || !isClose || !isOnline) return;
-    const { room, seq, file: { id } } = item;
+    const {
+      room,
+      seq,
+      file: { id },
+    } = item;
     let isCurrent = true;
-    chat.rookery.files.link({ room, seq, file: id }).then((found) => {
-      if (isCurrent && found && !found.animated) original = found.url;
-    }, () => {});
+    chat.rookery.files.link({ room, seq, file: id }).then(
+      (found) => {
+        if (isCurrent && found && !found.animated) original = found.url;
+      },
+      () => {},
+    );
     return () => (isCurrent = false);
   });
 
@@ -131,7 +150,12 @@
       ArrowRight: () => (pan ? (view = moved(view, -pan, 0, shown, frame)) : step(1)),
       ArrowUp: () => (view = moved(view, 0, pan, shown, frame)),
       ArrowDown: () => (view = moved(view, 0, -pan, shown, frame)),
-      PageUp: () => step(-1), PageDown: () => step(1), "+": () => zoom(STEP), "=": () => zoom(STEP), "-": () => zoom(1 / STEP), "0": () => (view = WHOLE),
+      PageUp: () => step(-1),
+      PageDown: () => step(1),
+      "+": () => zoom(STEP),
+      "=": () => zoom(STEP),
+      "-": () => zoom(1 / STEP),
+      "0": () => (view = WHOLE),
     };
     const wanted = act[shortcutKey(event)];
     if (!wanted) return;
@@ -213,7 +237,13 @@
         <div class="picture" {@attach laid}>
           {#if previews.get(file.id) && !large}<img src={previews.get(file.id)!.url} alt="" draggable="false" />{/if}
           {#if large && isFrozen}<FirstFrame src={large} alt={file.name} onerror={() => (isFailed = true)} />
-          {:else if large}<img class:replaced={hasOriginal} src={large} alt={file.name} draggable="false" onerror={() => (isFailed = true)} />{/if}
+          {:else if large}<img
+              class:replaced={hasOriginal}
+              src={large}
+              alt={file.name}
+              draggable="false"
+              onerror={() => (isFailed = true)}
+            />{/if}
           {#if original}<img src={original} alt="" draggable="false" onload={() => (hasOriginal = true)} />{/if}
         </div>
       {:else}
@@ -226,49 +256,183 @@
   <header>
     <div class="grow">
       <p class="cut" dir="auto"><strong>{chat.author(item.from)}</strong></p>
-      <p class="tiny cut">{moment(item.at)}{#if viewer.items.length > 1}{` · ${t.ofAll(at + 1, viewer.items.length)}`}{/if}</p>
+      <p class="tiny cut">
+        {moment(item.at)}{#if viewer.items.length > 1}{` · ${t.ofAll(at + 1, viewer.items.length)}`}{/if}
+      </p>
     </div>
     {#if isAnimated}
       {@const label = isPlaying ? t.stopPlaying(file.name) : t.play(file.name)}
-      <button class="tool" type="button" aria-label={label} title={label} onclick={() => (wish = !isPlaying)}><Icon name={isPlaying ? "pause" : "play"} /></button>
+      <button class="tool" type="button" aria-label={label} title={label} onclick={() => (wish = !isPlaying)}>
+        <Icon name={isPlaying ? "pause" : "play"} />
+      </button>
     {/if}
     {#if isPicture}
-      <button class="tool wide" type="button" aria-label={t.zoomOut} title={t.zoomOut} disabled={view.scale <= 1} onclick={() => zoom(1 / STEP)}><Icon name="zoomOut" /></button>
-      <button class="tool wide" type="button" aria-label={t.zoomIn} title={t.zoomIn} onclick={() => zoom(STEP)}><Icon name="zoomIn" /></button>
+      <button
+        class="tool wide"
+        type="button"
+        aria-label={t.zoomOut}
+        title={t.zoomOut}
+        disabled={view.scale <= 1}
+        onclick={() => zoom(1 / STEP)}
+      >
+        <Icon name="zoomOut" />
+      </button>
+      <button class="tool wide" type="button" aria-label={t.zoomIn} title={t.zoomIn} onclick={() => zoom(STEP)}>
+        <Icon name="zoomIn" />
+      </button>
     {/if}
-    <button class="tool" type="button" aria-label={t.downloadNamed(file.name)} title={t.download} onclick={() => download(item, file)}><Icon name="download" /></button>
-    <button class="tool" type="button" aria-label={t.close} title="{t.close} (Esc)" onclick={() => viewer.close()}><Icon name="close" /></button>
+    <button class="tool" type="button" aria-label={t.downloadNamed(file.name)} title={t.download} onclick={() => download(item, file)}>
+      <Icon name="download" />
+    </button>
+    <button class="tool" type="button" aria-label={t.close} title="{t.close} (Esc)" onclick={() => viewer.close()}>
+      <Icon name="close" />
+    </button>
   </header>
-  {#if at > 0}<button class="tool side before" type="button" aria-label={t.previous} title={t.previous} onclick={() => step(-1)}><Icon name="left" size={24} /></button>{/if}
-  {#if at < viewer.items.length - 1}<button class="tool side after" type="button" aria-label={t.next} title={t.next} onclick={() => step(1)}><Icon name="right" size={24} /></button>{/if}
+  {#if at > 0}<button class="tool side before" type="button" aria-label={t.previous} title={t.previous} onclick={() => step(-1)}>
+      <Icon name="left" size={24} />
+    </button>{/if}
+  {#if at < viewer.items.length - 1}<button
+      class="tool side after"
+      type="button"
+      aria-label={t.next}
+      title={t.next}
+      onclick={() => step(1)}
+    >
+      <Icon name="right" size={24} />
+    </button>{/if}
   {#if caption}<p class="caption" dir="auto">{caption}</p>{/if}
   <p class="unseen" role="status">{hint || `${file.name}${viewer.items.length > 1 ? `, ${t.ofAll(at + 1, viewer.items.length)}` : ""}`}</p>
 </dialog>
 
 <style>
   /* Dark in both themes: pictures are seen best that way. */
-  dialog { width: 100vw; max-width: none; height: 100dvh; max-height: none; margin: 0; padding: 0; overflow: hidden; border: 0; border-radius: 0; background: #0c0e10; color: #fff; animation: open 120ms ease-out; }
-  dialog:focus { outline: none; border-radius: 0; }
-  dialog::backdrop { background: none; }
-  .frame { position: absolute; inset: 0; display: grid; place-items: center; overflow: hidden; touch-action: none; user-select: none; }
-  .frame.enlarged { cursor: grab; }
-  .picture { position: relative; flex: none; }
-  img { position: absolute; inset: 0; width: 100%; height: 100%; }
-  .replaced { opacity: 0; }
-  video { max-width: 100vw; max-height: calc(100dvh - 128px); }
-  .notice { position: absolute; padding: var(--s2) var(--s4); border-radius: var(--radius); background: rgb(0 0 0 / 70%); }
-  header { position: absolute; inset: 0 0 auto; display: flex; align-items: center; gap: var(--s1); padding: var(--s2) var(--s2) var(--s5) var(--s4); background: linear-gradient(rgb(0 0 0 / 70%), transparent); pointer-events: none; }
-  header > * { pointer-events: auto; }
-  header .grow { pointer-events: none; }
-  .tool { display: grid; place-items: center; flex: none; width: 44px; height: 44px; padding: 0; border: 0; border-radius: 50%; background: rgb(0 0 0 / 45%); color: #fff; }
-  .tool:hover { background: rgb(80 86 92 / 80%); }
-  .tool:disabled { opacity: 0.4; }
-  .tool:focus-visible { outline-color: #fff; border-radius: 50%; }
-  .side { position: absolute; top: calc(50% - 22px); }
-  .before { left: var(--s3); }
-  .after { right: var(--s3); }
-  .caption { position: absolute; inset: auto 0 0; max-height: 30%; padding: var(--s5) var(--s5) max(var(--s4), env(safe-area-inset-bottom)); overflow-y: auto; background: linear-gradient(transparent, rgb(0 0 0 / 80%)); text-align: center; overflow-wrap: anywhere; }
-  @keyframes open { from { opacity: 0; } }
+  dialog {
+    width: 100vw;
+    max-width: none;
+    height: 100dvh;
+    max-height: none;
+    margin: 0;
+    padding: 0;
+    overflow: hidden;
+    border: 0;
+    border-radius: 0;
+    background: #0c0e10;
+    color: #fff;
+    animation: open 120ms ease-out;
+  }
+  dialog:focus {
+    outline: none;
+    border-radius: 0;
+  }
+  dialog::backdrop {
+    background: none;
+  }
+  .frame {
+    position: absolute;
+    inset: 0;
+    display: grid;
+    place-items: center;
+    overflow: hidden;
+    touch-action: none;
+    user-select: none;
+  }
+  .frame.enlarged {
+    cursor: grab;
+  }
+  .picture {
+    position: relative;
+    flex: none;
+  }
+  img {
+    position: absolute;
+    inset: 0;
+    width: 100%;
+    height: 100%;
+  }
+  .replaced {
+    opacity: 0;
+  }
+  video {
+    max-width: 100vw;
+    max-height: calc(100dvh - 128px);
+  }
+  .notice {
+    position: absolute;
+    padding: var(--s2) var(--s4);
+    border-radius: var(--radius);
+    background: rgb(0 0 0 / 70%);
+  }
+  header {
+    position: absolute;
+    inset: 0 0 auto;
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    padding: var(--s2) var(--s2) var(--s5) var(--s4);
+    background: linear-gradient(rgb(0 0 0 / 70%), transparent);
+    pointer-events: none;
+  }
+  header > * {
+    pointer-events: auto;
+  }
+  header .grow {
+    pointer-events: none;
+  }
+  .tool {
+    display: grid;
+    place-items: center;
+    flex: none;
+    width: 44px;
+    height: 44px;
+    padding: 0;
+    border: 0;
+    border-radius: 50%;
+    background: rgb(0 0 0 / 45%);
+    color: #fff;
+  }
+  .tool:hover {
+    background: rgb(80 86 92 / 80%);
+  }
+  .tool:disabled {
+    opacity: 0.4;
+  }
+  .tool:focus-visible {
+    outline-color: #fff;
+    border-radius: 50%;
+  }
+  .side {
+    position: absolute;
+    top: calc(50% - 22px);
+  }
+  .before {
+    left: var(--s3);
+  }
+  .after {
+    right: var(--s3);
+  }
+  .caption {
+    position: absolute;
+    inset: auto 0 0;
+    max-height: 30%;
+    padding: var(--s5) var(--s5) max(var(--s4), env(safe-area-inset-bottom));
+    overflow-y: auto;
+    background: linear-gradient(transparent, rgb(0 0 0 / 80%));
+    text-align: center;
+    overflow-wrap: anywhere;
+  }
+  @keyframes open {
+    from {
+      opacity: 0;
+    }
+  }
   /* Fingers lead to the other pictures. The buttons stay for screen readers. */
-  @media (max-width: 45em) { .wide { display: none; } .side:not(:focus-visible) { opacity: 0; pointer-events: none; } }
+  @media (max-width: 45em) {
+    .wide {
+      display: none;
+    }
+    .side:not(:focus-visible) {
+      opacity: 0;
+      pointer-events: none;
+    }
+  }
 </style>

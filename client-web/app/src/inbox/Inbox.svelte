@@ -31,7 +31,14 @@
 
   /** The preference with the time of the newest reaction that the user has seen. */
   const REACTIONS_SEEN = "inbox.reactions-seen";
-  const ICONS: Record<Filter, IconName> = { all: "inbox", mention: "mention", reply: "reply", thread: "thread", reaction: "smile", invitation: "invite" };
+  const ICONS: Record<Filter, IconName> = {
+    all: "inbox",
+    mention: "mention",
+    reply: "reply",
+    thread: "thread",
+    reaction: "smile",
+    invitation: "invite",
+  };
   const feed = new InboxFeed(chat.rookery, (room, root) => chat.threads.need(room, root));
   // They are shown only if the server's can't be loaded.
   if (untrack(() => !only)) feed.items = kept.inbox;
@@ -54,10 +61,20 @@
   const showsThreads = $derived(filter === "all" || filter === "thread");
   const showsMentions = $derived(filter === "all" || filter === "mention");
   const failure = $derived((showsFeed && feed.failure) || (showsThreads && threadsFailure));
-  const reminders = $derived(remindersOf(later.items ?? [], [...inboxStates.items, ...(only ? [] : repeated.all)], marking.finishedReminders));
+  const reminders = $derived(
+    remindersOf(later.items ?? [], [...inboxStates.items, ...(only ? [] : repeated.all)], marking.finishedReminders),
+  );
   const sources: Sources = $derived({
-    me: chat.me?.id ?? "", listed: feed.present, rooms: chat.rooms, threads: chat.threads.followed ?? [], drafts: threadDrafts.all,
-    overrides: inboxStates.overrides, reminders, reactionsSeen, opened: marking.opened, countFor: (room) => chat.highlightsOf(room),
+    me: chat.me?.id ?? "",
+    listed: feed.present,
+    rooms: chat.rooms,
+    threads: chat.threads.followed ?? [],
+    drafts: threadDrafts.all,
+    overrides: inboxStates.overrides,
+    reminders,
+    reactionsSeen,
+    opened: marking.opened,
+    countFor: (room) => chat.highlightsOf(room),
   });
   const items = $derived(isWaiting ? [] : order.of(itemsOf(filter, sources), views.opened?.key));
 
@@ -71,7 +88,11 @@
     const kept = isLoaded && showsThreads ? inboxStates.overrides.keptInThreads : [];
     untrack(() => new Map(kept.map((one) => [`${one.room} ${one.root}`, one])).forEach(({ room, root }) => chat.threads.need(room, root)));
   });
-  const showsCounts = $derived(visibility === "visible" && showsThreads && items.some(({ kind, isNew, entry }) => isNew && (kind === "thread" || (!!entry && threadOf(entry) !== null))));
+  const showsCounts = $derived(
+    visibility === "visible" &&
+      showsThreads &&
+      items.some(({ kind, isNew, entry }) => isNew && (kind === "thread" || (!!entry && threadOf(entry) !== null))),
+  );
   $effect(() => (showsCounts ? chat.threads.showCounts() : undefined));
   const hasMoreItems = $derived(showsFeed && feed.hasMore);
   const hasMoreThreads = $derived(showsThreads && !!chat.threads.next);
@@ -116,7 +137,8 @@
   }
 
   function hrefOf({ kind, room, seq, entry, target, reminder }: Item): string {
-    if (reminder && isOnlyNote(reminder.target, chat.room(reminder.room), chat.me?.id)) return roomHref(reminder.notice.room, reminder.notice.seq);
+    if (reminder && isOnlyNote(reminder.target, chat.room(reminder.room), chat.me?.id))
+      return roomHref(reminder.notice.room, reminder.notice.seq);
     if (reminder) return roomHref(reminder.room, reminder.target);
     const message = kind === "reaction" ? target : entry;
     const root = message && threadOf(message);
@@ -158,7 +180,14 @@
       <div class="filters" role="group" aria-label={words.filtersLabel} bind:this={filters}>
         <!-- Only the chosen filter shows its name, so that all fit into one row. -->
         {#each FILTERS as one (one)}
-          <button class="filter" type="button" aria-label={words.filters[one]} title={words.filters[one]} aria-pressed={one === filter} onclick={() => choose(one)}>
+          <button
+            class="filter"
+            type="button"
+            aria-label={words.filters[one]}
+            title={words.filters[one]}
+            aria-pressed={one === filter}
+            onclick={() => choose(one)}
+          >
             <Icon name={ICONS[one]} size={16} />{#if one === filter}<span class="cut">{words.filters[one]}</span>{/if}
           </button>
         {/each}
@@ -169,9 +198,13 @@
   {#snippet actions(item)}
     {@const label = item.reminder ? laterTexts.done : words.markRead}
     {#if canFinish(item)}
-      <button class="icon-button" type="button" aria-label={label} title="{label} (E)" onclick={() => finish(item)}><Icon name="check" size={16} /></button>
+      <button class="icon-button" type="button" aria-label={label} title="{label} (E)" onclick={() => finish(item)}>
+        <Icon name="check" size={16} />
+      </button>
     {:else if marking.canRenew(item)}
-      <button class="icon-button" type="button" aria-label={words.markNew} title="{words.markNew} (U)" onclick={() => renew(item)}><Icon name="unread" size={16} /></button>
+      <button class="icon-button" type="button" aria-label={words.markNew} title="{words.markNew} (U)" onclick={() => renew(item)}>
+        <Icon name="unread" size={16} />
+      </button>
     {/if}
   {/snippet}
   {#snippet status()}
@@ -181,15 +214,47 @@
       {:else if !items.length}<p>{filter === "thread" ? t.noThreads : words.nothing}</p>{/if}
       {#if filter === "thread" && chat.threads.isTruncated}<p>{words.tooManyThreads}</p>{/if}
       {#if showsMentions && feed.lacksRoomMentions}<p class="tiny">{words.onlyUnreadRoomMentions.search}</p>
-      {:else if filter === "mention" && chat.rooms.some(({ encrypted }) => encrypted)}<p class="tiny">{words.onlyUnreadRoomMentions.encrypted}</p>{/if}
-      {#if failure || hasMoreItems || hasMoreThreads || hasMoreRooms}<button class="button small" type="button" onclick={more}>{failure ? t.tryAgain : t.showMore}</button>{/if}
+      {:else if filter === "mention" && chat.rooms.some(({ encrypted }) => encrypted)}<p class="tiny">
+          {words.onlyUnreadRoomMentions.encrypted}
+        </p>{/if}
+      {#if failure || hasMoreItems || hasMoreThreads || hasMoreRooms}<button class="button small" type="button" onclick={more}>
+          {failure ? t.tryAgain : t.showMore}
+        </button>{/if}
     {/if}
   {/snippet}
 </ListView>
 
 <style>
-  .filters { display: flex; flex: none; padding: var(--s2); border-bottom: 1px solid var(--line); }
-  .filter { display: flex; flex: 1; align-items: center; justify-content: center; gap: var(--s2); min-width: 1.5rem; min-height: calc(var(--tap) - 4px); padding: 0; outline-offset: -2px; border: 0; border-radius: 1.25rem; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
-  .filter:hover { background: var(--hover); }
-  .filter[aria-pressed="true"] { flex: 0 1 8.75rem; padding-inline: var(--s2); background: var(--accent-wash); color: var(--accent); }
+  .filters {
+    display: flex;
+    flex: none;
+    padding: var(--s2);
+    border-bottom: 1px solid var(--line);
+  }
+  .filter {
+    display: flex;
+    flex: 1;
+    align-items: center;
+    justify-content: center;
+    gap: var(--s2);
+    min-width: 1.5rem;
+    min-height: calc(var(--tap) - 4px);
+    padding: 0;
+    outline-offset: -2px;
+    border: 0;
+    border-radius: 1.25rem;
+    background: none;
+    color: var(--soft);
+    font-size: var(--text-m);
+    font-weight: 550;
+  }
+  .filter:hover {
+    background: var(--hover);
+  }
+  .filter[aria-pressed="true"] {
+    flex: 0 1 8.75rem;
+    padding-inline: var(--s2);
+    background: var(--accent-wash);
+    color: var(--accent);
+  }
 </style>

@@ -1,6 +1,15 @@
 /** Loads the mentions, replies and reactions of the inbox page by page, and adds those that arrive. */
 import {
-  isMentioned, isOnlyInThread, mentionsOf, threadOf, type Entry, type Id, type InboxState, type ListedRoom, type Rookery, type Seq,
+  isMentioned,
+  isOnlyInThread,
+  mentionsOf,
+  threadOf,
+  type Entry,
+  type Id,
+  type InboxState,
+  type ListedRoom,
+  type Rookery,
+  type Seq,
 } from "@rookery/sdk";
 import type { FeedItem } from "../lib/inbox/feeditem.js";
 import { isItem } from "../lib/inbox/overrides.js";
@@ -37,7 +46,10 @@ export class InboxFeed {
   #queue: Promise<void> = Promise.resolve();
 
   /** `needThread`: loads a followed thread whose replies no frame may have announced. */
-  constructor(private readonly rookery: Rookery, private readonly needThread: (room: Id, root: Seq) => void) {}
+  constructor(
+    private readonly rookery: Rookery,
+    private readonly needThread: (room: Id, root: Seq) => void,
+  ) {}
 
   /** The items with their messages as they are now, without those that are gone. */
   get present(): FeedItem[] {
@@ -95,11 +107,17 @@ export class InboxFeed {
   }
 
   #run(load: (add: (items: FeedItem[]) => void) => Promise<void>): Promise<void> {
-    const run = () => messages.loading((learn) => load((items) => {
-      for (const { room, entry, target } of items) learn(room, [entry, target]);
-      this.#put(items);
-    }));
-    return (this.#queue = this.#queue.then(run).then(() => void (this.failure = null), (error: unknown) => void (this.failure = error)));
+    const run = () =>
+      messages.loading((learn) =>
+        load((items) => {
+          for (const { room, entry, target } of items) learn(room, [entry, target]);
+          this.#put(items);
+        }),
+      );
+    return (this.#queue = this.#queue.then(run).then(
+      () => void (this.failure = null),
+      (error: unknown) => void (this.failure = error),
+    ));
   }
 
   async #nextPage(): Promise<FeedItem[]> {
@@ -118,9 +136,15 @@ export class InboxFeed {
   /** Reads the rooms that count more mentions than `known` has. */
   async #unreadRoomMentions(known: readonly FeedItem[]): Promise<FeedItem[]> {
     const { rooms, me } = this.rookery;
-    const lacking = rooms.filter(({ id, durability, mentions, read_seq }) => durability === "durable"
-      && mentions > known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length);
-    return (await Promise.all(lacking.slice(0, MOST_READ_ROOMS).map((room) => readRoomMentions(this.rookery, room).catch(() => [])))).flat();
+    const lacking = rooms.filter(
+      ({ id, durability, mentions, read_seq }) =>
+        durability === "durable" &&
+        mentions >
+          known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length,
+    );
+    return (
+      await Promise.all(lacking.slice(0, MOST_READ_ROOMS).map((room) => readRoomMentions(this.rookery, room).catch(() => [])))
+    ).flat();
   }
 
   /** Reads the log, because the server's inbox lacks mentions of everybody. After a failure, the next `load` has the items. */
@@ -140,21 +164,28 @@ export class InboxFeed {
     if (!mentions.length || this.rookery.room(room)?.durability !== "durable") return;
     this.#put(mentions.map((entry) => ({ kind: "mention", room, entry })));
     const replies = mentions.filter((entry) => entry.target !== undefined && threadOf(entry) === null);
-    const targets = await this.#messages(room, replies.map(({ target }) => target!));
-    this.#put(this.items.flatMap((item) => {
-      const target = replies.includes(item.entry) && targets.find(({ seq, from }) => seq === item.entry.target && from === me);
-      return target ? { ...item, kind: "reply" as const, target } : [];
-    }));
+    const targets = await this.#messages(
+      room,
+      replies.map(({ target }) => target!),
+    );
+    this.#put(
+      this.items.flatMap((item) => {
+        const target = replies.includes(item.entry) && targets.find(({ seq, from }) => seq === item.entry.target && from === me);
+        return target ? { ...item, kind: "reply" as const, target } : [];
+      }),
+    );
   }
 
   /** After a failure, the next `load` corrects the items. */
   async #messages(room: Id, seqs: readonly Seq[]): Promise<Entry[]> {
     if (!seqs.length) return [];
-    return messages.loading(async (learn) => {
-      const { items } = await this.rookery.rest.messages(room, [...new Set(seqs)]);
-      learn(room, items);
-      return items;
-    }).catch(() => []);
+    return messages
+      .loading(async (learn) => {
+        const { items } = await this.rookery.rest.messages(room, [...new Set(seqs)]);
+        learn(room, items);
+        return items;
+      })
+      .catch(() => []);
   }
 
   #put(items: readonly FeedItem[]): void {

@@ -1,5 +1,15 @@
 /** Merges the server's inbox with the user's threads, reminders, invitations and unread rooms. Functions without side effects. */
-import { isImported, isOnlyInThread, threadOf, type Entry, type FollowedThread, type Id, type ListedRoom, type Millis, type Seq } from "@rookery/sdk";
+import {
+  isImported,
+  isOnlyInThread,
+  threadOf,
+  type Entry,
+  type FollowedThread,
+  type Id,
+  type ListedRoom,
+  type Millis,
+  type Seq,
+} from "@rookery/sdk";
 import type { FeedItem } from "../lib/inbox/feeditem.js";
 import type { Overrides } from "../lib/inbox/overrides.js";
 import type { Reminder } from "./reminders.js";
@@ -48,24 +58,42 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
     all.flatMap((one) => (rooms.get(one.room)?.role ? make(one, rooms.get(one.room)!) : []));
 
   const listed = inRooms(sources.listed, (item, room) => ofListed(item, room, sources));
-  const reminders = inRooms(sources.reminders.map((reminder) => ({ room: reminder.notice.room, reminder })), ({ reminder }, room) => ofReminder(reminder, room, sources));
+  const reminders = inRooms(
+    sources.reminders.map((reminder) => ({ room: reminder.notice.room, reminder })),
+    ({ reminder }, room) => ofReminder(reminder, room, sources),
+  );
   // Where a thread's mentions have no rows, the thread's row is new for them.
   const kept = filter === "thread" ? sources.overrides.keptInThreads : [];
   const threads = inRooms(sources.threads, (thread, room) => {
     const { read_seq, root } = thread;
     const { unread } = sources.overrides.withoutDone(thread);
-    return ofThread({ ...thread, unread: unread + kept.filter((one) => one.room === room.id && one.root === root.seq && one.seq <= read_seq).length }, room);
+    return ofThread(
+      { ...thread, unread: unread + kept.filter((one) => one.room === room.id && one.root === root.seq && one.seq <= read_seq).length },
+      room,
+    );
   });
-  const drafts = inRooms(sources.drafts, ({ root }, room) => ({ key: `thread ${room.id} ${root}`, kind: "draft", room, seq: root, isNew: false }));
+  const drafts = inRooms(sources.drafts, ({ root }, room) => ({
+    key: `thread ${room.id} ${root}`,
+    kind: "draft",
+    room,
+    seq: root,
+    isNew: false,
+  }));
   const items = [
     ...listed,
-    ...threads.filter((thread) => filter === "thread" || sources.opened.has(thread.key) || ((thread.isNew || (thread.entry?.from !== sources.me && !isImported(thread.entry!))) && !isListed(thread, listed))),
+    ...threads.filter(
+      (thread) =>
+        filter === "thread" ||
+        sources.opened.has(thread.key) ||
+        ((thread.isNew || (thread.entry?.from !== sources.me && !isImported(thread.entry!))) && !isListed(thread, listed)),
+    ),
     ...reminders,
     ...sources.rooms.flatMap((room) => ofRoom(room, [...listed, ...reminders], sources)),
   ];
   const time = (item: Item): Millis => (item.reminder ?? item.entry ?? item.room.last)?.at ?? Number.MAX_SAFE_INTEGER;
   // Where only mentions count, the messages of a `room` item are mentions of everybody.
-  const fits = ({ kind, room }: Item) => filter === "all" || kind === filter || (filter === "mention" && kind === "room" && countsOnlyMentions(room, sources));
+  const fits = ({ kind, room }: Item) =>
+    filter === "all" || kind === filter || (filter === "mention" && kind === "room" && countsOnlyMentions(room, sources));
   const sorted = items.filter(fits).sort((a, b) => Number(b.isNew) - Number(a.isNew) || time(b) - time(a) || (b.seq ?? 0) - (a.seq ?? 0));
   return filter === "thread" ? [...drafts.filter(({ key }) => !threads.some((thread) => thread.key === key)), ...sorted] : sorted;
 }
@@ -94,16 +122,33 @@ function ofListed({ kind, entry, target }: FeedItem, room: ListedRoom, { threads
 
 function ofReminder(reminder: Reminder, room: ListedRoom, { overrides }: Sources): Item {
   const { seq } = reminder.notice;
-  return { key: `reminder ${room.id} ${seq}`, kind: "reminder", room, reminder, isNew: overrides.get(room.id, seq)?.unread ?? seq > room.read_seq };
+  return {
+    key: `reminder ${room.id} ${seq}`,
+    kind: "reminder",
+    room,
+    reminder,
+    isNew: overrides.get(room.id, seq)?.unread ?? seq > room.read_seq,
+  };
 }
 
 function ofThread({ root, last, unread }: FollowedThread, room: ListedRoom): Item {
-  return { key: `thread ${room.id} ${root.seq}`, kind: "thread", room, seq: root.seq, entry: last, target: root, count: unread, isNew: unread > 0 };
+  return {
+    key: `thread ${room.id} ${root.seq}`,
+    kind: "thread",
+    room,
+    seq: root.seq,
+    entry: last,
+    target: root,
+    count: unread,
+    isNew: unread > 0,
+  };
 }
 
 function ofRoom(room: ListedRoom, listed: readonly Item[], { countFor, opened }: Sources): Item[] {
   if (!room.role) return [{ key: `invitation ${room.id}`, kind: "invitation", room, isNew: true }];
-  const shown = listed.filter((item) => item.room === room && item.isNew && item.kind !== "reaction" && !(item.entry && isOnlyInThread(item.entry)));
+  const shown = listed.filter(
+    (item) => item.room === room && item.isNew && item.kind !== "reaction" && !(item.entry && isOnlyInThread(item.entry)),
+  );
   const [key, count] = [`room ${room.id}`, Math.max(0, countFor(room) - shown.length)];
   return count > 0 || opened.has(key) ? [{ key, kind: "room", room, count, isNew: count > 0 }] : [];
 }

@@ -85,12 +85,16 @@ export class Marking {
     this.opened.add(key);
     if (!isNew) return;
     const thread = kind === "thread" ? chat.threads.find(room.id, seq!) : undefined;
-    this.#marks.set(key, thread ? Math.min(thread.read_seq, thread.last.seq - 1) : Math.min(room.read_seq, settings.marks.get(room.id) ?? Infinity));
+    this.#marks.set(
+      key,
+      thread ? Math.min(thread.read_seq, thread.last.seq - 1) : Math.min(room.read_seq, settings.marks.get(room.id) ?? Infinity),
+    );
   }
 
   /** The row of a room or thread stands for all its messages that have no row of their own, so it moves the read mark. */
   #readAll({ kind, room, seq, entry }: Item, rows: readonly Item[]): void {
-    const isHere = (state: ItemState): boolean => state.room === room.id && (kind === "room" ? state.isInRoom : !state.isInRoom && state.root === seq);
+    const isHere = (state: ItemState): boolean =>
+      state.room === room.id && (kind === "room" ? state.isInRoom : !state.isInRoom && state.root === seq);
     const staying = rows.flatMap((row) => (row.isNew ? stateFor(row, true) : [])).filter(isHere);
     const keys = new Set(staying.map(keyOf));
     const done = inboxStates.overrides.in(room.id).filter((state) => state.unread && isHere(state) && !keys.has(keyOf(state)));

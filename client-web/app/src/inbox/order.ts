@@ -14,10 +14,12 @@ export class InboxOrder {
   /** `current`: the key of the open item, which keeps its place. Any other item that becomes unread again moves to the top. */
   of(items: readonly Item[], current?: string): readonly Item[] {
     const byKey = new Map(items.map((item) => [item.key, item]));
-    const staying = new Set(this.#shown.flatMap(({ key, isNew }) => {
-      const item = byKey.get(key);
-      return item && (isNew || !item.isNew || key === current || this.#held.delete(key)) ? item : [];
-    }));
+    const staying = new Set(
+      this.#shown.flatMap(({ key, isNew }) => {
+        const item = byKey.get(key);
+        return item && (isNew || !item.isNew || key === current || this.#held.delete(key)) ? item : [];
+      }),
+    );
     const newest = Math.max(0, ...[...staying].map((item) => timeOf(item) ?? 0));
     const isFirst = (item: Item): boolean => item.isNew || (timeOf(item) ?? Infinity) > newest;
     const others = items.filter((item) => !staying.has(item));

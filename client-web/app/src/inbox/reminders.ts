@@ -16,11 +16,21 @@ export interface Reminder {
 export type NoticeState = Pick<InboxState, "room" | "entry" | "unread">;
 
 /** The due reminders, the finished ones whose notices were made new again, and `finished`, which stay listed so that the user can undo that. */
-export function remindersOf(scheduled: readonly ScheduledItem[], states: readonly NoticeState[], finished: readonly Reminder[]): Reminder[] {
+export function remindersOf(
+  scheduled: readonly ScheduledItem[],
+  states: readonly NoticeState[],
+  finished: readonly Reminder[],
+): Reminder[] {
   const renewed = states.flatMap(({ room, entry, unread }): Reminder[] => {
     const about = unread ? scheduledNoticeOf(entry) : null;
-    return about?.type === "reminder" ? [{ notice: { room, seq: entry.seq }, room: about.room, target: about.seq, note: about.note, at: entry.at }] : [];
+    return about?.type === "reminder"
+      ? [{ notice: { room, seq: entry.seq }, room: about.room, target: about.seq, note: about.note, at: entry.at }]
+      : [];
   });
-  const due = scheduled.flatMap(({ id, state, notice, room, target, note, at }): Reminder[] => (state === "due" && notice ? [{ id, notice, room, target, note, at }] : []));
-  return [...new Map([...renewed, ...finished.map((one) => ({ ...one, id: undefined })), ...due].map((one) => [keyOf(one.notice), one])).values()];
+  const due = scheduled.flatMap(({ id, state, notice, room, target, note, at }): Reminder[] =>
+    state === "due" && notice ? [{ id, notice, room, target, note, at }] : [],
+  );
+  return [
+    ...new Map([...renewed, ...finished.map((one) => ({ ...one, id: undefined })), ...due].map((one) => [keyOf(one.notice), one])).values(),
+  ];
 }

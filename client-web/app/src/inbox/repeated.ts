@@ -19,10 +19,13 @@ export class RepeatedNotices {
     const room = later.items?.some(({ repeat }) => repeat) ? chat.rooms.find(isNotices) : undefined;
     if (!room) return [];
     const after = Math.max((this.#after ??= room.read_seq), room.head - NEWEST);
-    return Array.from({ length: room.head - after }, (_, at) => chat.messages.get(room.id, after + 1 + at) ?? []).flat().flatMap((entry) => {
-      const notice = scheduledNoticeOf(entry);
-      if (notice?.type === "reminder" && notice.repeats && chat.overrides?.get(room.id, entry.seq)?.unread !== false) this.#listed.add(entry.seq);
-      return this.#listed.has(entry.seq) ? { room: room.id, entry, unread: true } : [];
-    });
+    return Array.from({ length: room.head - after }, (_, at) => chat.messages.get(room.id, after + 1 + at) ?? [])
+      .flat()
+      .flatMap((entry) => {
+        const notice = scheduledNoticeOf(entry);
+        if (notice?.type === "reminder" && notice.repeats && chat.overrides?.get(room.id, entry.seq)?.unread !== false)
+          this.#listed.add(entry.seq);
+        return this.#listed.has(entry.seq) ? { room: room.id, entry, unread: true } : [];
+      });
   }
 }

@@ -10,14 +10,24 @@ const HITS = 25;
 /** Pages of unread messages that are read in one room. The inbox shows later mentions as a count. */
 const MOST_PAGES = 3;
 
-export const isRoomMention = (entry: Entry, me: Id): boolean => mentionsOf(entry).room && entry.from !== me && !isOnlyInThread(entry) && !isImported(entry);
+export const isRoomMention = (entry: Entry, me: Id): boolean =>
+  mentionsOf(entry).room && entry.from !== me && !isOnlyInThread(entry) && !isImported(entry);
 
 /** A page of the search, without the messages in `known`. The query contains nothing that the user has written. */
-export async function searchRoomMentions(rookery: Rookery, known: readonly FeedItem[], cursor: string | null = null): Promise<{ items: FeedItem[]; next: string | null; complete: boolean }> {
-  const { items, next = null, complete } = await rookery.rest.searchMessages("mentions:me -from:me", { sort: "newest", limit: HITS, cursor });
+export async function searchRoomMentions(
+  rookery: Rookery,
+  known: readonly FeedItem[],
+  cursor: string | null = null,
+): Promise<{ items: FeedItem[]; next: string | null; complete: boolean }> {
+  const {
+    items,
+    next = null,
+    complete,
+  } = await rookery.rest.searchMessages("mentions:me -from:me", { sort: "newest", limit: HITS, cursor });
   const recent = items.filter(({ at }) => at > Date.now() - KEPT_MS);
   const byRoom = new Map<Id, Seq[]>();
-  for (const { room, seq } of recent) if (!known.some((item) => item.room === room && item.entry.seq === seq)) byRoom.set(room, [...(byRoom.get(room) ?? []), seq]);
+  for (const { room, seq } of recent)
+    if (!known.some((item) => item.room === room && item.entry.seq === seq)) byRoom.set(room, [...(byRoom.get(room) ?? []), seq]);
   const found = await Promise.all([...byRoom].map(([room, seqs]) => itemsAt(rookery, room, seqs)));
   return { items: found.flat(), next: recent.length < items.length ? null : next, complete };
 }
@@ -29,7 +39,13 @@ export async function readRoomMentions(rookery: Rookery, { id, read_seq }: Liste
   for (let pages = 0; pages < MOST_PAGES && after !== null; pages++) {
     const { items, newer } = await readPage(rookery.rest, id, {}, { after });
     // In a page, an encrypted message comes without its edit applied.
-    found.push(...(await itemsAt(rookery, id, items.filter((entry) => isRoomMention(entry, rookery.me)).map(({ seq }) => seq))));
+    found.push(
+      ...(await itemsAt(
+        rookery,
+        id,
+        items.filter((entry) => isRoomMention(entry, rookery.me)).map(({ seq }) => seq),
+      )),
+    );
     after = newer;
   }
   return found;

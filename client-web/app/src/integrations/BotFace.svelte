@@ -13,7 +13,15 @@
 </span>
 
 <style>
-  .line { gap: var(--s3); }
-  strong, .tiny { display: block; line-height: 1.35; }
-  strong { font-weight: 600; }
+  .line {
+    gap: var(--s3);
+  }
+  strong,
+  .tiny {
+    display: block;
+    line-height: 1.35;
+  }
+  strong {
+    font-weight: 600;
+  }
 </style>

@@ -25,9 +25,19 @@
   let joined = $state.raw<Id[]>([]);
   needRooms(() => joined);
   const titles = $derived(chat.rooms.filter(({ id }) => joined.includes(id)).map((one) => chat.title(one)));
-  const offered = $derived(chat.rooms.filter((one) => one.role && !isConversation(one) && (one.visibility === "public" || one.role !== "member") && !joined.includes(one.id)));
+  const offered = $derived(
+    chat.rooms.filter(
+      (one) => one.role && !isConversation(one) && (one.visibility === "public" || one.role !== "member") && !joined.includes(one.id),
+    ),
+  );
 
-  onMount(() => void chat.rookery.rest.sharedRooms(bot.id).then(({ items }) => (joined = [...joined, ...items.map(({ id }) => id)]), () => {}));
+  onMount(
+    () =>
+      void chat.rookery.rest.sharedRooms(bot.id).then(
+        ({ items }) => (joined = [...joined, ...items.map(({ id }) => id)]),
+        () => {},
+      ),
+  );
 
   const rename = attempt.submit(async () => {
     onchange(await bots.change(bot.id, { display_name: name.trim() }));
@@ -68,5 +78,7 @@
 <Tokens bot={bot.id} />
 
 <style>
-  form { align-items: flex-end; }
+  form {
+    align-items: flex-end;
+  }
 </style>

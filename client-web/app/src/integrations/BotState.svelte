@@ -3,8 +3,16 @@
   import { integrationTexts as words } from "../texts/integrations.js";
 
   /** Says why the bot of a webhook or command can't post, and offers to restore it. Shows nothing while the bot is active. */
-  let { name, state, isSwitchedOff, onrestore }: {
-    name: string; state: RoomBotState; isSwitchedOff: boolean; onrestore: () => void;
+  let {
+    name,
+    state,
+    isSwitchedOff,
+    onrestore,
+  }: {
+    name: string;
+    state: RoomBotState;
+    isSwitchedOff: boolean;
+    onrestore: () => void;
   } = $props();
   const id = $props.id();
 </script>
@@ -13,6 +21,8 @@
 {:else if state !== "active"}
   <div class="note danger line">
     <p class="grow" {id}>{words.botStates[state] ?? state}</p>
-    <button class="button small" type="button" aria-label="{words.restore}: {name}" aria-describedby={id} onclick={onrestore}>{words.restore}</button>
+    <button class="button small" type="button" aria-label="{words.restore}: {name}" aria-describedby={id} onclick={onrestore}>
+      {words.restore}
+    </button>
   </div>
 {/if}

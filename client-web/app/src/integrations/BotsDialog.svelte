@@ -22,7 +22,10 @@
   const learn = (bot: Bot) => listing.include(bot);
 
   async function create() {
-    const bot = await bots.create({ name: name.trim().replace(/^@/, "").toLowerCase(), ...(displayName.trim() && { display_name: displayName.trim() }) });
+    const bot = await bots.create({
+      name: name.trim().replace(/^@/, "").toLowerCase(),
+      ...(displayName.trim() && { display_name: displayName.trim() }),
+    });
     learn(bot);
     opened.set(bot.id, true);
     name = displayName = "";
@@ -30,29 +33,64 @@
 
   const remove = ({ id, display_name }: Bot) =>
     (listing.question = { title: words.askDelete(display_name), text: words.askDeleteBotWhy, act: t.delete, work: () => bots.delete(id) });
-  const why = (error: unknown): string => (error instanceof Refusal && error.code === "forbidden" ? words.onlyAdministrators : whyRefused(error));
+  const why = (error: unknown): string =>
+    error instanceof Refusal && error.code === "forbidden" ? words.onlyAdministrators : whyRefused(error);
 </script>
 
 <Dialog title={t.bots} {onclose} wide>
-  <Section title={words.yourBots} help={words.botsHelp} add={words.newBot} {listing} isComplete={!!name.trim()} oncreate={create} {why}
-    refusal={chat.permissions.create_bots ? "" : words.onlyAdministrators}>
+  <Section
+    title={words.yourBots}
+    help={words.botsHelp}
+    add={words.newBot}
+    {listing}
+    isComplete={!!name.trim()}
+    oncreate={create}
+    {why}
+    refusal={chat.permissions.create_bots ? "" : words.onlyAdministrators}
+  >
     {#snippet item(bot)}
       {@const isOpen = !!opened.get(bot.id)}
       <div class="line">
         <BotFace bot={bot.id} name={bot.display_name} about="@{bot.name}" />
-        <button class="button small" type="button" aria-expanded={isOpen} aria-label="{t.settings}: {bot.display_name}" onclick={() => opened.set(bot.id, !isOpen)}>{t.settings}</button>
+        <button
+          class="button small"
+          type="button"
+          aria-expanded={isOpen}
+          aria-label="{t.settings}: {bot.display_name}"
+          onclick={() => opened.set(bot.id, !isOpen)}
+        >
+          {t.settings}
+        </button>
       </div>
       {#if bot.switched_off}<p class="note danger">{words.switchedOff}</p>{/if}
-      {#if opened.has(bot.id)}<div class="settings" class:closed={!isOpen}><BotSettings {bot} onchange={learn} ondelete={() => remove(bot)} /></div>{/if}
+      {#if opened.has(bot.id)}<div class="settings" class:closed={!isOpen}>
+          <BotSettings {bot} onchange={learn} ondelete={() => remove(bot)} />
+        </div>{/if}
     {/snippet}
     {#snippet fields()}
-      <Field label={t.name} help={t.nameHelp} bind:value={name} required minlength={3} maxlength={32} autocapitalize="none" spellcheck="false" />
+      <Field
+        label={t.name}
+        help={t.nameHelp}
+        bind:value={name}
+        required
+        minlength={3}
+        maxlength={32}
+        autocapitalize="none"
+        spellcheck="false"
+      />
       <Field label={t.displayName} bind:value={displayName} maxlength={64} />
     {/snippet}
   </Section>
 </Dialog>
 
 <style>
-  .settings { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s3); padding-top: var(--s1); }
-  .closed { display: none; }
+  .settings {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s3);
+    padding-top: var(--s1);
+  }
+  .closed {
+    display: none;
+  }
 </style>

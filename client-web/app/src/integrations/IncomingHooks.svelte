@@ -15,7 +15,10 @@
   const { incomingHooks } = chat.rookery.rest;
 
   let { room }: { room: Id } = $props();
-  const listing = new Listing(() => incomingHooks.list(room), ({ id }) => id);
+  const listing = new Listing(
+    () => incomingHooks.list(room),
+    ({ id }) => id,
+  );
   /** Of the webhooks that were made or renewed in this dialog. */
   let addresses = $state.raw<Record<Id, string>>({});
   let name = $state("");
@@ -31,13 +34,24 @@
   }
 
   const renew = ({ id, name }: IncomingHook) =>
-    (listing.question = { title: words.askRenew(name), text: words.askRenewWhy, act: words.renew, work: async () => learn(await incomingHooks.renew(room, id)) });
-  const restore = ({ id, name }: IncomingHook) => listing.change(async () => {
-    listing.include(await incomingHooks.restore(room, id));
-    listing.told = words.restored(name);
-  });
+    (listing.question = {
+      title: words.askRenew(name),
+      text: words.askRenewWhy,
+      act: words.renew,
+      work: async () => learn(await incomingHooks.renew(room, id)),
+    });
+  const restore = ({ id, name }: IncomingHook) =>
+    listing.change(async () => {
+      listing.include(await incomingHooks.restore(room, id));
+      listing.told = words.restored(name);
+    });
   const remove = ({ id, name }: IncomingHook) =>
-    (listing.question = { title: words.askDelete(name), text: words.askDeleteHookWhy, act: t.delete, work: () => incomingHooks.delete(room, id) });
+    (listing.question = {
+      title: words.askDelete(name),
+      text: words.askDeleteHookWhy,
+      act: t.delete,
+      work: () => incomingHooks.delete(room, id),
+    });
 </script>
 
 <Section title={words.incoming} help={words.incomingHelp} add={words.newIncoming} {listing} isComplete={!!name.trim()} oncreate={create}>
@@ -45,11 +59,18 @@
     {@const url = addresses[hook.id]}
     <BotFace bot={hook.bot} name={hook.name} about={words.madeBy(isolated(chat.name(hook.created_by)), moment(hook.created_at))} />
     <BotState name={hook.name} state={hook.state} isSwitchedOff={!!hook.switched_off} onrestore={() => restore(hook)} />
-    {#if url}<Secret values={[{ label: words.address, value: url, help: words.addressHelp }, { label: words.githubAddress, value: `${url}/github`, help: words.githubHelp }]} />{/if}
+    {#if url}<Secret
+        values={[
+          { label: words.address, value: url, help: words.addressHelp },
+          { label: words.githubAddress, value: `${url}/github`, help: words.githubHelp },
+        ]}
+      />{/if}
     <div class="actions">
       <BotPicture bot={hook.bot} />
       <button class="button small" type="button" aria-label="{words.renew}: {hook.name}" onclick={() => renew(hook)}>{words.renew}</button>
-      <button class="button small danger" type="button" aria-label="{t.delete}: {hook.name}" onclick={() => remove(hook)}>{t.delete}</button>
+      <button class="button small danger" type="button" aria-label="{t.delete}: {hook.name}" onclick={() => remove(hook)}>
+        {t.delete}
+      </button>
     </div>
   {/snippet}
   {#snippet fields()}<Field label={t.name} help={words.hookNameHelp} bind:value={name} required maxlength={64} />{/snippet}

@@ -36,8 +36,20 @@
     <div class="field">
       <label for="{id}-{at}">{label}</label>
       <div class="line">
-        <input class="input grow" id="{id}-{at}" readonly {value} dir="ltr" autocomplete="off" spellcheck="false" aria-describedby="{id}-once {id}-{at}-help" onfocus={(event) => event.currentTarget.select()} />
-        <button class="button" type="button" aria-label={words.copyNamed(label)} onclick={() => copy(value, at)}><Icon name={copied === value ? "check" : "copy"} size={16} />{t.copy}</button>
+        <input
+          class="input grow"
+          id="{id}-{at}"
+          readonly
+          {value}
+          dir="ltr"
+          autocomplete="off"
+          spellcheck="false"
+          aria-describedby="{id}-once {id}-{at}-help"
+          onfocus={(event) => event.currentTarget.select()}
+        />
+        <button class="button" type="button" aria-label={words.copyNamed(label)} onclick={() => copy(value, at)}>
+          <Icon name={copied === value ? "check" : "copy"} size={16} />{t.copy}
+        </button>
       </div>
       <small id="{id}-{at}-help">{help}</small>
     </div>
@@ -46,9 +58,29 @@
 </div>
 
 <style>
-  .secret { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); padding: var(--s3); border-radius: var(--radius); background: var(--warn-wash); scroll-margin: var(--s5); }
-  .once { color: var(--warn); font-size: var(--text-m); font-weight: 600; }
-  .field { grid-template-columns: minmax(0, 1fr); }
-  input { font-family: var(--mono); }
-  @media (pointer: fine) { input { font-size: var(--text-m); } }
+  .secret {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+    padding: var(--s3);
+    border-radius: var(--radius);
+    background: var(--warn-wash);
+    scroll-margin: var(--s5);
+  }
+  .once {
+    color: var(--warn);
+    font-size: var(--text-m);
+    font-weight: 600;
+  }
+  .field {
+    grid-template-columns: minmax(0, 1fr);
+  }
+  input {
+    font-family: var(--mono);
+  }
+  @media (pointer: fine) {
+    input {
+      font-size: var(--text-m);
+    }
+  }
 </style>

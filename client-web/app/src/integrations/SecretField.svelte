@@ -6,4 +6,12 @@
   let { value = $bindable() }: { value: string } = $props();
 </script>
 
-<Field label={words.existingSecret} help={words.existingSecretHelp} bind:value placeholder="whsec_" dir="ltr" autocapitalize="none" spellcheck="false" />
+<Field
+  label={words.existingSecret}
+  help={words.existingSecretHelp}
+  bind:value
+  placeholder="whsec_"
+  dir="ltr"
+  autocapitalize="none"
+  spellcheck="false"
+/>

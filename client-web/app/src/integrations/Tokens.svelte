@@ -17,7 +17,10 @@
   let { bot }: { bot: Id } = $props();
   const LIFETIMES_S = [3_600, ...[1, 30, 90, 365].map((days) => days * 86_400)];
   const id = $props.id();
-  const listing = new Listing(() => tokens.list(bot), ({ id }) => id);
+  const listing = new Listing(
+    () => tokens.list(bot),
+    ({ id }) => id,
+  );
   const rooms = $derived(chat.rooms.filter((room) => room.role && !isConversation(room)));
   /** Of the tokens that were made in this dialog. */
   let secrets = $state.raw<Record<Id, string>>({});
@@ -27,7 +30,12 @@
   let lifetime = $state(0);
 
   async function create() {
-    const token = await tokens.create(bot, { scopes, ...(name.trim() && { name: name.trim() }), ...(room && { room }), ...(lifetime && { expires_in_s: lifetime }) });
+    const token = await tokens.create(bot, {
+      scopes,
+      ...(name.trim() && { name: name.trim() }),
+      ...(room && { room }),
+      ...(lifetime && { expires_in_s: lifetime }),
+    });
     secrets = { ...secrets, [token.id]: token.token };
     listing.include(token);
     name = "";
@@ -35,7 +43,12 @@
 
   const nameOf = (token: BotToken): string => token.name || words.tokenOf(moment(token.created_at));
   const revoke = (token: BotToken) =>
-    (listing.question = { title: words.askRevoke(nameOf(token)), text: words.askRevokeWhy, act: words.revoke, work: () => tokens.revoke(bot, token.id) });
+    (listing.question = {
+      title: words.askRevoke(nameOf(token)),
+      text: words.askRevokeWhy,
+      act: words.revoke,
+      work: () => tokens.revoke(bot, token.id),
+    });
 
   function about({ scopes, room, expires_at: end }: BotToken): string {
     const listed = room && chat.room(room);
@@ -45,12 +58,25 @@
   }
 </script>
 
-<Section title={words.tokens} help={words.tokensHelp} add={words.newToken} level={4} {listing} isComplete={scopes.length > 0} oncreate={create}>
+<Section
+  title={words.tokens}
+  help={words.tokensHelp}
+  add={words.newToken}
+  level={4}
+  {listing}
+  isComplete={scopes.length > 0}
+  oncreate={create}
+>
   {#snippet item(token)}
     {@const secret = secrets[token.id]}
     <div class="line">
-      <div class="grow"><strong><bdi>{nameOf(token)}</bdi></strong><p class="soft tiny">{about(token)}</p></div>
-      <button class="button small danger" type="button" aria-label="{words.revoke}: {nameOf(token)}" onclick={() => revoke(token)}>{words.revoke}</button>
+      <div class="grow">
+        <strong><bdi>{nameOf(token)}</bdi></strong>
+        <p class="soft tiny">{about(token)}</p>
+      </div>
+      <button class="button small danger" type="button" aria-label="{words.revoke}: {nameOf(token)}" onclick={() => revoke(token)}>
+        {words.revoke}
+      </button>
     </div>
     {#if secret}<Secret values={[{ label: words.token, value: secret, help: words.tokenHelp }]} />{/if}
   {/snippet}
@@ -59,7 +85,13 @@
     <fieldset>
       <legend>{words.allowedTo}</legend>
       {#each BOT_SCOPES as scope (scope)}
-        <label class="check"><input type="checkbox" value={scope} bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(BOT_SCOPES, scopes, scope, isOn))} /><span>{words.scopes[scope].name} <span class="soft">· {words.scopes[scope].help}</span></span></label>
+        <label class="check">
+          <input
+            type="checkbox"
+            value={scope}
+            bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(BOT_SCOPES, scopes, scope, isOn))}
+          /><span>{words.scopes[scope].name} <span class="soft">· {words.scopes[scope].help}</span></span>
+        </label>
       {/each}
     </fieldset>
     <div class="pair">
@@ -83,5 +115,8 @@
 </Section>
 
 <style>
-  strong { font-size: var(--text-m); font-weight: 600; }
+  strong {
+    font-size: var(--text-m);
+    font-weight: 600;
+  }
 </style>

@@ -20,7 +20,10 @@ export class Listing<T> extends Attempt {
   question = $state.raw<Question | null>(null);
   #loads = 0;
 
-  constructor(private readonly list: () => Promise<List<T>>, readonly keyOf: (item: T) => string) {
+  constructor(
+    private readonly list: () => Promise<List<T>>,
+    readonly keyOf: (item: T) => string,
+  ) {
     super();
   }
 
@@ -51,6 +54,8 @@ export class Listing<T> extends Attempt {
 /** The server's own words say best what is wrong with a field, such as an address that it may not reach. */
 export function whyRefused(error: unknown): string {
   const labels: Record<string, string> = { url: words.address, name: t.name, display_name: t.displayName, secret: words.existingSecret };
-  const told = fieldsOf(error).map(({ field, message }) => `${labels[field] ?? field}: ${message}`).join(" · ");
+  const told = fieldsOf(error)
+    .map(({ field, message }) => `${labels[field] ?? field}: ${message}`)
+    .join(" · ");
   return error instanceof Refusal && error.code === "invalid" && told ? told : reason(error);
 }

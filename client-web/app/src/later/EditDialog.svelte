@@ -45,7 +45,16 @@
   }
 </script>
 
-<TimeDialog title={isMessage ? words.editMessage : words.editReminder} act={t.save} initial={item.state === "waiting" || item.at > Date.now() ? item.at : undefined} bind:every disabled={isGone} why={whyNotChanged} onsave={save} {onclose}>
+<TimeDialog
+  title={isMessage ? words.editMessage : words.editReminder}
+  act={t.save}
+  initial={item.state === "waiting" || item.at > Date.now() ? item.at : undefined}
+  bind:every
+  disabled={isGone}
+  why={whyNotChanged}
+  onsave={save}
+  {onclose}
+>
   {#if isGone}<p class="note" role="alert">{words.notChangedReasons["not_found"]}</p>{/if}
   {#if isMessage}<MessageField bind:this={field} bind:value={text} room={isWritable ? room : undefined} />
   {:else if isWritable}<NoteField bind:value={text} required={item.target === undefined} />{/if}

@@ -50,6 +50,13 @@
     {/if}
     {@render entry("trash", t.delete, item.type === "message" ? () => (step = "delete") : remove)}
   </Popover>
-{:else if step === "time"}<TimeMenu type={item.type} {anchor} label={timeLabel} onchoose={reschedule} oncustom={() => (step = "edit")} {onclose} />
+{:else if step === "time"}<TimeMenu
+    type={item.type}
+    {anchor}
+    label={timeLabel}
+    onchoose={reschedule}
+    oncustom={() => (step = "edit")}
+    {onclose}
+  />
 {:else if step === "edit"}<EditDialog {item} {onclose} />
 {:else}<ConfirmDialog title={words.askDelete} text={words.askDeleteWhy} act={t.delete} onconfirm={remove} {onclose} />{/if}

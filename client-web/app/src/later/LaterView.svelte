@@ -24,7 +24,12 @@
 
   /** The users of a backend can only save messages. */
   const maySchedule = $derived(!chat.me?.external);
-  const rows = $derived(rowsOf(later.items ?? [], settings.saved.filter(({ room }) => chat.room(room)?.role)));
+  const rows = $derived(
+    rowsOf(
+      later.items ?? [],
+      settings.saved.filter(({ room }) => chat.room(room)?.role),
+    ),
+  );
   let menu = $state.raw<{ row: Row; anchor: HTMLElement } | null>(null);
   let isCreating = $state(false);
   let edited = $state.raw<ScheduledItem>();
@@ -59,24 +64,48 @@
 </script>
 
 {#snippet menuButton(row: Row, icon: "more" | "clock", label: string)}
-  <button class="icon-button" type="button" aria-label={label} title={label} aria-haspopup="menu" aria-expanded={menu?.row.key === row.key} disabled={!!row.item && !later.isLoaded}
-    onclick={(event) => (menu = menu?.row.key === row.key ? null : { row, anchor: event.currentTarget })}><Icon name={icon} /></button>
+  <button
+    class="icon-button"
+    type="button"
+    aria-label={label}
+    title={label}
+    aria-haspopup="menu"
+    aria-expanded={menu?.row.key === row.key}
+    disabled={!!row.item && !later.isLoaded}
+    onclick={(event) => (menu = menu?.row.key === row.key ? null : { row, anchor: event.currentTarget })}
+  >
+    <Icon name={icon} />
+  </button>
 {/snippet}
 
 <ListView title={words.later} items={rows} hrefOf={(row) => (isNote(row) ? null : hrefOf(row))} {onopen} {onkey}>
   {#snippet tools()}
-    {#if maySchedule}<div class="tools"><button class="button small" type="button" onclick={() => (isCreating = true)}><Icon name="plus" size={15} />{words.newReminder}</button></div>{/if}
+    {#if maySchedule}<div class="tools">
+        <button class="button small" type="button" onclick={() => (isCreating = true)}>
+          <Icon name="plus" size={15} />{words.newReminder}
+        </button>
+      </div>{/if}
   {/snippet}
   {#snippet row({ room, seq, item })}{#if item}<LaterRow {item} />{:else}<SavedRow {room} seq={seq!} />{/if}{/snippet}
   {#snippet actions(row)}
-    {#if canFinish(row)}<button class="icon-button" type="button" aria-label={words.done} title="{words.done} (E)" onclick={() => finish(row)}><Icon name="check" /></button>{/if}
+    {#if canFinish(row)}<button
+        class="icon-button"
+        type="button"
+        aria-label={words.done}
+        title="{words.done} (E)"
+        onclick={() => finish(row)}
+      >
+        <Icon name="check" />
+      </button>{/if}
     {#if row.item}{@render menuButton(row, "more", t.more)}
     {:else if maySchedule && chat.room(row.room)?.durability === "durable"}{@render menuButton(row, "clock", words.remindMe)}{/if}
   {/snippet}
   {#snippet status()}
-    {#if later.failure}<p>{reason(later.failure)}</p><button class="button small" type="button" onclick={() => later.load()}>{t.tryAgain}</button>
+    {#if later.failure}<p>{reason(later.failure)}</p>
+      <button class="button small" type="button" onclick={() => later.load()}>{t.tryAgain}</button>
     {:else if !later.items && maySchedule}<p>{chat.looksConnected ? t.moment : words.needsConnection}</p>
-    {:else if !rows.length}<Icon name="clock" size={32} /><p>{words.empty}</p>{/if}
+    {:else if !rows.length}<Icon name="clock" size={32} />
+      <p>{words.empty}</p>{/if}
   {/snippet}
 </ListView>
 {#if menu}
@@ -91,5 +120,8 @@
 {#if isCreating}<NewReminderDialog onclose={() => (isCreating = false)} />{/if}
 
 <style>
-  .tools { flex: none; padding: var(--s3) var(--s4) 0; }
+  .tools {
+    flex: none;
+    padding: var(--s3) var(--s4) 0;
+  }
 </style>

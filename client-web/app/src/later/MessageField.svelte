@@ -18,12 +18,27 @@
   import { words } from "../texts/later.js";
 
   /** The text of a message in a dialog, with the formats and suggestions of the composer. Without a room, it is read-only. */
-  let { value = $bindable(), room, label = words.text, rows = 5, isOptional = false }: {
-    value: string; room: ListedRoom | undefined; label?: string; rows?: number; isOptional?: boolean;
+  let {
+    value = $bindable(),
+    room,
+    label = words.text,
+    rows = 5,
+    isOptional = false,
+  }: {
+    value: string;
+    room: ListedRoom | undefined;
+    label?: string;
+    rows?: number;
+    isOptional?: boolean;
   } = $props();
   const id = $props.id();
   let area: HTMLTextAreaElement;
-  let selected = $state.raw(withCursor(untrack(() => value), 0));
+  let selected = $state.raw(
+    withCursor(
+      untrack(() => value),
+      0,
+    ),
+  );
   let link = $state.raw<Link | null>(null);
   const people = new RoomPeople(() => room!);
   const suggester = new Suggester(() => room!, people, complete);
@@ -65,8 +80,9 @@
     oncursor();
     const format = formatOf(event, selected);
     const continued = event.key === "Enter" && breakLine(selected);
-    if (suggester.onkeydown(event)) { /* The list has taken it. */ }
-    else if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) area.form?.requestSubmit();
+    if (suggester.onkeydown(event)) {
+      /* The list has taken it. */
+    } else if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) area.form?.requestSubmit();
     else if (continued) rewrite(area, continued);
     else if (format) applyFormat(format);
     else return;
@@ -79,17 +95,45 @@
 <div class="field" onsubmit={(event) => event.stopPropagation()}>
   <label for={id}>{label}</label>
   <FormatBar field={selected} disabled={!room} onformat={applyFormat} />
-  <textarea class="input" {id} {rows} dir="auto" readonly={!room} bind:this={area} bind:value {@attach (area) => area.setCustomValidity(!isOptional && isBlank(finished()) ? words.textMissing : "")}
-    {oninput} {onkeydown} onkeyup={oncursor} onclick={oncursor} onselect={oncursor} onblur={() => suggester.close()} aria-autocomplete="list" aria-haspopup="listbox"
-    aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
+  <textarea
+    class="input"
+    {id}
+    {rows}
+    dir="auto"
+    readonly={!room}
+    bind:this={area}
+    bind:value
+    {@attach (area) => area.setCustomValidity(!isOptional && isBlank(finished()) ? words.textMissing : "")}
+    {oninput}
+    {onkeydown}
+    onkeyup={oncursor}
+    onclick={oncursor}
+    onselect={oncursor}
+    onblur={() => suggester.close()}
+    aria-autocomplete="list"
+    aria-haspopup="listbox"
+    aria-controls={suggester.list.length ? `${id}-list` : undefined}
+    aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
   {#if room}<GroupWarning {people} text={value} showsAbsent />{/if}
-  {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
+  {#if suggester.list.length}<Suggestions
+      id="{id}-list"
+      suggestions={suggester.list}
+      bind:chosen={suggester.chosen}
+      onchoose={complete}
+    />{/if}
   {#if link}<LinkDialog {link} onclose={closeLink} />{/if}
 </div>
 
 <style>
-  .field { position: relative; }
+  .field {
+    position: relative;
+  }
   /* The dialog has no space above the field. */
-  .field > :global([role="listbox"]) { inset: 100% 0 auto; }
-  textarea { padding-block: var(--s2); resize: vertical; }
+  .field > :global([role="listbox"]) {
+    inset: 100% 0 auto;
+  }
+  textarea {
+    padding-block: var(--s2);
+    resize: vertical;
+  }
 </style>

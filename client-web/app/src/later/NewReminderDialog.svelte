@@ -10,4 +10,6 @@
   let every = $state<Every>("");
 </script>
 
-<TimeDialog title={words.newReminder} act={words.setReminder} bind:every onsave={(at) => setNote(note.trim(), at, every)} {onclose}><NoteField bind:value={note} required /></TimeDialog>
+<TimeDialog title={words.newReminder} act={words.setReminder} bind:every onsave={(at) => setNote(note.trim(), at, every)} {onclose}>
+  <NoteField bind:value={note} required />
+</TimeDialog>

@@ -11,6 +11,15 @@
 <div class="field">
   <label for={id}>{required ? words.note : words.optionalNote}</label>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" {id} dir="auto" autocomplete="off" autofocus={required} {required} bind:value {@attach (input) => input.setCustomValidity(problem)} />
+  <input
+    class="input"
+    {id}
+    dir="auto"
+    autocomplete="off"
+    autofocus={required}
+    {required}
+    bind:value
+    {@attach (input) => input.setCustomValidity(problem)}
+  />
   {#if problem}<small class="error" role="alert">{problem}</small>{/if}
 </div>

@@ -18,12 +18,22 @@
   {#if notice.type === "not_sent"}<p>{whyNotSent(notice.code)}</p>{/if}
   {#if seq}<Quoted room={notice.room} {seq} />{/if}
   <p class="line">
-    {#if due}<button class="button small" type="button" tabindex={stop} onclick={() => later.finish(due).catch((error: unknown) => chat.tell(whyNotChanged(error)))}>{words.done}</button>{/if}
+    {#if due}<button
+        class="button small"
+        type="button"
+        tabindex={stop}
+        onclick={() => later.finish(due).catch((error: unknown) => chat.tell(whyNotChanged(error)))}
+      >
+        {words.done}
+      </button>{/if}
     {#if seq}<a class="button small" href={roomHref(notice.room, seq)} tabindex={stop}>{words.openMessage}</a>{/if}
     <a class="button small" href={viewHref("later")} tabindex={stop}>{words.showInLater}</a>
   </p>
 {/if}
 
 <style>
-  .line { flex-wrap: wrap; margin-block: var(--s1); }
+  .line {
+    flex-wrap: wrap;
+    margin-block: var(--s1);
+  }
 </style>

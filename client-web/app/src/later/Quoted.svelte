@@ -14,12 +14,21 @@
 
 <span class="quoted" {@attach !!author && watchOnScreen(author)}>
   {#if message && !message.masked}<strong><bdi>{chat.author(message.from)}</bdi></strong> <bdi>{gist(message.text, message.files)}</bdi>
-  {:else}<span class="soft">{message === undefined ? (chat.looksConnected ? t.moment : t.messageOffline) : message ? t.messageDeleted : t.messageGone}</span>{/if}
+  {:else}<span class="soft">
+      {message === undefined ? (chat.looksConnected ? t.moment : t.messageOffline) : message ? t.messageDeleted : t.messageGone}
+    </span>{/if}
 </span>
 
 <style>
   .quoted {
-    display: -webkit-box; margin-block: 2px; padding-inline-start: var(--s2); overflow: hidden; border-inline-start: 2px solid var(--line-strong);
-    overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 3; line-clamp: 3;
+    display: -webkit-box;
+    margin-block: 2px;
+    padding-inline-start: var(--s2);
+    overflow: hidden;
+    border-inline-start: 2px solid var(--line-strong);
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 3;
+    line-clamp: 3;
   }
 </style>

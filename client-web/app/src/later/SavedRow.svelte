@@ -19,5 +19,14 @@
 </span>
 
 <style>
-  .sign { display: grid; place-items: center; flex: none; width: 36px; height: 36px; border-radius: 50%; background: var(--press); color: var(--soft); }
+  .sign {
+    display: grid;
+    place-items: center;
+    flex: none;
+    width: 36px;
+    height: 36px;
+    border-radius: 50%;
+    background: var(--press);
+    color: var(--soft);
+  }
 </style>

@@ -8,12 +8,27 @@
   import { when, whyNotCreated } from "./wording.js";
 
   /** Asks when to send the draft of a message field, or says why it can't be scheduled. */
-  let { room, anchor, hasFiles, isCommand, onschedule, onfailure, onclose }: {
-    room: ListedRoom; anchor: HTMLElement; hasFiles: boolean; isCommand: boolean;
-    onschedule: (at: number) => Promise<void>; onfailure: (why: string) => void; onclose: () => void;
+  let {
+    room,
+    anchor,
+    hasFiles,
+    isCommand,
+    onschedule,
+    onfailure,
+    onclose,
+  }: {
+    room: ListedRoom;
+    anchor: HTMLElement;
+    hasFiles: boolean;
+    isCommand: boolean;
+    onschedule: (at: number) => Promise<void>;
+    onfailure: (why: string) => void;
+    onclose: () => void;
   } = $props();
   let isCustom = $state(false);
-  const obstacle = $derived(room.encrypted ? "encrypted" : room.durability === "ephemeral" ? "ephemeral" : hasFiles ? "files" : isCommand ? "command" : null);
+  const obstacle = $derived(
+    room.encrypted ? "encrypted" : room.durability === "ephemeral" ? "ephemeral" : hasFiles ? "files" : isCommand ? "command" : null,
+  );
 
   async function schedule(at: number) {
     await onschedule(at);
@@ -33,8 +48,19 @@
 
 {#if obstacle}<Popover {anchor} role="dialog" label={words.scheduleForLater} {onclose}><p>{words.obstacles[obstacle]}</p></Popover>
 {:else if isCustom}<TimeDialog title={words.scheduleForLater} act={words.schedule} onsave={schedule} {onclose} />
-{:else}<TimeMenu type="message" {anchor} label={words.scheduleForLater} onchoose={choose} oncustom={() => (isCustom = true)} {onclose} />{/if}
+{:else}<TimeMenu
+    type="message"
+    {anchor}
+    label={words.scheduleForLater}
+    onchoose={choose}
+    oncustom={() => (isCustom = true)}
+    {onclose}
+  />{/if}
 
 <style>
-  p { max-width: 20rem; padding: var(--s2) var(--s3); font-size: var(--text-m); }
+  p {
+    max-width: 20rem;
+    padding: var(--s2) var(--s3);
+    font-size: var(--text-m);
+  }
 </style>

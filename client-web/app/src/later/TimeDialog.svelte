@@ -10,11 +10,27 @@
   import { whyNotCreated, withZone } from "./wording.js";
 
   /** Asks for a date and a time, below the fields in `children`. After a failure, it stays open with its input. */
-  let { title, act, initial, every = $bindable(), disabled = false, why = whyNotCreated, onsave, onclose, children }: {
-    title: string; act: string; initial?: number | undefined; disabled?: boolean; why?: (error: unknown) => string;
+  let {
+    title,
+    act,
+    initial,
+    every = $bindable(),
+    disabled = false,
+    why = whyNotCreated,
+    onsave,
+    onclose,
+    children,
+  }: {
+    title: string;
+    act: string;
+    initial?: number | undefined;
+    disabled?: boolean;
+    why?: (error: unknown) => string;
     /** Undefined for what can't repeat. */
     every?: Every | undefined;
-    onsave: (at: number) => Promise<void>; onclose: () => void; children?: Snippet;
+    onsave: (at: number) => Promise<void>;
+    onclose: () => void;
+    children?: Snippet;
   } = $props();
 
   const id = $props.id();
@@ -39,7 +55,16 @@
     <div class="time">
       <div class="field">
         <label for="{id}-date">{words.date}</label>
-        <input class="input" id="{id}-date" type="date" required min={wallTimeOf(now).date} max={wallTimeOf(now + FURTHEST_MS).date} aria-describedby={id} bind:value={wall.date} />
+        <input
+          class="input"
+          id="{id}-date"
+          type="date"
+          required
+          min={wallTimeOf(now).date}
+          max={wallTimeOf(now + FURTHEST_MS).date}
+          aria-describedby={id}
+          bind:value={wall.date}
+        />
       </div>
       <div class="field">
         <label for="{id}-time">{words.time}</label>
@@ -65,7 +90,15 @@
 </Dialog>
 
 <style>
-  .time { display: grid; grid-template-columns: repeat(auto-fit, minmax(9rem, 1fr)); gap: var(--s2) var(--s3); }
-  p { grid-column: 1 / -1; }
-  .problem { color: var(--danger); }
+  .time {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(9rem, 1fr));
+    gap: var(--s2) var(--s3);
+  }
+  p {
+    grid-column: 1 / -1;
+  }
+  .problem {
+    color: var(--danger);
+  }
 </style>

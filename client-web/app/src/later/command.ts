@@ -11,7 +11,8 @@ export { readEnd } from "./typed.js";
 export async function remind(text: string): Promise<void> {
   if (/^liste?$/i.test(text)) return views.open("later");
   const typed = readReminder(text, Date.now());
-  if (typeof typed === "string") throw new Misuse([remindTexts.mistakes[typed], ...(typed === "noTime" || typed === "noNote" ? [remindTexts.examples] : [])].join("\n"));
+  if (typeof typed === "string")
+    throw new Misuse([remindTexts.mistakes[typed], ...(typed === "noTime" || typed === "noNote" ? [remindTexts.examples] : [])].join("\n"));
   await setNote(typed.note, typed.at, typed.every).catch((error: unknown) => {
     throw new Misuse(whyNotCreated(error));
   });

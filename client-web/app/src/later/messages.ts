@@ -1,5 +1,16 @@
 /** Changes the text of a scheduled message, or takes it back into its message field. */
-import { isOnlyInThread, mentionsOf, textOf, threadOf, withMentions, type Body, type Entry, type Id, type ListedRoom, type ScheduledItem } from "@rookery/sdk";
+import {
+  isOnlyInThread,
+  mentionsOf,
+  textOf,
+  threadOf,
+  withMentions,
+  type Body,
+  type Entry,
+  type Id,
+  type ListedRoom,
+  type ScheduledItem,
+} from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
 import { escaped } from "../lib/commands/syntax.js";
 import { drafts } from "../lib/composer/drafts.svelte.js";
@@ -36,7 +47,10 @@ export async function bodyWith(item: ScheduledItem, room: ListedRoom, text: stri
   const others = addedTo(mentionsOf(entry), people.namedIn(textOf(entry)))?.users ?? [];
   // A user group may have lost members since, so its message keeps only that author.
   const unnamed = groupsOf(item.body).length ? await authorsAmong(others, item) : others;
-  const mentions = { users: [...new Set([...unnamed, ...named.users])].slice(0, MOST_MENTIONED), room: named.room && people.mayCallAll && !isOnlyInThread(entry) };
+  const mentions = {
+    users: [...new Set([...unnamed, ...named.users])].slice(0, MOST_MENTIONED),
+    room: named.room && people.mayCallAll && !isOnlyInThread(entry),
+  };
   const { mentions: _, groups: __, ...kept } = item.body ?? {};
   return { ...kept, ...withMentions(text, mentions), ...groupsFieldFor(text), ...roomLinks.fieldFor(text) };
 }

@@ -11,7 +11,8 @@ export type Every = Repeat["every"] | "";
 
 export const repeatOf = (every: Every): { repeat?: Repeat } => (every ? { repeat: { every, time_zone: deviceZone() } } : {});
 
-export const confirmationOf = (at: number, every: Every): string => [words.reminderSet(when(at)), every && words.thenRepeats[every]].filter(Boolean).join(" ");
+export const confirmationOf = (at: number, every: Every): string =>
+  [words.reminderSet(when(at)), every && words.thenRepeats[every]].filter(Boolean).join(" ");
 
 export async function setReminder(about: Pick<NewScheduledItem, "room" | "target" | "note">, at: number, every: Every = ""): Promise<void> {
   const id = await later.create({ type: "reminder", ...about, at, ...repeatOf(every) });

@@ -21,6 +21,8 @@ export function rowsOf(items: readonly ScheduledItem[], saved: readonly { room: 
     return { key: item.id, room: item.room, seq, item, isNew: needsAttention(item) };
   });
   const reminded = new Set(scheduled.map(({ room, seq }) => keyOf(room, seq)));
-  const others = saved.map(({ room, seq }): Row => ({ key: keyOf(room, seq), room, seq, isNew: false })).filter(({ key }) => !reminded.has(key));
+  const others = saved
+    .map(({ room, seq }): Row => ({ key: keyOf(room, seq), room, seq, isNew: false }))
+    .filter(({ key }) => !reminded.has(key));
   return [...scheduled.sort((a, b) => Number(b.isNew) - Number(a.isNew)), ...others];
 }

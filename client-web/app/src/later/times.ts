@@ -13,12 +13,18 @@ export function timeOf(preset: Preset, now: number): number {
   const today = new Date(now);
   const morning = (days: number) => new Date(today.getFullYear(), today.getMonth(), today.getDate() + days, MORNING_HOUR).getTime();
   switch (preset) {
-    case "in20Minutes": return now + 20 * MINUTE_MS;
-    case "in1Hour": return now + 60 * MINUTE_MS;
-    case "in3Hours": return now + 180 * MINUTE_MS;
-    case "thisMorning": return morning(0);
-    case "tomorrow": return morning(1);
-    case "monday": return morning(7 - ((today.getDay() + 6) % 7));
+    case "in20Minutes":
+      return now + 20 * MINUTE_MS;
+    case "in1Hour":
+      return now + 60 * MINUTE_MS;
+    case "in3Hours":
+      return now + 180 * MINUTE_MS;
+    case "thisMorning":
+      return morning(0);
+    case "tomorrow":
+      return morning(1);
+    case "monday":
+      return morning(7 - ((today.getDay() + 6) % 7));
   }
 }
 

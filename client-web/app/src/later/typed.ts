@@ -20,7 +20,10 @@ const UNKNOWN_BEFORE = /(?:^| )(?:next week|nächste woche|übernächsten?|\d+\/
 const UNKNOWN_AFTER = /^(?:and|und|until|bis|next week|nächste woche|(?:on )?\d+\/\d+|(?:at|um) \d)/i;
 
 export function readReminder(typed: string, now: number): TypedReminder | Mistake {
-  const text = typed.trim().replace(/\s+/g, " ").replace(/^(?:me|mich)(?: |$)/i, "");
+  const text = typed
+    .trim()
+    .replace(/\s+/g, " ")
+    .replace(/^(?:me|mich)(?: |$)/i, "");
   if (/^[@#]/.test(text) && !/^(?:me|mich)\s/i.test(typed.trim())) return "forOthers";
   if (text.length > NOTE_MOST * 4) return "tooLong";
   const [start, end] = [phraseAt("start", text), phraseAt("end", text)];
@@ -31,7 +34,10 @@ export function readReminder(typed: string, now: number): TypedReminder | Mistak
   const at = rest === text || (isAtStart ? UNKNOWN_AFTER : UNKNOWN_BEFORE).test(rest) ? NaN : timeFor(phrase, now);
   const problem = problemWith(at, now);
   if (problem) return problem === "incomplete" ? "noTime" : problem;
-  const note = rest.replace(BEFORE_NOTE, "").replace(/^["“„](.*)["”“]$/, "$1").trim();
+  const note = rest
+    .replace(BEFORE_NOTE, "")
+    .replace(/^["“„](.*)["”“]$/, "$1")
+    .trim();
   return !note ? "noNote" : [...note].length > NOTE_MOST ? "tooLong" : { note, at, every: phrase.every };
 }
 
@@ -45,7 +51,8 @@ export function readEnd(typed: string, now: number): number {
 
 function hourOf({ clock, period }: Phrase): number {
   if (!clock) return period ?? MORNING_HOUR;
-  const isAfternoon = period === undefined ? clock.hour <= LAST_AFTERNOON_HOUR : period > 12 || (period === 12 && clock.hour <= LAST_AFTERNOON_HOUR);
+  const isAfternoon =
+    period === undefined ? clock.hour <= LAST_AFTERNOON_HOUR : period > 12 || (period === 12 && clock.hour <= LAST_AFTERNOON_HOUR);
   return clock.isVague && isAfternoon && clock.hour < 12 ? clock.hour + 12 : clock.hour;
 }
 
@@ -58,7 +65,10 @@ function timeFor(phrase: Phrase, now: number): number {
   const after = (days: number, months = 0): Date => new Date(today.getFullYear(), today.getMonth() + months, today.getDate() + days);
   const timeOn = (date: Date): number => new Date(date.getFullYear(), date.getMonth(), date.getDate(), hour, minute).getTime();
   const next = (fits: (date: Date) => boolean, from = 0): number =>
-    Array.from({ length: 367 }, (_, days) => after(from + days)).filter(fits).map(timeOn).find((at) => at > now) ?? NaN;
+    Array.from({ length: 367 }, (_, days) => after(from + days))
+      .filter(fits)
+      .map(timeOn)
+      .find((at) => at > now) ?? NaN;
 
   if (!day) {
     if (every === "weekday") return next((date) => date.getDay() % 6 !== 0);

@@ -11,13 +11,23 @@ export const timeOfDay = (at: number): string => formatTime(at, { hour: "numeric
 /** Such as "tomorrow at 9:00". */
 export function when(at: number): string {
   const days = -daysBefore(at, Math.max(clock.now, Date.now()));
-  const day = Math.abs(days) <= 1 ? new Intl.RelativeTimeFormat(language.locale, { numeric: "auto" }).format(days, "day")
-    : formatTime(at, { weekday: "short", day: "numeric", month: "short", ...(Math.abs(days) > 300 && { year: "numeric" }) });
+  const day =
+    Math.abs(days) <= 1
+      ? new Intl.RelativeTimeFormat(language.locale, { numeric: "auto" }).format(days, "day")
+      : formatTime(at, { weekday: "short", day: "numeric", month: "short", ...(Math.abs(days) > 300 && { year: "numeric" }) });
   return words.dayAt(day, timeOfDay(at));
 }
 
 export const withZone = (at: number): string =>
-  formatTime(at, { weekday: "long", day: "numeric", month: "long", year: "numeric", hour: "numeric", minute: "2-digit", timeZoneName: "long" });
+  formatTime(at, {
+    weekday: "long",
+    day: "numeric",
+    month: "long",
+    year: "numeric",
+    hour: "numeric",
+    minute: "2-digit",
+    timeZoneName: "long",
+  });
 
 /** Why the server did not send a message at its time. */
 export const whyNotSent = (code = ""): string => words.notSentReasons[code] ?? reasonOf(code);

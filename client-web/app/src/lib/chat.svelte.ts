@@ -29,65 +29,161 @@ export const chat = {
   rookery,
   receipts: receiptsOf(rookery),
   /** What the page shows of encryption. Loaded with the first encrypted room. */
-  get encryption() { return encryption; },
-  set encryption(value) { encryption = value; },
-  get status() { return status; },
-  set status(value) { status = value; },
+  get encryption() {
+    return encryption;
+  },
+  set encryption(value) {
+    encryption = value;
+  },
+  get status() {
+    return status;
+  },
+  set status(value) {
+    status = value;
+  },
   /** Also while the connection moves to another server. */
-  get looksConnected() { return looksConnected; },
+  get looksConnected() {
+    return looksConnected;
+  },
   /** The open profile card. */
-  get card() { return card; },
-  set card(value) { card = value; },
+  get card() {
+    return card;
+  },
+  set card(value) {
+    card = value;
+  },
   showProfile: (user: Id, anchor: HTMLElement): void => void (card = card?.anchor === anchor ? null : { user, anchor }),
   /** Asks first if the keys of encrypted rooms are nowhere else. */
   signOut: (): Promise<void> => (encryption ?? rookery).signOut(),
 
-  get phase() { return session.phase; },
-  set phase(value) { session.phase = value; },
-  get started() { return session.started; },
-  set started(value) { session.started = value; },
-  get link() { return session.link; },
-  set link(value) { session.link = value; },
-  get me() { return session.me; },
-  set me(value) { session.me = value; },
-  get permissions() { return session.permissions; },
-  get isRestricted() { return session.isRestricted; },
-  get server() { return session.server; },
-  set server(value) { session.server = value; },
-  get serverName() { return session.serverName; },
+  get phase() {
+    return session.phase;
+  },
+  set phase(value) {
+    session.phase = value;
+  },
+  get started() {
+    return session.started;
+  },
+  set started(value) {
+    session.started = value;
+  },
+  get link() {
+    return session.link;
+  },
+  set link(value) {
+    session.link = value;
+  },
+  get me() {
+    return session.me;
+  },
+  set me(value) {
+    session.me = value;
+  },
+  get permissions() {
+    return session.permissions;
+  },
+  get isRestricted() {
+    return session.isRestricted;
+  },
+  get server() {
+    return session.server;
+  },
+  set server(value) {
+    session.server = value;
+  },
+  get serverName() {
+    return session.serverName;
+  },
 
-  get rooms() { return roomList.rooms; },
-  set rooms(value) { roomList.rooms = value; },
-  get hasMoreRooms() { return roomList.hasMoreRooms; },
-  set hasMoreRooms(value) { roomList.hasMoreRooms = value; },
-  get roomTotals() { return roomList.roomTotals; },
-  set roomTotals(value) { roomList.roomTotals = value; },
+  get rooms() {
+    return roomList.rooms;
+  },
+  set rooms(value) {
+    roomList.rooms = value;
+  },
+  get hasMoreRooms() {
+    return roomList.hasMoreRooms;
+  },
+  set hasMoreRooms(value) {
+    roomList.hasMoreRooms = value;
+  },
+  get roomTotals() {
+    return roomList.roomTotals;
+  },
+  set roomTotals(value) {
+    roomList.roomTotals = value;
+  },
   room: (id: Id): ListedRoom | undefined => roomList.room(id),
   learnRoomNow: (room: MyRoom): void => roomList.learnRoomNow(room),
-  title, writeTo, writeToGroup, join, leave, deleteRoom, setRoomAvatar,
+  title,
+  writeTo,
+  writeToGroup,
+  join,
+  leave,
+  deleteRoom,
+  setRoomAvatar,
 
-  profiles, presence, typing, profile, person, peerOf, name, author, statusText, colour,
+  profiles,
+  presence,
+  typing,
+  profile,
+  person,
+  peerOf,
+  name,
+  author,
+  statusText,
+  colour,
 
-  messages, timelines, pending, streams, unfinished, pins, log, react,
+  messages,
+  timelines,
+  pending,
+  streams,
+  unfinished,
+  pins,
+  log,
+  react,
 
   threads: unread.threads,
-  get reading() { return unread.reading; },
-  set reading(value) { unread.reading = value; },
-  get overrides() { return unread.overrides; },
-  set overrides(value) { unread.overrides = value; },
-  get unreadThreads() { return unread.unreadThreads; },
-  get badge() { return unread.badge; },
-  get isBadgePartial() { return unread.isBadgePartial; },
-  set isBadgePartial(value) { unread.isBadgePartial = value; },
+  get reading() {
+    return unread.reading;
+  },
+  set reading(value) {
+    unread.reading = value;
+  },
+  get overrides() {
+    return unread.overrides;
+  },
+  set overrides(value) {
+    unread.overrides = value;
+  },
+  get unreadThreads() {
+    return unread.unreadThreads;
+  },
+  get badge() {
+    return unread.badge;
+  },
+  get isBadgePartial() {
+    return unread.isBadgePartial;
+  },
+  set isBadgePartial(value) {
+    unread.isBadgePartial = value;
+  },
   unreadOf: (room: ListedRoom): number => unread.unreadOf(room),
   highlightsOf: (room: ListedRoom): number => unread.highlightsOf(room),
   unreadThreadsIn: (room: ListedRoom): number => unread.unreadThreadsIn(room),
   unreadIn: (room: ListedRoom): { after: Seq; upto: Seq } | null => unread.unreadIn(room),
   markUnread: (room: Id, seq: Seq): void => unread.markUnread(room, seq),
 
-  get notice() { return notice.text; },
-  get undo() { return notice.undo; },
-  tell, tellError, copy: copyText,
+  get notice() {
+    return notice.text;
+  },
+  get undo() {
+    return notice.undo;
+  },
+  tell,
+  tellError,
+  copy: copyText,
 };
 
 rookery.on("status", (event) => (status = event.status));
@@ -98,8 +194,12 @@ if (!isEmbedded) {
   rookery.on("closed", ({ room, code }) => leaveClosed(room, code));
   keepCopy();
   session.content = {
-    get rooms() { return roomList.rooms; },
-    get hasEncryption() { return !!encryption; },
+    get rooms() {
+      return roomList.rooms;
+    },
+    get hasEncryption() {
+      return !!encryption;
+    },
     get tab() {
       const room = router.current.page === "room" && session.phase === "ready" && roomList.room(router.current.room);
       return { room: room ? title(room) : "", badge: unread.badge, isBadgePartial: unread.isBadgePartial };

@@ -38,9 +38,15 @@
 <Dialog title={words.archivedRooms} {onclose}>
   <ul>
     {#each rooms as room (room.id)}
-      <li><button class="item" type="button" onclick={() => open(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button></li>
+      <li>
+        <button class="item" type="button" onclick={() => open(room)}>
+          <RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span>
+        </button>
+      </li>
     {:else}{#if isComplete}<li class="soft">{words.noneArchived}</li>{/if}{/each}
   </ul>
   <Failure error={failure} />
-  {#if !isComplete}<button class="button" type="button" aria-busy={isBusy} onclick={more}>{isBusy ? t.moment : failure ? t.tryAgain : t.showMore}</button>{/if}
+  {#if !isComplete}<button class="button" type="button" aria-busy={isBusy} onclick={more}>
+      {isBusy ? t.moment : failure ? t.tryAgain : t.showMore}
+    </button>{/if}
 </Dialog>

@@ -17,14 +17,37 @@
   const onclose = () => (anchor = null);
 </script>
 
-<button class="icon-button small" type="button" aria-label={words.onlyUnread} title={words.onlyUnread} aria-pressed={layout.isUnreadOnly} onclick={() => layout.toggleFilter()}><Icon name="filter" size={16} /></button>
-<button class="icon-button small" type="button" aria-label={words.listOptions} title={words.listOptions} aria-haspopup="menu" aria-expanded={!!anchor}
-  onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>
+<button
+  class="icon-button small"
+  type="button"
+  aria-label={words.onlyUnread}
+  title={words.onlyUnread}
+  aria-pressed={layout.isUnreadOnly}
+  onclick={() => layout.toggleFilter()}
+>
+  <Icon name="filter" size={16} />
+</button>
+<button
+  class="icon-button small"
+  type="button"
+  aria-label={words.listOptions}
+  title={words.listOptions}
+  aria-haspopup="menu"
+  aria-expanded={!!anchor}
+  onclick={(event) => (anchor = anchor ? null : event.currentTarget)}
+>
+  <Icon name="more" size={16} />
+</button>
 
 {#if anchor}
   <Popover {anchor} label={words.listOptions} {onclose}>
     <MenuItem icon="check" text={words.markAllRead} {onclose} run={markAllRead} />
-    <MenuItem icon={layout.isByActivity ? "hash" : "clock"} text={layout.isByActivity ? words.sortByName : words.sortByActivity} {onclose} run={() => layout.toggleOrder()} />
+    <MenuItem
+      icon={layout.isByActivity ? "hash" : "clock"}
+      text={layout.isByActivity ? words.sortByName : words.sortByActivity}
+      {onclose}
+      run={() => layout.toggleOrder()}
+    />
     <MenuItem icon="section" text={words.newSection} {onclose} run={() => (isCreating = true)} />
     <MenuItem icon="archive" text={words.archivedRooms} {onclose} run={() => (showsArchived = true)} />
     <MenuItem icon="keys" text={words.keys} {onclose} run={() => onopen("keys")} />
@@ -35,6 +58,13 @@
 {#if isCreating}<SectionDialog onclose={() => (isCreating = false)} onsave={(name) => layout.create(name)} />{/if}
 
 <style>
-  [aria-pressed="true"] { background: var(--accent-wash); }
-  @media (max-width: 45em) { .icon-button { width: var(--tap); height: var(--tap); } }
+  [aria-pressed="true"] {
+    background: var(--accent-wash);
+  }
+  @media (max-width: 45em) {
+    .icon-button {
+      width: var(--tap);
+      height: var(--tap);
+    }
+  }
 </style>

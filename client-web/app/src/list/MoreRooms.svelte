@@ -24,5 +24,7 @@
 {/if}
 
 <style>
-  p { padding: var(--s2); }
+  p {
+    padding: var(--s2);
+  }
 </style>

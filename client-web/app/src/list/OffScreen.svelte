@@ -50,9 +50,27 @@
 
 <style>
   button {
-    position: absolute; inset-inline: 0; display: flex; align-items: center; gap: var(--s1); width: fit-content; min-height: 1.75rem; margin-inline: auto; padding: 0 var(--s3);
-    border: 1px solid transparent; border-radius: 1rem; background: var(--accent); color: var(--accent-ink); box-shadow: var(--shadow); font-size: var(--text-s); font-weight: 650;
+    position: absolute;
+    inset-inline: 0;
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    width: fit-content;
+    min-height: 1.75rem;
+    margin-inline: auto;
+    padding: 0 var(--s3);
+    border: 1px solid transparent;
+    border-radius: 1rem;
+    background: var(--accent);
+    color: var(--accent-ink);
+    box-shadow: var(--shadow);
+    font-size: var(--text-s);
+    font-weight: 650;
   }
-  .above { top: var(--s1); }
-  .below { bottom: var(--s2); }
+  .above {
+    top: var(--s1);
+  }
+  .below {
+    bottom: var(--s2);
+  }
 </style>

@@ -37,5 +37,11 @@
 {#if shown}<button class="button small" type="button" aria-busy={isBusy} onclick={load}>{words.olderUnread(shown)}</button>{/if}
 
 <style>
-  button { flex: none; height: auto; margin: var(--s2); padding-block: var(--s1); white-space: normal; }
+  button {
+    flex: none;
+    height: auto;
+    margin: var(--s2);
+    padding-block: var(--s1);
+    white-space: normal;
+  }
 </style>

@@ -12,8 +12,18 @@
   import { words } from "../texts/list.js";
   import MenuItem from "./MenuItem.svelte";
 
-  let { room, anchor, onclose, onleave, onnewsection }: {
-    room: ListedRoom; anchor: HTMLElement; onclose: () => void; onleave: () => void; onnewsection: () => void;
+  let {
+    room,
+    anchor,
+    onclose,
+    onleave,
+    onnewsection,
+  }: {
+    room: ListedRoom;
+    anchor: HTMLElement;
+    onclose: () => void;
+    onleave: () => void;
+    onnewsection: () => void;
   } = $props();
   const isMuted = $derived(notifications.isMuted(room.id));
   const isFavourite = $derived(settings.isFavourite(room.id));
@@ -31,7 +41,12 @@
     <MenuItem icon="star" text={isFavourite ? t.removeFavourite : t.addFavourite} {onclose} run={() => settings.toggleFavourite(room.id)} />
     {#each layout.sections as { id, name } (id)}
       {@const isInside = !isFavourite && layout.sectionOf.get(room.id) === id}
-      <MenuItem icon="section" text={(isInside ? words.removeFrom : words.moveTo)(isolated(name))} {onclose} run={() => layout.assign(room.id, isInside ? null : id)} />
+      <MenuItem
+        icon="section"
+        text={(isInside ? words.removeFrom : words.moveTo)(isolated(name))}
+        {onclose}
+        run={() => layout.assign(room.id, isInside ? null : id)}
+      />
     {/each}
     <MenuItem icon="plus" text={words.moveToNew} {onclose} run={onnewsection} />
     {#if room.visibility === "direct"}<MenuItem icon="close" text={words.closeConversation} {onclose} run={() => closeConversation(room)} />

@@ -20,7 +20,17 @@
 <Dialog title={name === undefined ? words.newSection : words.rename} {onclose}>
   <form class="form" {onsubmit}>
     <!-- svelte-ignore a11y_autofocus -->
-    <div class="field"><label for={id}>{t.name}</label><input class="input" {id} bind:value={text} maxlength={MAX_LETTERS} dir="auto" autocomplete="off" autofocus /></div>
+    <div class="field">
+      <label for={id}>{t.name}</label><input
+        class="input"
+        {id}
+        bind:value={text}
+        maxlength={MAX_LETTERS}
+        dir="auto"
+        autocomplete="off"
+        autofocus
+      />
+    </div>
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
       <button class="button primary" disabled={!text.trim()}>{name === undefined ? t.create : t.save}</button>

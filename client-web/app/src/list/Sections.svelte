@@ -53,7 +53,12 @@
   const stillListed = new Set<Id>();
   /** Staff close many conversations. These are under "Archived rooms", unless the user has singled them out. */
   const isDone = (room: ListedRoom): boolean =>
-    !!room.external_id && !!room.archived && room.id !== current && !isUnread(room) && !settings.isFavourite(room.id) && !layout.sectionOf.has(room.id);
+    !!room.external_id &&
+    !!room.archived &&
+    room.id !== current &&
+    !isUnread(room) &&
+    !settings.isFavourite(room.id) &&
+    !layout.sectionOf.has(room.id);
   const listed = $derived.by(() => {
     if (!isChoosing) stillListed.clear();
     for (const room of chat.rooms) if (!isDone(room)) stillListed.add(room.id);
@@ -70,7 +75,10 @@
     if (!isChoosing || !layout.isUnreadOnly) keptByFilter.clear();
     if (layout.isUnreadOnly) for (const room of chat.rooms) if (room.id === current || isUnread(room)) keptByFilter.add(room.id);
     const fits = (room: ListedRoom, section: string): boolean =>
-      room.id === current || (layout.isUnreadOnly ? keptByFilter.has(room.id) : !layout.isFolded(section) || chat.highlightsOf(room) + mutedMentions(room) + chat.unreadThreadsIn(room) > 0);
+      room.id === current ||
+      (layout.isUnreadOnly
+        ? keptByFilter.has(room.id)
+        : !layout.isFolded(section) || chat.highlightsOf(room) + mutedMentions(room) + chat.unreadThreadsIn(room) > 0);
     return sections.map((section) => ({ section, rooms: section.rooms.filter((room) => fits(room, section.id)) }));
   });
 
@@ -105,7 +113,13 @@
   /** Opens the next or previous unread room, also in a folded section. */
   export async function stepToUnread(by: 1 | -1) {
     hold();
-    const find = () => nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, hasUnreadMessages);
+    const find = () =>
+      nextRoom(
+        sections.flatMap(({ rooms }) => rooms),
+        current,
+        by,
+        hasUnreadMessages,
+      );
     if (lacksUnread()) await loadUnread(() => !!find());
     const next = find();
     if (next) router.go(roomHref(next.id));
@@ -168,28 +182,58 @@
 
 <div class="frame">
   <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
-  <nav bind:this={nav} aria-label={t.rooms} class:scrolling {onscroll}
-    onpointermove={() => (isPointed = true)} onpointerleave={() => (isPointed = false)} ontouchstart={hold} onkeyup={hold}>
+  <nav
+    bind:this={nav}
+    aria-label={t.rooms}
+    class:scrolling
+    {onscroll}
+    onpointermove={() => (isPointed = true)}
+    onpointerleave={() => (isPointed = false)}
+    ontouchstart={hold}
+    onkeyup={hold}
+  >
     {#each shown as { section, rooms } (section.id)}
       <!-- A room's menu moves it without dragging. -->
       <!-- svelte-ignore a11y_no_static_element_interactions -->
-      <div class="section" class:over={over === section.id} ondragover={(event) => ondragover(event, section)} ondrop={(event) => ondrop(event, section)}>
+      <div
+        class="section"
+        class:over={over === section.id}
+        ondragover={(event) => ondragover(event, section)}
+        ondrop={(event) => ondrop(event, section)}
+      >
         <SectionHeading {section} {onopen} />
         <ul>
           {#each rooms as room, at (room.id)}
-            <li class:over={over === room.id && dragged !== room.id} draggable={canDrag && !!room.role}
-              ondragstart={() => (dragged = room.id)} ondragend={() => (dragged = over = null)} ondragover={(event) => ondragover(event, section, room.id)}>
-              <RoomRow {room} isCurrent={room.id === current} hasMenu={menu?.room === room.id} onkeydown={(event) => onkeydown(event, section.id, rooms, at)}
-                onmenu={(anchor) => (menu = menu?.anchor === anchor && anchor.matches("button") ? null : { room: room.id, anchor })} />
+            <li
+              class:over={over === room.id && dragged !== room.id}
+              draggable={canDrag && !!room.role}
+              ondragstart={() => (dragged = room.id)}
+              ondragend={() => (dragged = over = null)}
+              ondragover={(event) => ondragover(event, section, room.id)}
+            >
+              <RoomRow
+                {room}
+                isCurrent={room.id === current}
+                hasMenu={menu?.room === room.id}
+                onkeydown={(event) => onkeydown(event, section.id, rooms, at)}
+                onmenu={(anchor) => (menu = menu?.anchor === anchor && anchor.matches("button") ? null : { room: room.id, anchor })}
+              />
             </li>
           {/each}
         </ul>
-        {#if section.name !== undefined && !section.rooms.length && !layout.isFolded(section.id)}<p class="hint soft tiny">{words.emptySection}</p>{/if}
+        {#if section.name !== undefined && !section.rooms.length && !layout.isFolded(section.id)}<p class="hint soft tiny">
+            {words.emptySection}
+          </p>{/if}
       </div>
     {/each}
-    {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} {#if !chat.isRestricted}<button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button>{/if}</p>
+    {#if chat.rooms.length === 0}<p class="empty soft">
+        {t.noRooms}
+        {#if !chat.isRestricted}<button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button>{/if}
+      </p>
     {:else if layout.isUnreadOnly && !chat.rooms.some(isUnread) && !lacksUnread()}
-      <p class="empty soft">{words.allRead} <button type="button" class="link" onclick={() => layout.toggleFilter()}>{words.showAll}</button></p>
+      <p class="empty soft">
+        {words.allRead} <button type="button" class="link" onclick={() => layout.toggleFilter()}>{words.showAll}</button>
+      </p>
     {/if}
     <MoreRooms isUnreadOnly={layout.isUnreadOnly} />
   </nav>
@@ -200,23 +244,58 @@
 {#if menu && menuRoom}
   {@const room = menuRoom}
   {#key menu}
-    <RoomMenu {room} anchor={menu.anchor} onclose={closeMenu} onleave={() => (asking = { what: "leave", room })} onnewsection={() => (asking = { what: "section", room })} />
+    <RoomMenu
+      {room}
+      anchor={menu.anchor}
+      onclose={closeMenu}
+      onleave={() => (asking = { what: "leave", room })}
+      onnewsection={() => (asking = { what: "section", room })}
+    />
   {/key}
 {/if}
 {#if asking}
   {@const { what, room } = asking}
   {#if what === "section"}<SectionDialog onclose={() => (asking = null)} onsave={(name) => layout.assign(room.id, layout.create(name))} />
   {:else}
-    <ConfirmDialog title={words.leaveNamed(isolated(chat.title(room)))} text={room.people ? t.askLeaveGroup : t.askLeave} act={t.leave}
-      onclose={() => (asking = null)} onconfirm={() => leave(room)} />
+    <ConfirmDialog
+      title={words.leaveNamed(isolated(chat.title(room)))}
+      text={room.people ? t.askLeaveGroup : t.askLeave}
+      act={t.leave}
+      onclose={() => (asking = null)}
+      onconfirm={() => leave(room)}
+    />
   {/if}
 {/if}
 
 <style>
-  .frame { position: relative; display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); flex: 1; min-height: 0; }
-  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); will-change: scroll-position; overscroll-behavior: contain; scroll-padding-block: 3rem; }
-  .section.over { border-radius: var(--radius); box-shadow: inset 0 0 0 2px var(--accent); }
-  li.over { box-shadow: 0 -2px 0 var(--accent); }
-  .hint { padding: 0 var(--s2) var(--s1) calc(22px + var(--s4)); }
-  .empty { padding: var(--s4) var(--s2); font-size: var(--text-m); }
+  .frame {
+    position: relative;
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    flex: 1;
+    min-height: 0;
+  }
+  nav {
+    position: relative;
+    overflow-y: auto;
+    padding: 0 var(--s2) var(--s4);
+    background: var(--side);
+    will-change: scroll-position;
+    overscroll-behavior: contain;
+    scroll-padding-block: 3rem;
+  }
+  .section.over {
+    border-radius: var(--radius);
+    box-shadow: inset 0 0 0 2px var(--accent);
+  }
+  li.over {
+    box-shadow: 0 -2px 0 var(--accent);
+  }
+  .hint {
+    padding: 0 var(--s2) var(--s1) calc(22px + var(--s4));
+  }
+  .empty {
+    padding: var(--s4) var(--s2);
+    font-size: var(--text-m);
+  }
 </style>

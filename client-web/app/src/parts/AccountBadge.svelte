@@ -11,7 +11,16 @@
 
 <style>
   .badge {
-    display: inline-block; flex: none; padding: 0 5px; border: 1px solid transparent; border-radius: 4px; background: var(--press); color: var(--soft);
-    font-size: 0.6875rem; font-weight: 600; line-height: 14px; vertical-align: 1px;
+    display: inline-block;
+    flex: none;
+    padding: 0 5px;
+    border: 1px solid transparent;
+    border-radius: 4px;
+    background: var(--press);
+    color: var(--soft);
+    font-size: 0.6875rem;
+    font-weight: 600;
+    line-height: 14px;
+    vertical-align: 1px;
   }
 </style>

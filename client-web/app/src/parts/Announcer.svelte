@@ -27,5 +27,7 @@
 
 <div bind:this={home}>
   <!-- A new element for each, so that the same words are spoken again. -->
-  <div class="unseen" aria-live="polite" data-announcer bind:this={region}>{#each announcements.current as one (one)}<p>{textOf(one)}</p>{/each}</div>
+  <div class="unseen" aria-live="polite" data-announcer bind:this={region}>
+    {#each announcements.current as one (one)}<p>{textOf(one)}</p>{/each}
+  </div>
 </div>

@@ -10,8 +10,22 @@
   let broken = $state("");
 </script>
 
-{#if src && src !== broken}<img {src} alt="" referrerpolicy="no-referrer" decoding="async" draggable="false" onerror={() => (broken = src)} />{/if}
+{#if src && src !== broken}<img
+    {src}
+    alt=""
+    referrerpolicy="no-referrer"
+    decoding="async"
+    draggable="false"
+    onerror={() => (broken = src)}
+  />{/if}
 
 <style>
-  img { position: absolute; inset: 0; width: 100%; height: 100%; border-radius: inherit; object-fit: cover; }
+  img {
+    position: absolute;
+    inset: 0;
+    width: 100%;
+    height: 100%;
+    border-radius: inherit;
+    object-fit: cover;
+  }
 </style>

@@ -34,12 +34,29 @@
         {:else if chat.link.state === "waiting" && wait > 1}{t.offline} <span aria-hidden="true">{wait}&nbsp;s</span>
         {:else}{t.connecting}{/if}
       </span>
-      {#if chat.link.state !== "connecting"}<button type="button" class="button small" onclick={() => session.again()}>{t.tryNow}</button>{/if}
+      {#if chat.link.state !== "connecting"}<button type="button" class="button small" onclick={() => session.again()}>
+          {t.tryNow}
+        </button>{/if}
     </div>
   {/if}
 </div>
 
 <style>
-  .lost { display: flex; align-items: center; gap: var(--s2); margin: 0 var(--s2) var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); min-height: 40px; border-radius: var(--radius); background: var(--warn-wash); color: var(--warn); font-size: var(--text-m); }
-  @media (max-width: 45em) { .lost { margin: var(--s2); } }
+  .lost {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    margin: 0 var(--s2) var(--s2);
+    padding: var(--s1) var(--s1) var(--s1) var(--s3);
+    min-height: 40px;
+    border-radius: var(--radius);
+    background: var(--warn-wash);
+    color: var(--warn);
+    font-size: var(--text-m);
+  }
+  @media (max-width: 45em) {
+    .lost {
+      margin: var(--s2);
+    }
+  }
 </style>

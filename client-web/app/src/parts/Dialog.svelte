@@ -30,15 +30,50 @@
 
 <style>
   dialog {
-    width: min(27.5rem, calc(100vw - 24px)); max-height: min(45rem, calc(100dvh - 24px)); padding: 0; border: 1px solid var(--line); border-radius: 14px;
-    background: var(--page); color: var(--ink); box-shadow: var(--shadow); animation: open 140ms ease-out;
+    width: min(27.5rem, calc(100vw - 24px));
+    max-height: min(45rem, calc(100dvh - 24px));
+    padding: 0;
+    border: 1px solid var(--line);
+    border-radius: 14px;
+    background: var(--page);
+    color: var(--ink);
+    box-shadow: var(--shadow);
+    animation: open 140ms ease-out;
   }
-  dialog.wide { width: min(40rem, calc(100vw - 24px)); }
-  dialog::backdrop { background: rgb(10 14 18 / 45%); }
-  .inside { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s4); padding: var(--s4) var(--s5) var(--s5); }
-  .inside:focus { outline: none; }
-  header { display: flex; align-items: center; justify-content: space-between; gap: var(--s3); margin-right: calc(-1 * var(--s2)); }
-  h2 { overflow-wrap: anywhere; }
-  @keyframes open { from { opacity: 0; transform: translateY(8px); } }
-  @media (max-width: 45em) { .inside { padding: var(--s3) var(--s4) var(--s4); } }
+  dialog.wide {
+    width: min(40rem, calc(100vw - 24px));
+  }
+  dialog::backdrop {
+    background: rgb(10 14 18 / 45%);
+  }
+  .inside {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s4);
+    padding: var(--s4) var(--s5) var(--s5);
+  }
+  .inside:focus {
+    outline: none;
+  }
+  header {
+    display: flex;
+    align-items: center;
+    justify-content: space-between;
+    gap: var(--s3);
+    margin-right: calc(-1 * var(--s2));
+  }
+  h2 {
+    overflow-wrap: anywhere;
+  }
+  @keyframes open {
+    from {
+      opacity: 0;
+      transform: translateY(8px);
+    }
+  }
+  @media (max-width: 45em) {
+    .inside {
+      padding: var(--s3) var(--s4) var(--s4);
+    }
+  }
 </style>

@@ -7,6 +7,22 @@
 <div><p><Icon name="attach" />{t.dropHere}</p></div>
 
 <style>
-  div { position: absolute; z-index: 4; inset: var(--s2); display: grid; place-items: center; border: 2px dashed var(--accent); border-radius: var(--radius-l); background: color-mix(in oklab, var(--accent-wash), transparent 12%); color: var(--accent); font-weight: 600; pointer-events: none; }
-  p { display: flex; align-items: center; gap: var(--s2); }
+  div {
+    position: absolute;
+    z-index: 4;
+    inset: var(--s2);
+    display: grid;
+    place-items: center;
+    border: 2px dashed var(--accent);
+    border-radius: var(--radius-l);
+    background: color-mix(in oklab, var(--accent-wash), transparent 12%);
+    color: var(--accent);
+    font-weight: 600;
+    pointer-events: none;
+  }
+  p {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+  }
 </style>

@@ -66,11 +66,70 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
-    block: Ban, call: Video, filter: ListFilter, inbox: Inbox, info: Info, keys: Keyboard, section: Folder, up: ArrowUp,
-    admin: Shield, announce: Megaphone, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
-    door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
-    link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
-    right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,
+    block: Ban,
+    call: Video,
+    filter: ListFilter,
+    inbox: Inbox,
+    info: Info,
+    keys: Keyboard,
+    section: Folder,
+    up: ArrowUp,
+    admin: Shield,
+    announce: Megaphone,
+    archive: Archive,
+    attach: Paperclip,
+    back: ArrowLeft,
+    bell: Bell,
+    bookmark: Bookmark,
+    bookmarked: BookmarkCheck,
+    browse: Compass,
+    camera: Camera,
+    check: Check,
+    clock: Clock,
+    close: X,
+    copy: Copy,
+    door: DoorClosed,
+    down: ArrowDown,
+    download: Download,
+    edit: Pencil,
+    error: CircleAlert,
+    file: File,
+    flag: Flag,
+    forward: Forward,
+    hash: Hash,
+    history: History,
+    invite: UserPlus,
+    leave: LogOut,
+    left: ChevronLeft,
+    link: Link,
+    lock: Lock,
+    mention: AtSign,
+    message: MessageCircle,
+    more: Ellipsis,
+    muted: BellOff,
+    pause: Pause,
+    people: Users,
+    picture: Image,
+    pin: Pin,
+    play: Play,
+    plus: Plus,
+    react: SmilePlus,
+    reply: CornerUpLeft,
+    right: ChevronRight,
+    search: Search,
+    send: SendHorizontal,
+    settings: Settings,
+    smile: Smile,
+    sound: AudioLines,
+    star: Star,
+    theme: SunMoon,
+    thread: MessagesSquare,
+    trash: Trash,
+    unpin: PinOff,
+    unread: Eye,
+    warn: TriangleAlert,
+    zoomIn: ZoomIn,
+    zoomOut: ZoomOut,
   };
   export type IconName = keyof typeof ICONS;
 </script>
@@ -79,11 +138,24 @@
   let { name, size = 18, filled = false }: { name: IconName; size?: number; filled?: boolean } = $props();
 </script>
 
-<svg viewBox="0 0 24 24" width="{size / 16}em" height="{size / 16}em" fill={filled ? "currentColor" : "none"} stroke="currentColor" stroke-width={size < 18 ? 2.1 : 1.8}
-  stroke-linecap="round" stroke-linejoin="round" aria-hidden="true">
+<svg
+  viewBox="0 0 24 24"
+  width="{size / 16}em"
+  height="{size / 16}em"
+  fill={filled ? "currentColor" : "none"}
+  stroke="currentColor"
+  stroke-width={size < 18 ? 2.1 : 1.8}
+  stroke-linecap="round"
+  stroke-linejoin="round"
+  aria-hidden="true"
+>
   {#each ICONS[name] as [tag, attributes]}<svelte:element this={tag} {...attributes} />{/each}
 </svg>
 
 <style>
-  svg { display: block; flex: none; font-size: 1rem; }
+  svg {
+    display: block;
+    flex: none;
+    font-size: 1rem;
+  }
 </style>

@@ -9,9 +9,18 @@
   const { logo } = $derived(session.server);
 </script>
 
-{#if logo && logo !== broken}<img src={rookery.avatarUrl(logo, size * devicePixelRatio)} alt="" width={size} height={size} onerror={() => (broken = logo)} />
+{#if logo && logo !== broken}<img
+    src={rookery.avatarUrl(logo, size * devicePixelRatio)}
+    alt=""
+    width={size}
+    height={size}
+    onerror={() => (broken = logo)}
+  />
 {:else}<img src="rook.svg" alt="" width={size} height={size} />{/if}
 
 <style>
-  img { flex: none; border-radius: 22%; }
+  img {
+    flex: none;
+    border-radius: 22%;
+  }
 </style>

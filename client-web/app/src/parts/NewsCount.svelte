@@ -11,11 +11,33 @@
 </span>
 
 <style>
-  .corner { position: relative; display: none; flex: none; pointer-events: none; }
-  .always { display: block; }
-  .news {
-    position: absolute; inset-inline-end: 2px; bottom: 3px; min-width: 1.125rem; padding: 0 var(--s1); border-radius: 1rem; background: var(--accent); color: var(--accent-ink);
-    font-size: 0.6875rem; font-weight: 650; line-height: 1.125rem; text-align: center; white-space: nowrap;
+  .corner {
+    position: relative;
+    display: none;
+    flex: none;
+    pointer-events: none;
   }
-  @media (max-width: 45em) { .corner { display: block; } }
+  .always {
+    display: block;
+  }
+  .news {
+    position: absolute;
+    inset-inline-end: 2px;
+    bottom: 3px;
+    min-width: 1.125rem;
+    padding: 0 var(--s1);
+    border-radius: 1rem;
+    background: var(--accent);
+    color: var(--accent-ink);
+    font-size: 0.6875rem;
+    font-weight: 650;
+    line-height: 1.125rem;
+    text-align: center;
+    white-space: nowrap;
+  }
+  @media (max-width: 45em) {
+    .corner {
+      display: block;
+    }
+  }
 </style>

@@ -17,8 +17,22 @@
    * `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. `everybody`: lists
    * all people, the user too, while the field is empty. `first` are at the top of that list.
    */
-  let { act, onchoose, ondone, without = [], full = false, everybody = false, first = [] }: {
-    act: string; onchoose: (profile: Profile) => void; ondone?: () => void; without?: Id[]; full?: boolean; everybody?: boolean; first?: Profile[];
+  let {
+    act,
+    onchoose,
+    ondone,
+    without = [],
+    full = false,
+    everybody = false,
+    first = [],
+  }: {
+    act: string;
+    onchoose: (profile: Profile) => void;
+    ondone?: () => void;
+    without?: Id[];
+    full?: boolean;
+    everybody?: boolean;
+    first?: Profile[];
   } = $props();
   let prefix = $state("");
   let found = $state.raw<Profile[]>([]);
@@ -34,7 +48,10 @@
   const id = $props.id();
   const wanted = $derived(prefix.trim().replace(/^@/, "").toLowerCase());
   /** The answer to an earlier text has nobody whom Enter would take. */
-  const highlighted = new Highlighted(() => (searched === wanted && (wanted || isBrowsing) ? shown : []), ({ id }) => id);
+  const highlighted = new Highlighted(
+    () => (searched === wanted && (wanted || isBrowsing) ? shown : []),
+    ({ id }) => id,
+  );
   /** Enter came before the answer. */
   let isEntered = false;
 
@@ -93,7 +110,20 @@
 <div class="field">
   <label for={id}>{t.name}</label>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" {id} type="search" bind:this={field} disabled={full} bind:value={prefix} {onkeydown} placeholder={t.searchByName} autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
+  <input
+    class="input"
+    {id}
+    type="search"
+    bind:this={field}
+    disabled={full}
+    bind:value={prefix}
+    {onkeydown}
+    placeholder={t.searchByName}
+    autocomplete="off"
+    autocapitalize="none"
+    spellcheck="false"
+    autofocus
+  />
 </div>
 <Failure error={failure ?? directory?.failure} />
 <ul class:everybody aria-live={searched ? "polite" : "off"}>
@@ -103,12 +133,26 @@
     {@const status = everybody ? chat.presence.get(profile.id) : undefined}
     {@const about = isMe ? words.notes : chat.statusText(profile.id)?.text}
     <li {@attach everybody && watchOnScreen(profile.id)}>
-      <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
-        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)}
-        aria-label={[`${act} ${name}`, `@${profile.name}`, about, listBadgeOf(profile), status && t.status[status]].filter(Boolean).join(", ")}>
+      <button
+        class="item"
+        type="button"
+        data-highlighted={highlighted.is(profile)}
+        {@attach highlighted.is(profile) && inSight}
+        onpointermove={() => highlighted.goTo(profile)}
+        onfocus={() => highlighted.goTo(profile)}
+        onclick={() => onchoose(profile)}
+        aria-label={[`${act} ${name}`, `@${profile.name}`, about, listBadgeOf(profile), status && t.status[status]]
+          .filter(Boolean)
+          .join(", ")}
+      >
         <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} {status} />
-        <span class="grow"><span class="cut name" dir="auto">{name}</span> <span class="soft tiny cut">@{profile.name}{#if about}{" · "}<bdi>{about}</bdi>{/if}</span></span>
-        <AccountBadge profile={profile} withState />
+        <span class="grow">
+          <span class="cut name" dir="auto">{name}</span>
+          <span class="soft tiny cut">
+            @{profile.name}{#if about}{" · "}<bdi>{about}</bdi>{/if}
+          </span>
+        </span>
+        <AccountBadge {profile} withState />
         <span class="act soft tiny" data-text={act}></span>
       </button>
     </li>
@@ -116,15 +160,33 @@
     {#if searched}<li class="soft">{t.nobodyFound}</li>{/if}
   {/each}
   {#if searched && isCut}<li class="soft tiny">{t.typeForMore}</li>{/if}
-  {#if !searched && !full && directory?.hasMore}<li><button class="item more" type="button" onclick={() => directory.more()}>{t.showMore}</button></li>{/if}
+  {#if !searched && !full && directory?.hasMore}<li>
+      <button class="item more" type="button" onclick={() => directory.more()}>{t.showMore}</button>
+    </li>{/if}
 </ul>
 
 <style>
   /* The dialog keeps its height, so that nothing moves while the user types. */
-  .everybody { height: min(21rem, 42dvh); margin: 0 calc(-1 * var(--s2)); overflow-y: auto; overscroll-behavior: contain; }
-  .item { min-height: 3rem; outline-offset: -2px; }
+  .everybody {
+    height: min(21rem, 42dvh);
+    margin: 0 calc(-1 * var(--s2));
+    overflow-y: auto;
+    overscroll-behavior: contain;
+  }
+  .item {
+    min-height: 3rem;
+    outline-offset: -2px;
+  }
   /* The label of the button begins with this word. */
-  .act::after { content: attr(data-text); }
-  .more { justify-content: center; color: var(--accent); }
-  .name { font-size: var(--text-l); font-weight: 550; }
+  .act::after {
+    content: attr(data-text);
+  }
+  .more {
+    justify-content: center;
+    color: var(--accent);
+  }
+  .name {
+    font-size: var(--text-l);
+    font-weight: 550;
+  }
 </style>

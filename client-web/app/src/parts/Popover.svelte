@@ -4,8 +4,18 @@
   import { layer } from "../lib/navigation/layers.js";
 
   /** What opens at a button: a menu or a small panel. A press elsewhere and Escape close it; on a phone it stands at the lower edge. */
-  let { anchor, label, role = "menu", onclose, children }: {
-    anchor: HTMLElement; label: string; role?: "menu" | "dialog"; onclose: () => void; children: Snippet;
+  let {
+    anchor,
+    label,
+    role = "menu",
+    onclose,
+    children,
+  }: {
+    anchor: HTMLElement;
+    label: string;
+    role?: "menu" | "dialog";
+    onclose: () => void;
+    children: Snippet;
   } = $props();
 
   const GAP = 6;
@@ -64,10 +74,31 @@
 
 <style>
   .popover {
-    position: fixed; inset: auto; z-index: 20; max-width: calc(100vw - 12px); max-height: calc(100dvh - 12px); margin: 0; padding: var(--s1); overflow: auto;
-    border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); color: var(--ink); box-shadow: var(--shadow); animation: open 110ms ease-out;
+    position: fixed;
+    inset: auto;
+    z-index: 20;
+    max-width: calc(100vw - 12px);
+    max-height: calc(100dvh - 12px);
+    margin: 0;
+    padding: var(--s1);
+    overflow: auto;
+    border: 1px solid var(--line);
+    border-radius: var(--radius-l);
+    background: var(--raised);
+    color: var(--ink);
+    box-shadow: var(--shadow);
+    animation: open 110ms ease-out;
   }
-  .popover:focus { outline: none; }
-  .popover[role="menu"] { min-width: min(12.5rem, 90vw); }
-  @keyframes open { from { opacity: 0; transform: translateY(-4px); } }
+  .popover:focus {
+    outline: none;
+  }
+  .popover[role="menu"] {
+    min-width: min(12.5rem, 90vw);
+  }
+  @keyframes open {
+    from {
+      opacity: 0;
+      transform: translateY(-4px);
+    }
+  }
 </style>

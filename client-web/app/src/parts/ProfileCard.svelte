@@ -43,11 +43,16 @@
   }
 
   $effect(() => chat.rookery.connection.on("ready", () => void load()));
-  $effect(() => chat.rookery.connection.on("frame", (frame) => void (frame.type === "changed" && frame.profiles?.includes(user) && load())));
+  $effect(() =>
+    chat.rookery.connection.on("frame", (frame) => void (frame.type === "changed" && frame.profiles?.includes(user) && load())),
+  );
   $effect(() => {
     void load();
     if (me) return;
-    chat.rookery.rest.sharedRooms(user).then(({ items }) => (shared = items), () => {});
+    chat.rookery.rest.sharedRooms(user).then(
+      ({ items }) => (shared = items),
+      () => {},
+    );
     return chat.rookery.people.watch([user]);
   });
 
@@ -63,20 +68,33 @@
       {@const status = me ? chat.status : profile.bot && profile.external ? "offline" : (chat.presence.get(user) ?? "offline")}
       <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} picture={profile.picture} size="large" {status} />
       <div>
-        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} <AccountBadge profile={profile} /></h2>
+        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} <AccountBadge {profile} /></h2>
         {#if title}<p dir="auto">{title}</p>{/if}
         <p class="soft">{[handleOf(profile), !(profile.bot && status === "offline") && t.status[status]].filter(Boolean).join(" · ")}</p>
         {#if localTime}<p class="soft">{settingsTexts.localTime(localTime)}</p>{/if}
         {#if owner}<p>{t.ownedBy(isolated(chat.name(owner)))}</p>{/if}
-        {#if doing}<p dir="auto">{doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}</p>{/if}
+        {#if doing}<p dir="auto">
+            {doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}
+          </p>{/if}
         {#if profile.disabled}<p class="soft">{t.isDisabled}</p>
         {:else if profile.suspended}<p class="soft">{t.readsLater(isolated(profile.display_name))}</p>{/if}
       </div>
       {#if hasUserName(profile)}
         <div class="line">
           <!-- The bots of webhooks and commands have no owner, and read nothing. -->
-          {#if profile.bot ? owner : !profile.disabled}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
-          <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
+          {#if profile.bot ? owner : !profile.disabled}<button class="button primary small" type="button" onclick={() => write(profile)}>
+              <Icon name="message" size={16} />{me ? words.notes : t.message}
+            </button>{/if}
+          <button
+            class="button small"
+            type="button"
+            onclick={() => {
+              void chat.copy(`@${profile.name}`);
+              onclose();
+            }}
+          >
+            <Icon name="copy" size={16} />{t.copyName}
+          </button>
         </div>
       {/if}
       {#if shared.length}
@@ -85,7 +103,11 @@
           <ul>
             {#each shared.slice(0, MOST) as room (room.id)}
               {@const listed = chat.room(room.id) ?? { ...room, role: null }}
-              <li><a class="item" href={roomHref(room.id)} onclick={onclose}><Icon name={iconOf(listed)} size={15} /><span class="cut" dir="auto">{chat.title(listed)}</span></a></li>
+              <li>
+                <a class="item" href={roomHref(room.id)} onclick={onclose}>
+                  <Icon name={iconOf(listed)} size={15} /><span class="cut" dir="auto">{chat.title(listed)}</span>
+                </a>
+              </li>
             {/each}
           </ul>
           {#if shared.length > MOST}<p class="soft tiny">{t.andMore(shared.length - MOST)}</p>{/if}
@@ -96,11 +118,36 @@
 </Popover>
 
 <style>
-  .card { --under: var(--raised); display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s3); width: min(300px, calc(100vw - 40px)); padding: var(--s4); }
-  h2, p { overflow-wrap: anywhere; }
-  .line { flex-wrap: wrap; }
-  p { font-size: var(--text-m); }
-  .shared { padding-top: var(--s3); border-top: 1px solid var(--line); }
-  .shared h3 { color: var(--soft); font-size: var(--text-s); }
-  .shared .item { gap: var(--s2); min-height: 30px; margin: 0 calc(-1 * var(--s2)); padding: 0 var(--s2); }
+  .card {
+    --under: var(--raised);
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s3);
+    width: min(300px, calc(100vw - 40px));
+    padding: var(--s4);
+  }
+  h2,
+  p {
+    overflow-wrap: anywhere;
+  }
+  .line {
+    flex-wrap: wrap;
+  }
+  p {
+    font-size: var(--text-m);
+  }
+  .shared {
+    padding-top: var(--s3);
+    border-top: 1px solid var(--line);
+  }
+  .shared h3 {
+    color: var(--soft);
+    font-size: var(--text-s);
+  }
+  .shared .item {
+    gap: var(--s2);
+    min-height: 30px;
+    margin: 0 calc(-1 * var(--s2));
+    padding: 0 var(--s2);
+  }
 </style>

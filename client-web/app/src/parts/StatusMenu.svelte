@@ -31,28 +31,68 @@
 
 {#if anchor}
   <Popover {anchor} label={t.statusLabel} onclose={() => (anchor = null)}>
-    <button class="item" role="menuitem" type="button" onclick={() => choose(() => (isWriting = true))}><Icon name="smile" /><span class="doing cut" dir="auto">{doing?.text ?? words.setStatus}</span></button>
-    {#if doing}<button class="item" role="menuitem" type="button" onclick={() => choose(() => chat.rookery.setStatusText("").catch(chat.tellError))}><Icon name="close" />{t.removeStatus}</button>{/if}
+    <button class="item" role="menuitem" type="button" onclick={() => choose(() => (isWriting = true))}>
+      <Icon name="smile" /><span class="doing cut" dir="auto">{doing?.text ?? words.setStatus}</span>
+    </button>
+    {#if doing}<button
+        class="item"
+        role="menuitem"
+        type="button"
+        onclick={() => choose(() => chat.rookery.setStatusText("").catch(chat.tellError))}
+      >
+        <Icon name="close" />{t.removeStatus}
+      </button>{/if}
     <hr />
     {#each Object.entries(t.statusChoices) as [status, label] (status)}
-      <button class="item" role="menuitemradio" type="button" aria-checked={status === chat.status} onclick={() => chooseOne(status as PresenceStatus)}>
-        <span class="dot {status}"></span><span class="grow">{label}{#if status === "dnd" && notifications.pausedUntil}<span class="end soft tiny">{t.untilWhen(moment(notifications.pausedUntil))}</span>{/if}</span>
+      <button
+        class="item"
+        role="menuitemradio"
+        type="button"
+        aria-checked={status === chat.status}
+        onclick={() => chooseOne(status as PresenceStatus)}
+      >
+        <span class="dot {status}"></span><span class="grow">
+          {label}{#if status === "dnd" && notifications.pausedUntil}<span class="end soft tiny">
+              {t.untilWhen(moment(notifications.pausedUntil))}
+            </span>{/if}
+        </span>
         {#if status === chat.status}<Icon name="check" size={16} />{/if}
       </button>
     {/each}
     <hr />
     <button class="item" role="menuitem" type="button" onclick={() => choose(onsettings)}><Icon name="settings" />{t.settings}</button>
-    <button class="item" role="menuitem" type="button" onclick={() => choose(() => chat.signOut().catch(chat.tellError))}><Icon name="leave" />{t.signOut}</button>
+    <button class="item" role="menuitem" type="button" onclick={() => choose(() => chat.signOut().catch(chat.tellError))}>
+      <Icon name="leave" />{t.signOut}
+    </button>
   </Popover>
 {/if}
 {#if pauseAnchor}<PauseMenu anchor={pauseAnchor} onclose={() => (pauseAnchor = null)} />{/if}
 {#if isWriting}<StatusDialog onclose={() => (isWriting = false)} />{/if}
 
 <style>
-  .doing { max-width: 12rem; }
-  .end { display: block; }
-  .dot { flex: none; width: 0.625rem; height: 0.625rem; margin: var(--s1); border-radius: 50%; background: var(--online); forced-color-adjust: none; }
-  .away { background: var(--away); }
-  .dnd { background: var(--danger); }
-  .invisible { border: 2px solid var(--line-strong); background: none; }
+  .doing {
+    max-width: 12rem;
+  }
+  .end {
+    display: block;
+  }
+  .dot {
+    flex: none;
+    width: 0.625rem;
+    height: 0.625rem;
+    margin: var(--s1);
+    border-radius: 50%;
+    background: var(--online);
+    forced-color-adjust: none;
+  }
+  .away {
+    background: var(--away);
+  }
+  .dnd {
+    background: var(--danger);
+  }
+  .invisible {
+    border: 2px solid var(--line-strong);
+    background: none;
+  }
 </style>

@@ -6,5 +6,8 @@
 {#if !browser.isKept}<p class="note" role="status">{t.keepsNothing}</p>{/if}
 
 <style>
-  p { background: var(--warn-wash); color: var(--warn); }
+  p {
+    background: var(--warn-wash);
+    color: var(--warn);
+  }
 </style>

@@ -12,4 +12,5 @@
 </script>
 
 <!-- Only newcomers load the welcome. Without a connection, the page does without it. -->
-{#if settings.isWelcomed && isInList === belongsInList}{#await import("../welcome/Welcome.svelte").catch(() => null) then loaded}{#if loaded}<loaded.default />{/if}{/await}{/if}
+{#if settings.isWelcomed && isInList === belongsInList}{#await import("../welcome/Welcome.svelte").catch(() => null) then loaded}{#if loaded}<loaded.default
+      />{/if}{/await}{/if}

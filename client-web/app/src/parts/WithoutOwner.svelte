@@ -5,5 +5,8 @@
 <span class="tiny" title={t.withoutOwnerHelp}>{t.withoutOwner}</span>
 
 <style>
-  span { flex: none; color: var(--warn); }
+  span {
+    flex: none;
+    color: var(--warn);
+  }
 </style>

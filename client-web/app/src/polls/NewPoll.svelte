@@ -12,5 +12,10 @@
 </script>
 
 {#if newPoll.opened?.place === place}
-  {#await load() then loaded}{#if loaded && newPoll.opened}<loaded.default {room} initial={newPoll.opened} {onsend} {onclose} />{/if}{/await}
+  {#await load() then loaded}{#if loaded && newPoll.opened}<loaded.default
+        {room}
+        initial={newPoll.opened}
+        {onsend}
+        {onclose}
+      />{/if}{/await}
 {/if}

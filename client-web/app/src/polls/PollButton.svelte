@@ -8,10 +8,28 @@
   const label = $derived(commandTexts.builtIn.poll.description);
 </script>
 
-<button class="icon-button" type="button" {disabled} aria-label={label} title={label} aria-haspopup="dialog" onclick={() => (newPoll.opened = { ...typedPoll(""), place })}>
-  <svg viewBox="0 0 24 24" aria-hidden="true">{#each chart as [tag, attributes]}<svelte:element this={tag} {...attributes} />{/each}</svg>
+<button
+  class="icon-button"
+  type="button"
+  {disabled}
+  aria-label={label}
+  title={label}
+  aria-haspopup="dialog"
+  onclick={() => (newPoll.opened = { ...typedPoll(""), place })}
+>
+  <svg viewBox="0 0 24 24" aria-hidden="true">
+    {#each chart as [tag, attributes]}<svelte:element this={tag} {...attributes} />{/each}
+  </svg>
 </button>
 
 <style>
-  svg { width: 1.125rem; height: 1.125rem; fill: none; stroke: currentColor; stroke-width: 1.8; stroke-linecap: round; stroke-linejoin: round; }
+  svg {
+    width: 1.125rem;
+    height: 1.125rem;
+    fill: none;
+    stroke: currentColor;
+    stroke-width: 1.8;
+    stroke-linecap: round;
+    stroke-linejoin: round;
+  }
 </style>

@@ -8,7 +8,8 @@
   import { newPollTexts as words } from "../texts/newpoll.js";
   import { LEAST_OPTIONS, MOST_OPTIONS, pollBody, type NewPoll, type PollBody } from "./poll.js";
 
-  let { room, initial, onsend, onclose }: { room: ListedRoom; initial: NewPoll; onsend: (body: PollBody) => void; onclose: () => void } = $props();
+  let { room, initial, onsend, onclose }: { room: ListedRoom; initial: NewPoll; onsend: (body: PollBody) => void; onclose: () => void } =
+    $props();
   const id = $props.id();
   const poll = $state(untrack(() => ({ ...initial, options: Array.from({ length: MOST_OPTIONS }, (_, at) => initial.options[at] ?? "") })));
   let form: HTMLFormElement;
@@ -22,7 +23,9 @@
   const excess = $derived(excessBytes(room, text + JSON.stringify(body.poll)));
   const isComplete = $derived(!!poll.question.trim() && options.length >= LEAST_OPTIONS && !hasDuplicates && excess <= 0);
 
-  onMount(() => ([...form.querySelectorAll<HTMLInputElement>(".input")].find(({ value }) => !value) ?? form.querySelector("input"))?.focus());
+  onMount(() =>
+    ([...form.querySelectorAll<HTMLInputElement>(".input")].find(({ value }) => !value) ?? form.querySelector("input"))?.focus(),
+  );
   // The user may leave the room with the browser's Back button.
   onDestroy(() => onclose());
 
@@ -52,7 +55,15 @@
     <fieldset class="field">
       <legend>{words.options}</legend>
       {#each { length: fields }, at}
-        <input class="input" aria-label={words.option(at + 1)} placeholder={words.option(at + 1)} bind:value={poll.options[at]} dir="auto" autocomplete="off" {onkeydown} />
+        <input
+          class="input"
+          aria-label={words.option(at + 1)}
+          placeholder={words.option(at + 1)}
+          bind:value={poll.options[at]}
+          dir="auto"
+          autocomplete="off"
+          {onkeydown}
+        />
       {/each}
       <small>{words.help(MOST_OPTIONS)}</small>
     </fieldset>
@@ -66,6 +77,13 @@
 </Dialog>
 
 <style>
-  fieldset { min-width: 0; margin: 0; padding: 0; border: 0; }
-  legend { margin-bottom: var(--s1); }
+  fieldset {
+    min-width: 0;
+    margin: 0;
+    padding: 0;
+    border: 0;
+  }
+  legend {
+    margin-bottom: var(--s1);
+  }
 </style>

@@ -12,7 +12,8 @@ export function excerptWithoutHint(parts: TextPart[], hints: readonly string[]):
   if (!last || last.hit || !parts.some(({ text }) => text.includes(KEYCAP))) return parts;
   for (const hint of hints) {
     const at = last.text.lastIndexOf(hint.slice(0, LEAST_CHARS));
-    if (at >= 0 && hint.startsWith(last.text.slice(at).replace(/…$/, ""))) return [...parts.slice(0, -1), { text: last.text.slice(0, at).trimEnd() }];
+    if (at >= 0 && hint.startsWith(last.text.slice(at).replace(/…$/, "")))
+      return [...parts.slice(0, -1), { text: last.text.slice(0, at).trimEnd() }];
   }
   return parts;
 }

@@ -3,5 +3,11 @@ import type { Body } from "@rookery/sdk";
 
 export function withoutHint(text: string, body: Body | undefined): string {
   const { hint } = Object(body?.["poll"]) as Body;
-  return hint ? text.split("\n").filter((line) => line !== hint).join("\n").trimEnd() : text;
+  return hint
+    ? text
+        .split("\n")
+        .filter((line) => line !== hint)
+        .join("\n")
+        .trimEnd()
+    : text;
 }

@@ -52,7 +52,10 @@ export function pollBody({ question, options, multiple }: NewPoll, hint: string)
 /** The options are the first consecutive lines that begin with different numbers. */
 function split(text: string): Pick<Poll, "question" | "options" | "rest"> {
   const lines = text.split(/\r?\n/);
-  const first = Math.max(0, lines.findIndex((line) => OPTION.test(line)));
+  const first = Math.max(
+    0,
+    lines.findIndex((line) => OPTION.test(line)),
+  );
   const options: Option[] = [];
   for (const line of lines.slice(first)) {
     const [, number = "", label = ""] = OPTION.exec(line) ?? [];
@@ -60,7 +63,14 @@ function split(text: string): Pick<Poll, "question" | "options" | "rest"> {
     if (!emoji || options.some((option) => option.emoji === emoji)) break;
     options.push({ emoji, label: label.trimEnd() });
   }
-  return { question: lines.slice(0, first).join("\n").trim(), options, rest: lines.slice(first + options.length).join("\n").trim() };
+  return {
+    question: lines.slice(0, first).join("\n").trim(),
+    options,
+    rest: lines
+      .slice(first + options.length)
+      .join("\n")
+      .trim(),
+  };
 }
 
 /** Null if a message is no poll. `sent`: the body that it was sent with, because an edit need not repeat `poll`. `text`: its text now. */
@@ -76,15 +86,25 @@ export function readPoll(sent: Body | undefined, text: string): Poll | null {
   });
   const removed = before.options.filter(({ emoji }) => !options.some((option) => option.emoji === emoji));
   const rest = withoutHint(now.rest, sent).trim();
-  return { question: now.question, ...(before.question !== now.question && { original: before.question }), options, ...(removed.length && { removed }), rest, multiple: multiple === true };
+  return {
+    question: now.question,
+    ...(before.question !== now.question && { original: before.question }),
+    options,
+    ...(removed.length && { removed }),
+    rest,
+    multiple: multiple === true,
+  };
 }
 
-export const isOption = ({ options }: Poll, emoji: string): boolean => options.some((option) => reactionKey(option.emoji) === reactionKey(emoji));
+export const isOption = ({ options }: Poll, emoji: string): boolean =>
+  options.some((option) => reactionKey(option.emoji) === reactionKey(emoji));
 
 /** What follows `/poll`: `Lunch? | Pizza | Soup`, or each part in quotation marks, or on a line of its own. */
 export function typedPoll(text: string): NewPoll {
   const QUOTED = /["“„]([^"“”„]*)["“”]/g;
-  const parts = text.replace(QUOTED, "").trim() ? text.split(text.includes("\n") ? "\n" : "|") : [...text.matchAll(QUOTED)].map(([, part]) => part!);
+  const parts = text.replace(QUOTED, "").trim()
+    ? text.split(text.includes("\n") ? "\n" : "|")
+    : [...text.matchAll(QUOTED)].map(([, part]) => part!);
   const [question = "", ...options] = parts.map(oneLine);
   return { question, options: options.filter(Boolean), multiple: false };
 }

@@ -50,6 +50,8 @@ export function tally({ options, multiple }: Poll, ballots: Ballots, unnamed: re
 export function toggled({ options, multiple }: Poll, chosen: readonly string[], emoji: string): Omit<Vote, "user">[] {
   const key = reactionKey(emoji);
   if (multiple) return [{ emoji, remove: chosen.includes(key) }];
-  const others = options.filter((option) => option.emoji !== emoji && chosen.includes(reactionKey(option.emoji))).map(({ emoji }) => ({ emoji, remove: true }));
+  const others = options
+    .filter((option) => option.emoji !== emoji && chosen.includes(reactionKey(option.emoji)))
+    .map(({ emoji }) => ({ emoji, remove: true }));
   return chosen.at(-1) === key ? [...others, { emoji, remove: true }] : [{ emoji, remove: false }, ...others];
 }

@@ -15,15 +15,28 @@ export interface AllVotes {
 const loaded = new WeakMap<ReactionCounts["reactions"], Promise<AllVotes | null>>();
 
 /** Null if there are too many, or if the request has failed. The next call repeats a failed request. */
-export function loadVotes(rest: Pick<Rest, "timeline">, room: Id, seq: Seq, counted: ReactionCounts["reactions"]): Promise<AllVotes | null> {
+export function loadVotes(
+  rest: Pick<Rest, "timeline">,
+  room: Id,
+  seq: Seq,
+  counted: ReactionCounts["reactions"],
+): Promise<AllVotes | null> {
   if (counted.reduce((sum, { count }) => sum + count, 0) > MOST_LOADED) return Promise.resolve(null);
-  const loading = loaded.get(counted) ?? rest.timeline(room, { after: seq - 1, limit: 1, replies: true }).then(({ head, items }) => {
-    const item = items.find((one) => one.seq === seq);
-    return item ? { head, changes: changesOf(item).sort((a, b) => a.seq - b.seq) } : null;
-  }, () => (loaded.delete(counted), null));
+  const loading =
+    loaded.get(counted) ??
+    rest.timeline(room, { after: seq - 1, limit: 1, replies: true }).then(
+      ({ head, items }) => {
+        const item = items.find((one) => one.seq === seq);
+        return item ? { head, changes: changesOf(item).sort((a, b) => a.seq - b.seq) } : null;
+      },
+      () => (loaded.delete(counted), null),
+    );
   loaded.set(counted, loading);
   return loading;
 }
 
 /** The loaded reactions, continued by those that have arrived since. */
-export const continued = ({ head, changes }: AllVotes, live: readonly Entry[]): Entry[] => [...changes, ...live.filter(({ seq }) => seq > head)];
+export const continued = ({ head, changes }: AllVotes, live: readonly Entry[]): Entry[] => [
+  ...changes,
+  ...live.filter(({ seq }) => seq > head),
+];

@@ -32,10 +32,30 @@
 </script>
 
 <input type="file" multiple hidden bind:this={input} {onchange} />
-<button class="icon-button" type="button" {disabled} aria-label={t.attach} title={t.attach} aria-haspopup={touch ? "menu" : undefined} aria-expanded={touch ? !!menu : undefined}
-  onclick={(event) => { if (!touch) choose(); else menu = menu ? null : event.currentTarget; }}><Icon name="attach" /></button>
+<button
+  class="icon-button"
+  type="button"
+  {disabled}
+  aria-label={t.attach}
+  title={t.attach}
+  aria-haspopup={touch ? "menu" : undefined}
+  aria-expanded={touch ? !!menu : undefined}
+  onclick={(event) => {
+    if (!touch) choose();
+    else menu = menu ? null : event.currentTarget;
+  }}
+>
+  <Icon name="attach" />
+</button>
 {#if menu}
   <Popover anchor={menu} label={t.attach} onclose={() => (menu = null)}>
-    {#each sources as { name, icon, accept, capture } (icon)}<button class="item" role="menuitem" type="button" onclick={() => choose(accept, capture)}><Icon name={icon} />{name}</button>{/each}
+    {#each sources as { name, icon, accept, capture } (icon)}<button
+        class="item"
+        role="menuitem"
+        type="button"
+        onclick={() => choose(accept, capture)}
+      >
+        <Icon name={icon} />{name}
+      </button>{/each}
   </Popover>
 {/if}

@@ -20,21 +20,80 @@
     {@const preview = previews.get(id)}
     <li class:picture={preview} title={name}>
       {#if preview}<img src={preview.url} alt={name} />
-      {:else}<span class="sign"><Icon name="file" size={20} /></span><span class="about"><span class="cut" dir="auto">{name}</span><span class="soft tiny">{sizeName(size, language.locale)}</span></span>{/if}
-      <button type="button" aria-label={t.removeNamed(name)} title={t.remove} onclick={() => remove(at)}><Icon name="close" size={14} /></button>
+      {:else}<span class="sign"><Icon name="file" size={20} /></span><span class="about">
+          <span class="cut" dir="auto">{name}</span><span class="soft tiny">{sizeName(size, language.locale)}</span>
+        </span>{/if}
+      <button type="button" aria-label={t.removeNamed(name)} title={t.remove} onclick={() => remove(at)}>
+        <Icon name="close" size={14} />
+      </button>
     </li>
   {/each}
 </ul>
 
 <style>
-  ul { display: flex; flex-wrap: wrap; gap: var(--s3); max-height: 200px; padding: var(--s3) var(--s3) var(--s1); overflow-y: auto; }
-  li { position: relative; display: flex; align-items: center; gap: var(--s2); width: 200px; height: 64px; padding: 0 var(--s3) 0 var(--s2); border: 1px solid var(--line); border-radius: var(--radius); background: var(--side); }
-  li.picture { width: 64px; padding: 0; }
-  img { width: 100%; height: 100%; border-radius: calc(var(--radius) - 1px); object-fit: cover; }
-  .sign { display: grid; place-items: center; flex: none; color: var(--accent); }
-  .about { display: grid; min-width: 0; font-size: var(--text-m); line-height: 1.35; }
-  button { position: absolute; top: -8px; right: -8px; display: grid; place-items: center; width: 24px; height: 24px; padding: 0; border: 2px solid var(--raised); border-radius: 50%; background: var(--ink); color: var(--page); }
+  ul {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s3);
+    max-height: 200px;
+    padding: var(--s3) var(--s3) var(--s1);
+    overflow-y: auto;
+  }
+  li {
+    position: relative;
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    width: 200px;
+    height: 64px;
+    padding: 0 var(--s3) 0 var(--s2);
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    background: var(--side);
+  }
+  li.picture {
+    width: 64px;
+    padding: 0;
+  }
+  img {
+    width: 100%;
+    height: 100%;
+    border-radius: calc(var(--radius) - 1px);
+    object-fit: cover;
+  }
+  .sign {
+    display: grid;
+    place-items: center;
+    flex: none;
+    color: var(--accent);
+  }
+  .about {
+    display: grid;
+    min-width: 0;
+    font-size: var(--text-m);
+    line-height: 1.35;
+  }
+  button {
+    position: absolute;
+    top: -8px;
+    right: -8px;
+    display: grid;
+    place-items: center;
+    width: 24px;
+    height: 24px;
+    padding: 0;
+    border: 2px solid var(--raised);
+    border-radius: 50%;
+    background: var(--ink);
+    color: var(--page);
+  }
   /* A finger needs more than one sees. */
-  button::after { content: ""; position: absolute; inset: -8px; }
-  button:focus-visible { border-radius: 50%; }
+  button::after {
+    content: "";
+    position: absolute;
+    inset: -8px;
+  }
+  button:focus-visible {
+    border-radius: 50%;
+  }
 </style>

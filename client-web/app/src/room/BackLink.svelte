@@ -11,5 +11,9 @@
 <NewsCount />
 
 <style>
-  @media (min-width: 45.01em) { a { display: none; } }
+  @media (min-width: 45.01em) {
+    a {
+      display: none;
+    }
+  }
 </style>

@@ -1,5 +1,15 @@
 <script lang="ts">
-  import { inThread, mentionsOf, withMentioned, withMentions, type Body, type Id, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
+  import {
+    inThread,
+    mentionsOf,
+    withMentioned,
+    withMentions,
+    type Body,
+    type Id,
+    type ListedRoom,
+    type Mentions,
+    type Seq,
+  } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -64,7 +74,12 @@
    * `thread`: the first message of the thread that is answered. `oneditlast`: begins to edit the last message, and returns whether there
    * is one.
    */
-  let { room, thread, disabled = false, oneditlast }: { room: ListedRoom; thread?: Seq; disabled?: boolean; oneditlast: () => boolean } = $props();
+  let {
+    room,
+    thread,
+    disabled = false,
+    oneditlast,
+  }: { room: ListedRoom; thread?: Seq; disabled?: boolean; oneditlast: () => boolean } = $props();
 
   const id = $props.id();
   /** Drafts of threads have names of their own. */
@@ -83,14 +98,24 @@
   let link = $state.raw<Link | null>(null);
   const people = new RoomPeople(() => room);
   const suggester = new Suggester(() => room, people, complete);
-  const commandLine = new CommandLine(() => room, () => place, () => thread);
+  const commandLine = new CommandLine(
+    () => room,
+    () => place,
+    () => thread,
+  );
   /** Indentation belongs to the text; empty lines around it do not. */
   const trimmed = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
   /** A command receives its arguments as they were typed. */
-  const said = $derived(!edit && !isEmbedded && readTyped(trimmed)?.type === "command" ? trimmed : people.fromField(shortcodes.replaceInMarkdown(trimmed), edit?.before.mentions));
+  const said = $derived(
+    !edit && !isEmbedded && readTyped(trimmed)?.type === "command"
+      ? trimmed
+      : people.fromField(shortcodes.replaceInMarkdown(trimmed), edit?.before.mentions),
+  );
   /** A message that is being corrected is text, whatever it begins with. The element has no commands. */
   const typed = $derived(edit || isEmbedded ? null : readTyped(said));
-  const hint = $derived(typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined);
+  const hint = $derived(
+    typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined,
+  );
   /** The message that is answered, as it was on the screen. After a reload, the server has it. */
   let answered = $state.raw<MessageLine | null>(null);
   const quotation = $derived(reply && (chat.log(room.id).quotation(reply.seq) ?? (answered?.seq === reply.seq ? answered : null)));
@@ -104,12 +129,21 @@
   /** Why files were not taken, or the message was not scheduled. */
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
-  const uncleaned = $derived(edit ? [] : attachments.of(place).filter(({ mayHaveLocation }) => mayHaveLocation).map(({ file }) => file.name));
+  const uncleaned = $derived(
+    edit
+      ? []
+      : attachments
+          .of(place)
+          .filter(({ mayHaveLocation }) => mayHaveLocation)
+          .map(({ file }) => file.name),
+  );
   /** The user may not post here. The field stays while it has a draft, which can then be copied. */
   const isBarred = $derived(isReadOnly(room) || (thread === undefined && !edit && !mayPost(room)));
   const isHidden = $derived(isBarred && !text && !edit && !files.length);
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit && !isBarred);
-  const excess = $derived(excessBytes(room, text + (Object.keys(edit?.conventions ?? {}).length ? JSON.stringify(edit!.conventions) : ""), files, !!edit));
+  const excess = $derived(
+    excessBytes(room, text + (Object.keys(edit?.conventions ?? {}).length ? JSON.stringify(edit!.conventions) : ""), files, !!edit),
+  );
   const tooLong = $derived(excess > 0);
   const isEmpty = $derived(isBlank(text) && !files.length);
   const isSendable = $derived(!isEmpty && !tooLong && !isBarred && !isScheduling);
@@ -139,11 +173,13 @@
   let width = $state(0);
   onMount(() => {
     // In the next frame, because the field's new height must not cause a notification within this one.
-    const observer = new ResizeObserver(([resized]) => requestAnimationFrame(() => {
-      width = resized!.contentRect.width;
-      // A phone's keyboard shortens the field, which must not hide the line that is being written.
-      if (area && area.selectionEnd === area.value.length) area.scrollTop = area.scrollHeight;
-    }));
+    const observer = new ResizeObserver(([resized]) =>
+      requestAnimationFrame(() => {
+        width = resized!.contentRect.width;
+        // A phone's keyboard shortens the field, which must not hide the line that is being written.
+        if (area && area.selectionEnd === area.value.length) area.scrollTop = area.scrollHeight;
+      }),
+    );
     observer.observe(area);
     return () => observer.disconnect();
   });
@@ -165,12 +201,27 @@
     if (intent.type === "edit") {
       const { seq, body, text, files, mentions } = intent.line;
       const before = { text, files: files.length, mentions };
-      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: people.toField(intent.text ?? text, mentions), files, hidesPreviews: hidesPreviews(body), data: body["data"], conventions: conventionsOf(intent.line), before } });
+      if (edit?.seq !== seq || intent.text !== undefined)
+        drafts.change(place, {
+          edit: {
+            seq,
+            text: people.toField(intent.text ?? text, mentions),
+            files,
+            hidesPreviews: hidesPreviews(body),
+            data: body["data"],
+            conventions: conventionsOf(intent.line),
+            before,
+          },
+        });
     } else {
       const written = drafts.get(place).text;
       answered = intent.type === "reply" ? intent.line : null;
       drafts.change(place, {
-        text: [isEmbedded ? people.toField(intent.text ?? "") : escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
+        text: [isEmbedded ? people.toField(intent.text ?? "") : escaped(intent.text ?? ""), written]
+          .filter((part) => part?.trim())
+          .join("\n"),
+        edit: undefined,
+        reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
       });
     }
     if (intent.files?.length) void attach(intent.files);
@@ -217,7 +268,8 @@
   }
 
   async function correct({ seq, files, hidesPreviews = false, data, conventions, before }: Edit, text: string) {
-    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews, data, conventions), { kind: "edit", target: seq });
+    if (text !== before.text || files.length !== before.files)
+      chat.rookery.send(room.id, editOf(text, files, hidesPreviews, data, conventions), { kind: "edit", target: seq });
     [missed, outcome, expanding] = [null, null, null];
     await Promise.allSettled([people.resolve(text), people.resolveGroups(text)]);
     if (groupsIn(text).some((group) => !groupsIn(before.text).includes(group))) outcome = { text };
@@ -234,21 +286,31 @@
     const isNewThread = thread !== undefined && !chat.threads.find(room.id, thread);
     const named = people.namedDirectlyIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...groupsFieldFor(text), ...roomLinks.fieldFor(text) };
-    let unnotified: Missed | null = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
+    let unnotified: Missed | null =
+      named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
     if (named.users.length + people.unknownIn(text).length >= MOST_MENTIONED && !allowed(named).room) unnotified = { why: "many" };
     const target = thread ?? reply?.seq;
-    return { message: { body: thread === undefined ? body : inThread(body, !staysInThread), ...(target !== undefined && { target }) }, unnotified };
+    return {
+      message: { body: thread === undefined ? body : inThread(body, !staysInThread), ...(target !== undefined && { target }) },
+      unnotified,
+    };
   }
 
   function say(text: string) {
-    const { message: { body, ...options }, unnotified } = compose(text);
+    const {
+      message: { body, ...options },
+      unnotified,
+    } = compose(text);
     awaitGroups(attachments.send(place, room.id, people.withLookups(body, text), options), text);
     [missed, alsoInRoom, lastSent] = [unnotified, false, text];
   }
 
   /** The draft's text and files stay in the field. */
   function sendPoll({ text, poll }: PollBody) {
-    const { message: { body, ...options }, unnotified } = compose(text);
+    const {
+      message: { body, ...options },
+      unnotified,
+    } = compose(text);
     awaitGroups(chat.rookery.send(room.id, people.withLookups({ ...body, poll }, text), options), text);
     if (reply) drafts.change(place, { reply: undefined });
     [missed, alsoInRoom, lastSent] = [unnotified, false, text];
@@ -351,7 +413,10 @@
   }
 
   function onpaste(event: ClipboardEvent) {
-    const linked = typed?.type !== "command" && !event.clipboardData?.files.length && withPastedLink(selectedIn(area), event.clipboardData?.getData("text/plain") ?? "");
+    const linked =
+      typed?.type !== "command" &&
+      !event.clipboardData?.files.length &&
+      withPastedLink(selectedIn(area), event.clipboardData?.getData("text/plain") ?? "");
     if (linked) {
       event.preventDefault();
       return rewrite(area, linked);
@@ -371,13 +436,15 @@
     oncursor();
     const format = formatOf(event, selected);
     const continued = event.key === "Enter" && breakLine(selected);
-    if (suggester.onkeydown(event)) { /* The list has taken it. */ }
-    else if (sends(event)) submit();
+    if (suggester.onkeydown(event)) {
+      /* The list has taken it. */
+    } else if (sends(event)) submit();
     else if (event.key === "Escape" && commandLine.remark) commandLine.remark = null;
     else if (event.key === "Escape" && (edit || reply)) cancel();
     else if (event.key === "Escape" && answers.of(place).length) answers.dismiss(place, answers.of(place).at(-1)!.key);
-    else if (event.key === "ArrowUp" && !event.altKey && !text && !edit && oneditlast()) { /* The draft has changed. */ }
-    else if (continued) rewrite(area, continued);
+    else if (event.key === "ArrowUp" && !event.altKey && !text && !edit && oneditlast()) {
+      /* The draft has changed. */
+    } else if (continued) rewrite(area, continued);
     else if (format) {
       // The application has other uses for Ctrl K and Ctrl /.
       event.stopPropagation();
@@ -390,74 +457,248 @@
 <svelte:window onfocus={() => drafts.reload(place)} />
 
 {#if isBarred}<ReadOnlyNote {room} />{/if}
-<form class="composer" hidden={isHidden} inert={isHidden} onsubmit={(event) => { event.preventDefault(); submit(); }}>
+<form
+  class="composer"
+  hidden={isHidden}
+  inert={isHidden}
+  onsubmit={(event) => {
+    event.preventDefault();
+    submit();
+  }}
+>
   <!-- It would ask the server for the names in the text. -->
   {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
-  <Unnotified {room} {thread} {missed} onclose={() => { missed = null; focus(); }} />
+  <Unnotified
+    {room}
+    {thread}
+    {missed}
+    onclose={() => {
+      missed = null;
+      focus();
+    }}
+  />
   {#if !isEmbedded}
-    {#if outcome?.text.includes("@")}<GroupOutcome {people} written={outcome} onchange={(next) => { outcome = next; focus(); }} />{/if}
+    {#if outcome?.text.includes("@")}<GroupOutcome
+        {people}
+        written={outcome}
+        onchange={(next) => {
+          outcome = next;
+          focus();
+        }}
+      />{/if}
     <GroupWarning {people} text={typed?.type === "command" ? "" : said} />
   {/if}
   <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
-    {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
+    {#if suggester.list.length}<Suggestions
+        id="{id}-list"
+        suggestions={suggester.list}
+        bind:chosen={suggester.chosen}
+        onchoose={complete}
+      />{/if}
     {#if edit || reply}
       <div class="about">
         <Icon name={edit ? "edit" : "reply"} size={15} />
-        <span class="grow cut">{#if edit}{t.editing}{:else if reply}{t.replyTo} <strong dir="auto">{chat.author(reply.from)}</strong>{#if quotation}: <bdi>{quotation.masked ? t.messageDeleted : gistOfLine(quotation)}</bdi>{/if}{/if}</span>
-        <button class="icon-button small" type="button" aria-label={t.cancel} title="{t.cancel} (Esc)" onclick={cancel}><Icon name="close" size={16} /></button>
+        <span class="grow cut">
+          {#if edit}{t.editing}{:else if reply}{t.replyTo} <strong dir="auto">{chat.author(reply.from)}</strong>{#if quotation}: <bdi>
+                {quotation.masked ? t.messageDeleted : gistOfLine(quotation)}
+              </bdi>{/if}{/if}
+        </span>
+        <button class="icon-button small" type="button" aria-label={t.cancel} title="{t.cancel} (Esc)" onclick={cancel}>
+          <Icon name="close" size={16} />
+        </button>
       </div>
     {/if}
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
-    {#if preview.isOn && said && typed?.type !== "command"}<FormatPreview text={typed?.text ?? said} position={selected.text === text ? selected.end / text.length : 1} mentions={edit?.before.mentions ?? allowed(people.namedIn(said))} />{/if}
+    {#if preview.isOn && said && typed?.type !== "command"}<FormatPreview
+        text={typed?.text ?? said}
+        position={selected.text === text ? selected.end / text.length : 1}
+        mentions={edit?.before.mentions ?? allowed(people.namedIn(said))}
+      />{/if}
     <div class="line" class:compact={isEmbedded && !text}>
-      <textarea bind:this={area} bind:value={() => text, write} {disabled} readonly={isScheduling} rows="1" dir={isRightToLeft(text) ? "rtl" : "auto"} aria-label={label} placeholder={label} {@attach takesTyping}
-        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onselect={oncursor} onselectionchange={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
-        aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
+      <textarea
+        bind:this={area}
+        bind:value={() => text, write}
+        {disabled}
+        readonly={isScheduling}
+        rows="1"
+        dir={isRightToLeft(text) ? "rtl" : "auto"}
+        aria-label={label}
+        placeholder={label}
+        {@attach takesTyping}
+        {oninput}
+        {onkeydown}
+        {onpaste}
+        onkeyup={oncursor}
+        onclick={oncursor}
+        onselect={oncursor}
+        onselectionchange={oncursor}
+        onblur={() => suggester.close()}
+        aria-invalid={tooLong}
+        aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
+        aria-autocomplete="list"
+        aria-haspopup="listbox"
+        aria-controls={suggester.list.length ? `${id}-list` : undefined}
+        aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       <div class="buttons">
         {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
-        <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
+        <button
+          class="icon-button"
+          type="button"
+          aria-label={t.emoji}
+          title={t.emoji}
+          {disabled}
+          aria-expanded={!!picker}
+          onclick={(event) => (picker = picker ? null : event.currentTarget)}
+        >
+          <Icon name="smile" />
+        </button>
         {#if !isEmbedded && !edit && !isBarred}<PollButton {place} {disabled} />{/if}
         {#if !isEmbedded && !edit && !chat.me?.external && !(touch && isEmpty)}
-          <button class="icon-button" type="button" aria-label={laterTexts.scheduleForLater} title={laterTexts.scheduleForLater} disabled={disabled || !isSendable} aria-haspopup="menu" aria-expanded={!!scheduler}
-            onclick={(event) => toggleScheduler(event.currentTarget)}><Icon name="clock" /></button>
+          <button
+            class="icon-button"
+            type="button"
+            aria-label={laterTexts.scheduleForLater}
+            title={laterTexts.scheduleForLater}
+            disabled={disabled || !isSendable}
+            aria-haspopup="menu"
+            aria-expanded={!!scheduler}
+            onclick={(event) => toggleScheduler(event.currentTarget)}
+          >
+            <Icon name="clock" />
+          </button>
         {/if}
         <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || !isSendable}><Icon name="send" /></button>
       </div>
     </div>
     <!-- It is shown above the field. Where space is scarce, it appears with the first letter. -->
-    {#if text || !(touch || isEmbedded)}<FormatBar field={selected.text === text ? selected : withCursor(text, text.length)} {disabled} hasPreview onformat={applyFormat} />{/if}
+    {#if text || !(touch || isEmbedded)}<FormatBar
+        field={selected.text === text ? selected : withCursor(text, text.length)}
+        {disabled}
+        hasPreview
+        onformat={applyFormat}
+      />{/if}
   </div>
   {#if thread !== undefined && repliesAlwaysInRoom(room)}<p class="soft tiny also">{deliveryTexts.customersSeeReplies}</p>
-  {:else if thread !== undefined && mayPost(room)}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
+  {:else if thread !== undefined && mayPost(room)}<label class="line tiny also">
+      <input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}
+    </label>{/if}
   {#if uncleaned.length}<p class="tiny long" role="alert">{fileTexts.mayHaveLocation(uncleaned.join(", "))}</p>{/if}
-  {#if complaints.length}<div class="tiny long" role="alert">{#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}</div>{/if}
+  {#if complaints.length}<div class="tiny long" role="alert">
+      {#each complaints as complaint}<p dir="auto">{complaint}</p>{/each}
+    </div>{/if}
   {#if tooLong}<p class="tiny long" id="{id}-long" role="alert">{t.tooLong(excess)}</p>{/if}
 </form>
 {#if !isEmbedded}<NewPoll {room} {place} onsend={sendPoll} />{/if}
 {#if link}<LinkDialog {link} onclose={closeLink} />{/if}
 {#if !isEmbedded && scheduler}
-  <ScheduleMenu {room} anchor={scheduler} hasFiles={files.length > 0} isCommand={typed?.type === "command"} onschedule={schedule} onfailure={(why) => (complaints = [why])} onclose={closeScheduler} />
+  <ScheduleMenu
+    {room}
+    anchor={scheduler}
+    hasFiles={files.length > 0}
+    isCommand={typed?.type === "command"}
+    onschedule={schedule}
+    onfailure={(why) => (complaints = [why])}
+    onclose={closeScheduler}
+  />
 {/if}
-{#if picker}<EmojiPicker anchor={picker} label={t.emoji} onclose={() => (picker = null)} onpick={(emoji) => { picker = null; insert(spaced(emoji, beforeCursor())); }} />{/if}
+{#if picker}<EmojiPicker
+    anchor={picker}
+    label={t.emoji}
+    onclose={() => (picker = null)}
+    onpick={(emoji) => {
+      picker = null;
+      insert(spaced(emoji, beforeCursor()));
+    }}
+  />{/if}
 
 <style>
-  .composer { position: relative; width: 100%; padding: var(--s2) var(--s4) 0; }
-  .box { position: relative; display: flex; flex-direction: column; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
-  .box:focus-within { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
-  .line { align-items: flex-end; gap: 2px; padding: 3px; }
+  .composer {
+    position: relative;
+    width: 100%;
+    padding: var(--s2) var(--s4) 0;
+  }
+  .box {
+    position: relative;
+    display: flex;
+    flex-direction: column;
+    border: 1px solid var(--line-strong);
+    border-radius: var(--radius-l);
+    background: var(--raised);
+    transition:
+      border-color var(--quick),
+      box-shadow var(--quick);
+  }
+  .box:focus-within {
+    border-color: var(--accent);
+    box-shadow: 0 0 0 1px var(--accent);
+  }
+  .line {
+    align-items: flex-end;
+    gap: 2px;
+    padding: 3px;
+  }
   /* Where the buttons would leave the text less than this width, they get a row of their own below it. */
-  .box > .line { --least: 22rem; flex-wrap: wrap; order: 1; row-gap: 0; }
-  .box > .compact { --least: 0px; }
-  .buttons { display: flex; flex: 1 0 auto; gap: 2px; }
-  .send { margin-inline-start: auto; }
+  .box > .line {
+    --least: 22rem;
+    flex-wrap: wrap;
+    order: 1;
+    row-gap: 0;
+  }
+  .box > .compact {
+    --least: 0px;
+  }
+  .buttons {
+    display: flex;
+    flex: 1 0 auto;
+    gap: 2px;
+  }
+  .send {
+    margin-inline-start: auto;
+  }
   /* 21rem stay for the header, the preview and the buttons, so that Send is on the screen above a keyboard. */
-  textarea { flex: 999 1 var(--least); min-width: 0; min-height: var(--tap); max-height: max(var(--tap) + 1.45em, min(40dvh, 100dvh - 21rem)); padding: calc((var(--tap) - 1.45em) / 2) var(--s1) calc((var(--tap) - 1.45em) / 2) var(--s3); border: 0; background: none; resize: none; line-height: 1.45; outline: none; }
-  .send:not(:disabled) { background: var(--accent); color: var(--accent-ink); }
-  .about { display: flex; align-items: center; gap: var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); border-bottom: 1px solid var(--line); color: var(--soft); font-size: var(--text-m); }
-  .also { padding: var(--s1) var(--s1) 0; }
-  .long { padding: var(--s1) var(--s3) 0; color: var(--danger); overflow-wrap: anywhere; }
-  @media (forced-colors: active) { .box:focus-within { outline: 2px solid Highlight; } }
-  @media (max-width: 45em) { .composer { padding-inline: var(--s2); } }
+  textarea {
+    flex: 999 1 var(--least);
+    min-width: 0;
+    min-height: var(--tap);
+    max-height: max(var(--tap) + 1.45em, min(40dvh, 100dvh - 21rem));
+    padding: calc((var(--tap) - 1.45em) / 2) var(--s1) calc((var(--tap) - 1.45em) / 2) var(--s3);
+    border: 0;
+    background: none;
+    resize: none;
+    line-height: 1.45;
+    outline: none;
+  }
+  .send:not(:disabled) {
+    background: var(--accent);
+    color: var(--accent-ink);
+  }
+  .about {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    padding: var(--s1) var(--s1) var(--s1) var(--s3);
+    border-bottom: 1px solid var(--line);
+    color: var(--soft);
+    font-size: var(--text-m);
+  }
+  .also {
+    padding: var(--s1) var(--s1) 0;
+  }
+  .long {
+    padding: var(--s1) var(--s3) 0;
+    color: var(--danger);
+    overflow-wrap: anywhere;
+  }
+  @media (forced-colors: active) {
+    .box:focus-within {
+      outline: 2px solid Highlight;
+    }
+  }
+  @media (max-width: 45em) {
+    .composer {
+      padding-inline: var(--s2);
+    }
+  }
 </style>

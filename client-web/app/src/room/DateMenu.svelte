@@ -9,7 +9,11 @@
 
   const now = Date.now();
   const choices = $derived<[name: string, time: number][]>([
-    [t.today, midnight(now)], [t.yesterday, midnight(now, -1)], [texts.weekAgo, midnight(now, -7)], [texts.monthAgo, midnight(now, -30)], [texts.beginning, 0],
+    [t.today, midnight(now)],
+    [t.yesterday, midnight(now, -1)],
+    [texts.weekAgo, midnight(now, -7)],
+    [texts.monthAgo, midnight(now, -30)],
+    [texts.beginning, 0],
   ]);
   /** Such as `2025-03-09`, in the user's time zone. */
   const isoDate = (time: number): string => new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
@@ -31,6 +35,12 @@
 </Popover>
 
 <style>
-  form { margin-top: var(--s1); padding: var(--s2) var(--s1) var(--s1); border-top: 1px solid var(--line); }
-  .button { flex: none; }
+  form {
+    margin-top: var(--s1);
+    padding: var(--s2) var(--s1) var(--s1);
+    border-top: 1px solid var(--line);
+  }
+  .button {
+    flex: none;
+  }
 </style>

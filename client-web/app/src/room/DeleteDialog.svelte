@@ -24,5 +24,16 @@
 </Dialog>
 
 <style>
-  blockquote { display: -webkit-box; margin: 0; padding: var(--s2) var(--s3); overflow: hidden; border-radius: var(--radius); background: var(--side); overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
+  blockquote {
+    display: -webkit-box;
+    margin: 0;
+    padding: var(--s2) var(--s3);
+    overflow: hidden;
+    border-radius: var(--radius);
+    background: var(--side);
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 4;
+    line-clamp: 4;
+  }
 </style>

@@ -12,8 +12,18 @@
 </script>
 
 {#if reason}<p class="soft tiny" role="note"><Icon name="info" size={13} /><bdi>{reason}</bdi></p>{/if}
-{#if readers}<p class="soft tiny"><Icon name="check" size={13} /><bdi>{words.readBy(readers.map((user) => isolated(chat.name(user))))}</bdi></p>{/if}
+{#if readers}<p class="soft tiny">
+    <Icon name="check" size={13} /><bdi>{words.readBy(readers.map((user) => isolated(chat.name(user))))}</bdi>
+  </p>{/if}
 
 <style>
-  p { display: flex; align-items: center; gap: var(--s1); padding-block: 2px; overflow-wrap: anywhere; -webkit-user-select: none; user-select: none; }
+  p {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    padding-block: 2px;
+    overflow-wrap: anywhere;
+    -webkit-user-select: none;
+    user-select: none;
+  }
 </style>

@@ -22,8 +22,19 @@
 
 <!-- A long text scrolls, so the keyboard must reach it. -->
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-<div bind:this={box} role="group" aria-label={words.preview} tabindex="0" dir="auto"><Markup {text} {mentions} groups={groupsIn(text).map(({ name }) => name)} stop={-1} /></div>
+<div bind:this={box} role="group" aria-label={words.preview} tabindex="0" dir="auto">
+  <Markup {text} {mentions} groups={groupsIn(text).map(({ name }) => name)} stop={-1} />
+</div>
 
 <style>
-  div { max-height: max(2.5rem, min(22dvh, 100dvh - 23rem)); margin: var(--s2) var(--s2) 0; padding: var(--s2); overflow-y: auto; border-radius: var(--radius); background: var(--side); line-height: var(--leading); outline-offset: -2px; }
+  div {
+    max-height: max(2.5rem, min(22dvh, 100dvh - 23rem));
+    margin: var(--s2) var(--s2) 0;
+    padding: var(--s2);
+    overflow-y: auto;
+    border-radius: var(--radius);
+    background: var(--side);
+    line-height: var(--leading);
+    outline-offset: -2px;
+  }
 </style>

@@ -21,7 +21,10 @@
   $effect(() => {
     if (leadsTo) return router.replace(leadsTo);
     if (isForServer(room)) return;
-    chat.rookery.rest.previewInvite(room, secret).then((told) => (preview = told), (error) => (attempt.failure = error));
+    chat.rookery.rest.previewInvite(room, secret).then(
+      (told) => (preview = told),
+      (error) => (attempt.failure = error),
+    );
   });
 
   const join = () => attempt.run(async () => chat.rookery.learnRoom(await chat.rookery.rest.join(room, secret)));
@@ -40,7 +43,9 @@
       <a class="button" href="#/">{t.backToYourRooms}</a>
     {:else if preview}
       {#if chat.server.name}<h2 dir="auto">{chat.server.name}</h2>{/if}
-      <p class="soft">{preview.invited_by ? invitationTexts.invitesYou(isolated(preview.invited_by.display_name)) : invitationTexts.invitedTo}</p>
+      <p class="soft">
+        {preview.invited_by ? invitationTexts.invitesYou(isolated(preview.invited_by.display_name)) : invitationTexts.invitedTo}
+      </p>
       <h1 dir="auto">{preview.room.name ?? t.aRoom}</h1>
       {#if preview.room.topic}<p dir="auto">{preview.room.topic}</p>{/if}
       {#if preview.room.member_count}<p class="soft tiny">{t.members(preview.room.member_count)}</p>{/if}
@@ -54,7 +59,20 @@
 </main>
 
 <style>
-  main { display: grid; place-items: center; padding: 1rem; }
-  .card { display: grid; justify-items: center; gap: 0.6rem; max-width: 520px; text-align: center; overflow-wrap: anywhere; }
-  .line { margin: 0.6rem 0; }
+  main {
+    display: grid;
+    place-items: center;
+    padding: 1rem;
+  }
+  .card {
+    display: grid;
+    justify-items: center;
+    gap: 0.6rem;
+    max-width: 520px;
+    text-align: center;
+    overflow-wrap: anywhere;
+  }
+  .line {
+    margin: 0.6rem 0;
+  }
 </style>

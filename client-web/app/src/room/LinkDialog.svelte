@@ -25,16 +25,37 @@
 <Dialog title={exists ? words.editLink : words.addLink} onclose={() => onclose()}>
   <form class="form" {onsubmit}>
     <!-- svelte-ignore a11y_autofocus -->
-    <label class="field"><span class="label">{words.label}</span><input class="input" dir="auto" bind:value={label} autofocus={!before.label} autocomplete="off" /></label>
+    <label class="field">
+      <span class="label">{words.label}</span><input
+        class="input"
+        dir="auto"
+        bind:value={label}
+        autofocus={!before.label}
+        autocomplete="off"
+      />
+    </label>
     <label class="field">
       <span class="label">{words.url}</span>
       <!-- svelte-ignore a11y_autofocus -->
-      <input class="input" dir="ltr" inputmode="url" bind:value={typed} autofocus={!!before.label} autocomplete="off" autocapitalize="none" spellcheck="false"
-        aria-invalid={isInvalid} aria-describedby={isInvalid ? id : undefined} oninput={() => (isInvalid = false)} />
+      <input
+        class="input"
+        dir="ltr"
+        inputmode="url"
+        bind:value={typed}
+        autofocus={!!before.label}
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck="false"
+        aria-invalid={isInvalid}
+        aria-describedby={isInvalid ? id : undefined}
+        oninput={() => (isInvalid = false)}
+      />
     </label>
     {#if isInvalid}<p class="note danger" {id} role="alert">{words.badUrl}</p>{/if}
     <div class="line end">
-      {#if exists}<button class="button danger" type="button" onclick={() => onclose({ label: before.label, url: "" })}>{words.removeLink}</button>{/if}
+      {#if exists}<button class="button danger" type="button" onclick={() => onclose({ label: before.label, url: "" })}>
+          {words.removeLink}
+        </button>{/if}
       <button class="button" type="button" onclick={() => onclose()}>{t.cancel}</button>
       <button class="button primary">{t.save}</button>
     </div>
@@ -42,5 +63,7 @@
 </Dialog>
 
 <style>
-  .line { flex-wrap: wrap; }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

@@ -1,5 +1,14 @@
 <script lang="ts">
-  import { isMessage, isOnlyInThread, threadOf, type Entry, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
+  import {
+    isMessage,
+    isOnlyInThread,
+    threadOf,
+    type Entry,
+    type ListedRoom,
+    type PendingMessage,
+    type Seq,
+    type Timeline,
+  } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { blocked } from "../embed/blocked.svelte.js";
@@ -40,8 +49,25 @@
   import StartCard from "./StartCard.svelte";
 
   /** The messages of a room, or of `thread`, which must not change. `target`: the message that the address names. */
-  let { room, thread, timeline, pending: unsent, target, threads = false, isCovered = false, onseen, onbegin, onwrite, oninvite, onsettings }: {
-    room: ListedRoom; thread?: ThreadSource; timeline: Timeline; pending: PendingMessage[]; target: Seq | undefined;
+  let {
+    room,
+    thread,
+    timeline,
+    pending: unsent,
+    target,
+    threads = false,
+    isCovered = false,
+    onseen,
+    onbegin,
+    onwrite,
+    oninvite,
+    onsettings,
+  }: {
+    room: ListedRoom;
+    thread?: ThreadSource;
+    timeline: Timeline;
+    pending: PendingMessage[];
+    target: Seq | undefined;
     /** Whether messages can have threads here. */
     threads?: boolean;
     /** Something hides the list, so nothing in it is read. */
@@ -52,7 +78,8 @@
     /** Gives the keyboard to the writing field. */
     onwrite: () => void;
     /** For the beginning of a room. */
-    oninvite?: () => void; onsettings?: () => void;
+    oninvite?: () => void;
+    onsettings?: () => void;
   } = $props();
 
   /** Pages are loaded when fewer lines than this are left. */
@@ -70,9 +97,20 @@
   const MOST_WATCHED = 100;
 
   const root = untrack(() => thread?.root);
-  const source: Source = untrack(() => thread ?? new RoomSource(() => room, () => timeline));
+  const source: Source = untrack(
+    () =>
+      thread ??
+      new RoomSource(
+        () => room,
+        () => timeline,
+      ),
+  );
   /** Replies are in their thread. The room has those that have failed, too: the thread may be closed. */
-  const pending = $derived(unsent.filter((item) => (thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown")));
+  const pending = $derived(
+    unsent.filter((item) =>
+      thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown",
+    ),
+  );
   const log = untrack(() => chat.log(room.id));
   const inbox = isEmbedded ? undefined : untrack(() => new InboxReader(room.id, source, thread));
   onMount(() => inbox?.open());
@@ -102,17 +140,37 @@
   const isDrawn = $derived(isEmbedded ? drawnByPage(log.room) : undefined);
   const blockedIds = $derived(isEmbedded ? blocked.ids : undefined);
   const options = (): LineOptions => ({
-    me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined,
-    isFlat: isEmbedded, isDrawn, blocked: blockedIds, erased: erasedUsers(), zone: clock.zone, remarkOn: chat.encryption?.remarkOn,
+    me,
+    unread,
+    thread: root,
+    direct: room.visibility === "direct",
+    group: !!room.people,
+    isManaged: room.external_id !== undefined,
+    isFlat: isEmbedded,
+    isDrawn,
+    blocked: blockedIds,
+    erased: erasedUsers(),
+    zone: clock.zone,
+    remarkOn: chat.encryption?.remarkOn,
   });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({
-    home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events",
-    successorOf: (key) => lines.successorOf(key), moved,
+    home: "end",
+    isTopAligned: root !== undefined,
+    estimate: estimateHeight,
+    steady: (line) => line.type === "message" || line.type === "events",
+    successorOf: (key) => lines.successorOf(key),
+    moved,
   });
   const shown = $derived(source.shown);
   // A room's read marks say nothing about its threads. `lines` is not reactive, but what is rendered changes with it.
-  const readersOf = root === undefined ? followReaders(() => room, () => (void scroller.rendered, lines.list)) : undefined;
+  const readersOf =
+    root === undefined
+      ? followReaders(
+          () => room,
+          () => (void scroller.rendered, lines.list),
+        )
+      : undefined;
   let placed = false;
   let waiting = false;
   let gone = false;
@@ -121,7 +179,9 @@
   // Those who were on the screen stay among them, so that scrolling costs few frames.
   let authors: string[] = [];
   watchUsers(() => {
-    const seen = scroller.rendered.flatMap((line) => (line.type === "message" ? authorsOf(line) : line.type === "events" ? line.events.map(({ from }) => from) : []));
+    const seen = scroller.rendered.flatMap((line) =>
+      line.type === "message" ? authorsOf(line) : line.type === "events" ? line.events.map(({ from }) => from) : [],
+    );
     // `isAuthor` changes with the connection, and when the server had to be asked in another way.
     void [chat.link, chat.profiles.size];
     const unannounced = seen.filter((user) => authors.includes(user) || !chat.rookery.people.isAuthor(user));
@@ -179,7 +239,9 @@
     growing = lines.unfinished(unfinished ?? []);
     // A new message stands above the unfinished ones, which may fill the screen.
     if (!place && known > 0 && scroller.atEnd && (grown.length || growing.length)) {
-      const news = lines.list.slice(from).find((line) => line.type === "message" && line.seq > end && !grown.some(({ key }) => key === line.formerKey));
+      const news = lines.list
+        .slice(from)
+        .find((line) => line.type === "message" && line.seq > end && !grown.some(({ key }) => key === line.formerKey));
       place = news && inSight(news);
     }
     // In the order in which they will be stored.
@@ -194,7 +256,8 @@
     const line = lines.message(seq);
     if (line ? line.masked && !masked : seq > shown.base && seq <= shown.end) menus.close();
     // A popular message's list of names would be requested again for each reaction.
-    else if (line && line !== opened.line && !(opened.what === "reactions" && line.reactions.some(({ others }) => others))) opened = { ...opened, line };
+    else if (line && line !== opened.line && !(opened.what === "reactions" && line.reactions.some(({ others }) => others)))
+      opened = { ...opened, line };
   }
 
   /** What has no line of its own, such as a reaction, is found at the next message. */
@@ -303,15 +366,16 @@
   const live = $derived(source.live);
   let wasLive = false;
   $effect(() => {
-    if (live) untrack(() => {
-      // An unread message that the user has asked for may be at the end.
-      const isElsewhere = placed ? scroller.place !== "end" || (!wasLive && (target ?? 0) > source.readSeq) : isChosen;
-      wasLive = true;
-      if (!miss(thread ? source.head : timeline.head) || isElsewhere) return;
-      // Nothing is drawn before, and so nothing is marked as read that passes by.
-      placed = false;
-      void toUnread();
-    });
+    if (live)
+      untrack(() => {
+        // An unread message that the user has asked for may be at the end.
+        const isElsewhere = placed ? scroller.place !== "end" || (!wasLive && (target ?? 0) > source.readSeq) : isChosen;
+        wasLive = true;
+        if (!miss(thread ? source.head : timeline.head) || isElsewhere) return;
+        // Nothing is drawn before, and so nothing is marked as read that passes by.
+        placed = false;
+        void toUnread();
+      });
   });
 
   /** Shows a message in the middle of what was said around it. */
@@ -522,7 +586,8 @@
     if (event.key === "ArrowUp" || event.key === "ArrowDown") step(event.key === "ArrowUp" ? -1 : 1);
     else if (event.key === "End") void toEnd();
     else if (event.key === "Escape") onwrite();
-    else if (event.key === "Enter" && line && !line.masked) rows.querySelector<HTMLElement>(`[data-seq="${line.seq}"] .tools button`)?.focus();
+    else if (event.key === "Enter" && line && !line.masked)
+      rows.querySelector<HTMLElement>(`[data-seq="${line.seq}"] .tools button`)?.focus();
     else return;
     event.preventDefault();
   }
@@ -572,78 +637,237 @@
 <svelte:document onvisibilitychange={() => (hasFocus = document.visibilityState === "visible" && document.hasFocus())} />
 
 <div class="frame" class:cramped={frameHeight < CRAMPED_PX} bind:clientHeight={frameHeight}>
-  {#if day && !isEmbedded}<div class="today" class:shown={dayTimer || dates}><DayButton at={day.at} stop={0} onopen={openDates} /></div>{/if}
+  {#if day && !isEmbedded}<div class="today" class:shown={dayTimer || dates}>
+      <DayButton at={day.at} stop={0} onopen={openDates} />
+    </div>{/if}
   {#if skipped !== null}
     <div class="skipped">
       <button class="button small" type="button" onclick={toSkipped}><Icon name="up" size={16} />{words.toFirstUnread}</button>
-      <button class="button small" type="button" aria-label={words.ignoreSkipped} title={words.ignoreSkipped} onclick={ignoreSkipped}><Icon name="close" size={16} /></button>
+      <button class="button small" type="button" aria-label={words.ignoreSkipped} title={words.ignoreSkipped} onclick={ignoreSkipped}>
+        <Icon name="close" size={16} />
+      </button>
     </div>
   {/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
-  <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
-    {onkeydown} {onscroll} onclick={focusTapped} onpointermove={pointer.move} onpointerover={pointer.over} onpointerleave={pointer.leave} {onfocusin} {onfocusout}>
+  <div
+    class="box"
+    role="log"
+    aria-label={t.messages}
+    aria-live="off"
+    tabindex="0"
+    bind:this={box}
+    {onkeydown}
+    {onscroll}
+    onclick={focusTapped}
+    onpointermove={pointer.move}
+    onpointerover={pointer.over}
+    onpointerleave={pointer.leave}
+    {onfocusin}
+    {onfocusout}
+  >
     <div bind:this={before}></div>
     <div class="rows" bind:this={rows}>
       <!-- A streamed message keeps its elements when it ends, and with them what the user has selected or unfolded. -->
       {#each scroller.rendered as line ((line.type === "message" && line.formerKey) || line.key)}
         {#if line.type === "message"}
-          <Message {line} room={room.id} {threads} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} readers={readersOf?.(line.seq)} {actions} />
-        {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
+          <Message
+            {line}
+            room={room.id}
+            {threads}
+            active={active === line.seq}
+            found={found === line.seq}
+            quotation={quote(line.replyTo)}
+            readers={readersOf?.(line.seq)}
+            {actions}
+          />
+        {:else if line.type === "pending"}<Pending
+            {line}
+            intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null}
+            onrewrite={onbegin}
+          />
         {:else if line.type === "events"}<Events {line} room={room.id} />
-        {:else if line.type === "day"}<div class="rule day">{#if isEmbedded}<p>{dayName(line.at)}</p>{:else}<h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2>{/if}</div>
-        {:else if line.type === "replies"}<div class="rule replies">{#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}</div>
+        {:else if line.type === "day"}<div class="rule day">
+            {#if isEmbedded}<p>{dayName(line.at)}</p>{:else}<h2 class:floats={line.key === day?.key}>
+                <DayButton at={line.at} stop={-1} onopen={openDates} />
+              </h2>{/if}
+          </div>
+        {:else if line.type === "replies"}<div class="rule replies">
+            {#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}
+          </div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
         {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
         {:else if thread && (line.beginning || thread.failed)}<div class="start"></div>
         {:else if shown.blank && timeline.incarnation === null}
-          <p class="mark soft" role="status">{words.notLoaded}{#if source.failed}{" "}<button class="link" type="button" onclick={retry}>{t.tryAgain}</button>{/if}</p>
+          <p class="mark soft" role="status">
+            {words.notLoaded}{#if source.failed}{" "}<button class="link" type="button" onclick={retry}>{t.tryAgain}</button>{/if}
+          </p>
         {:else if line.beginning && isEmbedded}<p class="mark soft">{t.beginningOfChat}</p>
         {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />
-        {:else if source.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>
+        {:else if source.failed}<p class="mark soft">
+            {t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button>
+          </p>
         {:else}<p class="mark soft">{t.loadingOlder}</p>{/if}
       {/each}
     </div>
     <div bind:this={after}></div>
   </div>
   {#if !scroller.atEnd && scroller.rendered.length}
-    <button class="button end" type="button" onclick={toNews}><Icon name="down" size={16} />{source.unreadCount > 0 ? t.newCount(source.unreadCount) : t.jumpToNewest}</button>
+    <button class="button end" type="button" onclick={toNews}>
+      <Icon name="down" size={16} />{source.unreadCount > 0 ? t.newCount(source.unreadCount) : t.jumpToNewest}
+    </button>
   {/if}
-  <div class="unseen" aria-live="polite">{#key spoken}<div>{spoken.text}</div>{/key}</div>
+  <div class="unseen" aria-live="polite">
+    {#key spoken}<div>{spoken.text}</div>{/key}
+  </div>
 </div>
 
-{#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.pages.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
+{#if thread?.failed}<p class="mark soft" role="alert">
+    {reason(thread.pages.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button>
+  </p>{/if}
 
-{#if !isEmbedded && dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
+{#if !isEmbedded && dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default
+        {...dates}
+        onjump={toTime}
+        onclose={() => (dates = null)}
+      />{/if}{/await}{/if}
 <MessageOptions bind:this={menus} bind:opened {room} {actions} {threads} onunread={isEmbedded ? undefined : markUnread} />
 
 <style>
-  .frame { position: relative; flex: 1; min-height: 0; }
+  .frame {
+    position: relative;
+    flex: 1;
+    min-height: 0;
+  }
   /* Nothing inside changes the layout outside. With a background of its own, scrolling paints nothing again. */
-  .box { position: absolute; inset: 0; contain: strict; overflow-y: auto; overflow-anchor: none; overscroll-behavior: contain; scrollbar-gutter: stable; background: var(--page); }
-  .box:focus-visible { outline-offset: -2px; }
-  .rule { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) var(--s4) var(--s1); font-size: var(--text-s); font-weight: 600; color: var(--soft); }
-  .rule::before, .rule::after { content: ""; flex: 1; height: 1px; background: var(--line); }
-  .day { gap: 0; padding-top: var(--s2); }
+  .box {
+    position: absolute;
+    inset: 0;
+    contain: strict;
+    overflow-y: auto;
+    overflow-anchor: none;
+    overscroll-behavior: contain;
+    scrollbar-gutter: stable;
+    background: var(--page);
+  }
+  .box:focus-visible {
+    outline-offset: -2px;
+  }
+  .rule {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    padding: var(--s3) var(--s4) var(--s1);
+    font-size: var(--text-s);
+    font-weight: 600;
+    color: var(--soft);
+  }
+  .rule::before,
+  .rule::after {
+    content: "";
+    flex: 1;
+    height: 1px;
+    background: var(--line);
+  }
+  .day {
+    gap: 0;
+    padding-top: var(--s2);
+  }
   /* The name of the day at the upper edge covers a message, so it is shown only while the user scrolls or uses it. */
-  .today { position: absolute; z-index: 1; inset: var(--s2) 0 auto; display: flex; justify-content: center; overflow: hidden; scrollbar-gutter: stable; padding: 2px 0; pointer-events: none; opacity: 0; transition: opacity var(--quick); }
-  .today:is(.shown, :hover, :has(:global(:focus-visible))) { opacity: 1; }
-  .today:is(.shown, :hover) > :global(*) { pointer-events: auto; }
-  .skipped { position: absolute; z-index: 1; top: var(--s2); left: 50%; display: flex; gap: var(--s1); white-space: nowrap; transform: translateX(-50%); }
-  .today + .skipped { top: 2.75rem; }
-  .skipped button { border-radius: 18px; box-shadow: var(--shadow); }
-  .today:is(.shown, :hover) ~ .box .floats { opacity: 0; pointer-events: none; }
-  .replies { padding-top: var(--s2); font-weight: 400; }
+  .today {
+    position: absolute;
+    z-index: 1;
+    inset: var(--s2) 0 auto;
+    display: flex;
+    justify-content: center;
+    overflow: hidden;
+    scrollbar-gutter: stable;
+    padding: 2px 0;
+    pointer-events: none;
+    opacity: 0;
+    transition: opacity var(--quick);
+  }
+  .today:is(.shown, :hover, :has(:global(:focus-visible))) {
+    opacity: 1;
+  }
+  .today:is(.shown, :hover) > :global(*) {
+    pointer-events: auto;
+  }
+  .skipped {
+    position: absolute;
+    z-index: 1;
+    top: var(--s2);
+    left: 50%;
+    display: flex;
+    gap: var(--s1);
+    white-space: nowrap;
+    transform: translateX(-50%);
+  }
+  .today + .skipped {
+    top: 2.75rem;
+  }
+  .skipped button {
+    border-radius: 18px;
+    box-shadow: var(--shadow);
+  }
+  .today:is(.shown, :hover) ~ .box .floats {
+    opacity: 0;
+    pointer-events: none;
+  }
+  .replies {
+    padding-top: var(--s2);
+    font-weight: 400;
+  }
   /* As high without a count as with one, so that the first reply does not move when it is stored. */
-  .replies::before { content: "\200b"; flex: none; height: auto; margin-inline-end: calc(-1 * var(--s3)); }
-  .start { height: var(--s2); }
-  .new { color: var(--accent); }
-  .new::before, .new::after { background: var(--accent); }
-  @media (forced-colors: active) { .rule::before, .rule::after { background: CanvasText; } }
-  .mark { padding: var(--s4); font-size: var(--text-m); text-align: center; }
+  .replies::before {
+    content: "\200b";
+    flex: none;
+    height: auto;
+    margin-inline-end: calc(-1 * var(--s3));
+  }
+  .start {
+    height: var(--s2);
+  }
+  .new {
+    color: var(--accent);
+  }
+  .new::before,
+  .new::after {
+    background: var(--accent);
+  }
+  @media (forced-colors: active) {
+    .rule::before,
+    .rule::after {
+      background: CanvasText;
+    }
+  }
+  .mark {
+    padding: var(--s4);
+    font-size: var(--text-m);
+    text-align: center;
+  }
   /* Without a top layer, containment would cut off the menus of messages. */
-  @supports not selector(:popover-open) { .box { contain: size; } }
-  .end { position: absolute; left: 50%; bottom: var(--s3); border-radius: 18px; box-shadow: var(--shadow); transform: translateX(-50%); animation: rise 140ms ease-out; }
-  .cramped :is(.end, .skipped, .today) { display: none; }
-  @keyframes rise { from { opacity: 0; transform: translate(-50%, 8px); } }
+  @supports not selector(:popover-open) {
+    .box {
+      contain: size;
+    }
+  }
+  .end {
+    position: absolute;
+    left: 50%;
+    bottom: var(--s3);
+    border-radius: 18px;
+    box-shadow: var(--shadow);
+    transform: translateX(-50%);
+    animation: rise 140ms ease-out;
+  }
+  .cramped :is(.end, .skipped, .today) {
+    display: none;
+  }
+  @keyframes rise {
+    from {
+      opacity: 0;
+      transform: translate(-50%, 8px);
+    }
+  }
 </style>

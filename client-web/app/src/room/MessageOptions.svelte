@@ -28,8 +28,18 @@
   import { asReaction } from "../team/emojinames.js";
 
   /** The menus and dialogs of one message. `onunread` is missing where messages can't be marked as unread. */
-  let { opened = $bindable(), room, actions, threads = false, onunread }: {
-    opened: Opened | null; room: ListedRoom; actions: MessageActions; threads?: boolean; onunread?: ((line: MessageLine) => void) | undefined;
+  let {
+    opened = $bindable(),
+    room,
+    actions,
+    threads = false,
+    onunread,
+  }: {
+    opened: Opened | null;
+    room: ListedRoom;
+    actions: MessageActions;
+    threads?: boolean;
+    onunread?: ((line: MessageLine) => void) | undefined;
   } = $props();
 
   /** The button that has opened a dialog disappears with it, so its message takes the focus. */
@@ -55,7 +65,16 @@
 {#if opened}
   {@const { what, line, anchor } = opened}
   {#if what === "picker"}<EmojiPicker {anchor} label={t.react} {onclose} onpick={(emoji) => react(line, emoji)} />
-  {:else if what === "menu"}<MessageMenu {line} {room} {anchor} {actions} {threads} {onclose} onunread={onunread && (() => onunread(line))} onopen={(what) => (opened = { what, line, anchor })} />
+  {:else if what === "menu"}<MessageMenu
+      {line}
+      {room}
+      {anchor}
+      {actions}
+      {threads}
+      {onclose}
+      onunread={onunread && (() => onunread(line))}
+      onopen={(what) => (opened = { what, line, anchor })}
+    />
   {:else if what === "delete"}<DeleteDialog {line} room={room.id} {onclose} />
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />

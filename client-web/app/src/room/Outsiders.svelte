@@ -20,7 +20,12 @@
     outsiders = [];
     const sent = text;
     // Only another text starts a new lookup. The room object changes with every message.
-    untrack(() => people.outsidersIn(sent)).then((found) => { if (isCurrent) outsiders = found; }, () => {});
+    untrack(() => people.outsidersIn(sent)).then(
+      (found) => {
+        if (isCurrent) outsiders = found;
+      },
+      () => {},
+    );
     return () => (isCurrent = false);
   });
 
@@ -36,14 +41,38 @@
 <div role="status">
   {#each outsiders as profile (profile.id)}
     <div class="note line">
-      <p class="grow">{t.notInRoom(isolated(profile.display_name))}{#if !mayInvite(room) && room.visibility === "private"}{` ${t.askAdministrator}`}{/if}</p>
-      {#if mayInvite(room)}<button class="button small" type="button" aria-label={t.inviteNamed(profile.display_name)} onclick={() => invite(profile).catch(chat.tellError)}>{t.invite}</button>
-      {:else if room.visibility === "public"}<button class="button small" type="button" onclick={() => chat.copy(`${location.origin}${location.pathname}${roomHref(room.id)}`, t.linkCopied)}>{t.copyRoomLink}</button>{/if}
-      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => dismiss(profile)}><Icon name="close" size={16} /></button>
+      <p class="grow">
+        {t.notInRoom(isolated(profile.display_name))}{#if !mayInvite(room) && room.visibility === "private"}{` ${t.askAdministrator}`}{/if}
+      </p>
+      {#if mayInvite(room)}<button
+          class="button small"
+          type="button"
+          aria-label={t.inviteNamed(profile.display_name)}
+          onclick={() => invite(profile).catch(chat.tellError)}
+        >
+          {t.invite}
+        </button>
+      {:else if room.visibility === "public"}<button
+          class="button small"
+          type="button"
+          onclick={() => chat.copy(`${location.origin}${location.pathname}${roomHref(room.id)}`, t.linkCopied)}
+        >
+          {t.copyRoomLink}
+        </button>{/if}
+      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => dismiss(profile)}>
+        <Icon name="close" size={16} />
+      </button>
     </div>
   {/each}
 </div>
 
 <style>
-  .note { margin-bottom: var(--s2); padding-block: var(--s1); padding-inline-end: var(--s1); background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
+  .note {
+    margin-bottom: var(--s2);
+    padding-block: var(--s1);
+    padding-inline-end: var(--s1);
+    background: var(--warn-wash);
+    color: var(--warn);
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -20,8 +20,13 @@
     const of = line;
     if (!of.reactions.some(({ others }) => others)) return;
     chat.rookery.rest.timeline(room, { after: of.seq - 1, limit: 1, replies: true, reactors: MOST }).then(({ items }) => {
-      const all = withoutReactors(items.find(({ seq }) => seq === of.seq)?.reactions ?? [], isEmbedded ? blocked.ids : undefined).filter(({ count }) => count);
-      loaded = { of, reactions: all.map(({ emoji, count, users }) => ({ emoji, users: users.map(({ user }) => user), others: count - users.length })) };
+      const all = withoutReactors(items.find(({ seq }) => seq === of.seq)?.reactions ?? [], isEmbedded ? blocked.ids : undefined).filter(
+        ({ count }) => count,
+      );
+      loaded = {
+        of,
+        reactions: all.map(({ emoji, count, users }) => ({ emoji, users: users.map(({ user }) => user), others: count - users.length })),
+      };
     }, chat.tellError);
   });
 </script>
@@ -31,13 +36,33 @@
     {#each (loaded?.of === line ? loaded : line).reactions as { emoji, users, others = 0 } (emoji)}
       {@const more = Math.max(0, users.length - MOST) + others}
       <dt><EmojiSign {emoji} /></dt>
-      <dd>{#each users.slice(0, MOST) as user, at (user)}{at ? ", " : ""}<bdi>{chat.name(user)}</bdi>{/each}{#if more}{` ${users.length ? t.andMore(more) : more}`}{/if}</dd>
+      <dd>
+        {#each users.slice(0, MOST) as user, at (user)}{at ? ", " : ""}<bdi>
+            {chat.name(user)}
+          </bdi>{/each}{#if more}{` ${users.length ? t.andMore(more) : more}`}{/if}
+      </dd>
     {/each}
   </dl>
 </Popover>
 
 <style>
-  dl { display: grid; grid-template-columns: auto minmax(0, 1fr); align-items: baseline; gap: var(--s2) var(--s3); max-width: 320px; margin: 0; padding: var(--s2) var(--s3); }
-  dt { font: var(--text-xl) var(--emoji), var(--font); }
-  dd { margin: 0; font-size: var(--text-m); overflow-wrap: anywhere; }
+  dl {
+    display: grid;
+    grid-template-columns: auto minmax(0, 1fr);
+    align-items: baseline;
+    gap: var(--s2) var(--s3);
+    max-width: 320px;
+    margin: 0;
+    padding: var(--s2) var(--s3);
+  }
+  dt {
+    font:
+      var(--text-xl) var(--emoji),
+      var(--font);
+  }
+  dd {
+    margin: 0;
+    font-size: var(--text-m);
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -10,7 +10,11 @@
   let { room }: { room: ListedRoom } = $props();
   const hasThreads = $derived(!isEmbedded && room.durability === "durable");
   const [icon, text] = $derived<[IconName, string]>(
-    room.archived ? ["archive", archivedNote(room)] : isNotices(room) ? ["bell", t.noticesNote] : ["announce", hasThreads ? t.onlyAdminsPostWithThreads : t.onlyAdminsPost],
+    room.archived
+      ? ["archive", archivedNote(room)]
+      : isNotices(room)
+        ? ["bell", t.noticesNote]
+        : ["announce", hasThreads ? t.onlyAdminsPostWithThreads : t.onlyAdminsPost],
   );
 </script>
 
@@ -18,7 +22,16 @@
 
 <style>
   p {
-    display: flex; align-items: center; justify-content: center; gap: var(--s2); flex: none; width: calc(100% - var(--s6));
-    margin: var(--s2) auto 0; padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); font-size: var(--text-m);
+    display: flex;
+    align-items: center;
+    justify-content: center;
+    gap: var(--s2);
+    flex: none;
+    width: calc(100% - var(--s6));
+    margin: var(--s2) auto 0;
+    padding: var(--s3) var(--s4);
+    border-radius: var(--radius-l);
+    background: var(--side);
+    font-size: var(--text-m);
   }
 </style>

@@ -17,7 +17,13 @@
   import Message, { type MessageActions } from "./Message.svelte";
 
   /** A public room that the user has not joined, as it was when it was loaded last. `target`: the message that the URL names. */
-  let { room, target, busy, onjoin, onreload }: { room: MyRoom; target: Seq | undefined; busy: boolean; onjoin: () => void; onreload: () => void } = $props();
+  let {
+    room,
+    target,
+    busy,
+    onjoin,
+    onreload,
+  }: { room: MyRoom; target: Seq | undefined; busy: boolean; onjoin: () => void; onreload: () => void } = $props();
   // Not the log of `chat`, which is copied for the next visit.
   const log = untrack(() => new RoomLog(chat.rookery, room.id));
   const shown = $derived(log.shown(chat.rookery.timeline(room.id)));
@@ -78,7 +84,9 @@
 
   const askToJoin = () => chat.tell(words.joinFirst);
   const actions: MessageActions = {
-    react: askToJoin, open: askToJoin, edit: askToJoin,
+    react: askToJoin,
+    open: askToJoin,
+    edit: askToJoin,
     thread: ({ root, seq }: MessageLine) => void openThread(thread?.root === (root ?? seq) ? null : (root ?? seq)),
     view: (line, file) => viewer.open(room.id, [line], line.seq, file.id),
   };
@@ -99,12 +107,33 @@
       {#if shown.hasOlder}<button class="button small more" type="button" onclick={() => log.older()}>{words.olderMessages}</button>{/if}
       {#each lines.list as line (line.key)}
         {#if line.type === "message"}
-          <Message {line} room={room.id} active={false} found={line.seq === target} quotation={quote(line.replyTo)} threads isPreview {actions} />
+          <Message
+            {line}
+            room={room.id}
+            active={false}
+            found={line.seq === target}
+            quotation={quote(line.replyTo)}
+            threads
+            isPreview
+            {actions}
+          />
           {#if replies && line.seq === thread?.root}
             <div class="replies" role="group" aria-label={t.thread}>
-              {#if replies.hasOlder}<button class="button small more" type="button" onclick={() => thread?.older()}>{words.olderMessages}</button>{/if}
-              {#each linesOf(replies, line.seq).messages().filter(({ seq }) => seq !== line.seq) as reply (reply.key)}<Message line={reply} room={room.id} active={false} isPreview {actions} />{/each}
-              {#if replies.hasNewer}<button class="button small more" type="button" onclick={() => thread?.newer()}>{words.newerMessages}</button>{/if}
+              {#if replies.hasOlder}<button class="button small more" type="button" onclick={() => thread?.older()}>
+                  {words.olderMessages}
+                </button>{/if}
+              {#each linesOf(replies, line.seq)
+                .messages()
+                .filter(({ seq }) => seq !== line.seq) as reply (reply.key)}<Message
+                  line={reply}
+                  room={room.id}
+                  active={false}
+                  isPreview
+                  {actions}
+                />{/each}
+              {#if replies.hasNewer}<button class="button small more" type="button" onclick={() => thread?.newer()}>
+                  {words.newerMessages}
+                </button>{/if}
               {#if thread.failed}<p class="more soft" role="alert">{t.loadFailed}</p>{/if}
             </div>
           {/if}
@@ -112,7 +141,9 @@
         {:else if line.type === "day"}<h2 class="soft">{dayName(line.at)}</h2>{/if}
       {/each}
       {#if shown.hasNewer}<button class="button small more" type="button" onclick={() => log.newer()}>{words.newerMessages}</button>{/if}
-      {#if log.failed}<p class="more soft" role="alert">{t.loadFailed} <button class="link" type="button" onclick={() => (shown.blank ? open(target) : log.older())}>{t.tryAgain}</button></p>{/if}
+      {#if log.failed}<p class="more soft" role="alert">
+          {t.loadFailed} <button class="link" type="button" onclick={() => (shown.blank ? open(target) : log.older())}>{t.tryAgain}</button>
+        </p>{/if}
     </div>
   </div>
   <div class="offer">
@@ -122,15 +153,67 @@
 </section>
 
 <style>
-  section { display: flex; flex-direction: column; min-width: 0; min-height: 0; }
-  header { display: flex; align-items: center; flex: none; min-height: var(--head); padding: 0 var(--s4); border-bottom: 1px solid var(--line); }
-  h1 { font-size: var(--text-xl); letter-spacing: 0; }
-  header p { font-size: var(--text-m); line-height: 1.3; }
+  section {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    min-height: 0;
+  }
+  header {
+    display: flex;
+    align-items: center;
+    flex: none;
+    min-height: var(--head);
+    padding: 0 var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  h1 {
+    font-size: var(--text-xl);
+    letter-spacing: 0;
+  }
+  header p {
+    font-size: var(--text-m);
+    line-height: 1.3;
+  }
   /* Reversed, so that it opens at its end and keeps its place when older messages are added. */
-  .box { display: flex; flex: 1; flex-direction: column-reverse; min-height: 0; overflow-y: auto; outline-offset: -2px; }
-  h2 { padding: var(--s3) var(--s4) var(--s1); font-size: var(--text-s); text-align: center; }
-  .more { display: block; width: fit-content; margin: var(--s3) auto; }
-  .replies { margin-inline-start: calc(var(--gutter) + var(--s3)); border-inline-start: 2px solid var(--line); }
-  .offer { display: flex; flex-wrap: wrap; align-items: center; justify-content: center; gap: var(--s2) var(--s4); margin: var(--s3) var(--s4) var(--s4); padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); text-align: center; overflow-wrap: anywhere; }
-  @media (max-width: 45em) { header { padding-inline-start: var(--s1); } }
+  .box {
+    display: flex;
+    flex: 1;
+    flex-direction: column-reverse;
+    min-height: 0;
+    overflow-y: auto;
+    outline-offset: -2px;
+  }
+  h2 {
+    padding: var(--s3) var(--s4) var(--s1);
+    font-size: var(--text-s);
+    text-align: center;
+  }
+  .more {
+    display: block;
+    width: fit-content;
+    margin: var(--s3) auto;
+  }
+  .replies {
+    margin-inline-start: calc(var(--gutter) + var(--s3));
+    border-inline-start: 2px solid var(--line);
+  }
+  .offer {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: center;
+    gap: var(--s2) var(--s4);
+    margin: var(--s3) var(--s4) var(--s4);
+    padding: var(--s3) var(--s4);
+    border-radius: var(--radius-l);
+    background: var(--side);
+    text-align: center;
+    overflow-wrap: anywhere;
+  }
+  @media (max-width: 45em) {
+    header {
+      padding-inline-start: var(--s1);
+    }
+  }
 </style>

@@ -71,11 +71,13 @@
     return () => chat.rookery.closeRoom(id);
   });
 
-  $effect(() => chat.rookery.on("closed", async ({ room, code }) => {
-    if (room !== id || code !== "banned") return;
-    await visit();
-    if (!banReason) setTimeout(visit, REASON_AFTER_MS);
-  }));
+  $effect(() =>
+    chat.rookery.on("closed", async ({ room, code }) => {
+      if (room !== id || code !== "banned") return;
+      await visit();
+      if (!banReason) setTimeout(visit, REASON_AFTER_MS);
+    }),
+  );
 
   /** Loads the preview of a room that the user is not a member of. */
   async function visit() {
@@ -172,9 +174,22 @@
 
 <svelte:window {onkeydown} />
 
-<main class="room" class:wide={showsDetails || (panel && !conversation && !isCovered)} class:reading={isMember && thread !== null && !isLocked && !isCovered}>
+<main
+  class="room"
+  class:wide={showsDetails || (panel && !conversation && !isCovered)}
+  class:reading={isMember && thread !== null && !isLocked && !isCovered}
+>
   {#if listed && isMember}
-    <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
+    <section
+      class="talk"
+      aria-label={chat.title(listed)}
+      data-pane
+      inert={isCovered}
+      {@attach dropZone(
+        (files) => composer?.attach(files),
+        (isOver) => (dropping = isOver),
+      )}
+    >
       {#if dropping && mayPost(listed)}<DropNote />{/if}
       <RoomHeader room={listed} showsMembers={panel} {showsDetails} onopen={open} />
       <div class="phone-note"><ConnectionNote /></div>
@@ -184,8 +199,19 @@
       {#if !isLocked}
         <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
         {#key chat.started}
-          <MessageList bind:this={messages} room={listed} {timeline} {pending} target={thread === null ? target : undefined} threads={hasThreads} {isCovered}
-            onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
+          <MessageList
+            bind:this={messages}
+            room={listed}
+            {timeline}
+            {pending}
+            target={thread === null ? target : undefined}
+            threads={hasThreads}
+            {isCovered}
+            onbegin={(intent) => composer?.begin(intent)}
+            onwrite={() => composer?.focus()}
+            oninvite={() => (dialog = "invite")}
+            onsettings={() => (dialog = "room")}
+          />
         {/key}
       {/if}
       <ScheduledNote room={id} />
@@ -196,15 +222,30 @@
       {:else if readOnly}<ReadOnlyNote room={listed} />{/if}
       <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>
-    {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} coversRoom={isCovered} onclose={closeThread} />{/key}
+    {#if thread !== null && !isLocked}{#key thread}<ThreadPanel
+          room={listed}
+          root={thread}
+          {target}
+          {timeline}
+          {pending}
+          coversRoom={isCovered}
+          onclose={closeThread}
+        />{/key}
     {:else if showsDetails}
-      {#await import("../staff/Details.svelte") then { default: Details }}<Details room={listed} onclose={closeDetails} onmembers={() => (panel = true)} />
+      {#await import("../staff/Details.svelte") then { default: Details }}<Details
+          room={listed}
+          onclose={closeDetails}
+          onmembers={() => (panel = true)}
+        />
       {:catch}<div><p class="note danger" role="alert">{t.reasons["unreachable"]}</p></div>{/await}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}
     {#if dialog === "invite"}<InviteDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "files"}<FilesDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "pins"}<PinsDialog room={listed} onclose={() => (dialog = null)} />{/if}
-    {#if dialog === "room"}{@const Details = listed.people ? GroupDialog : RoomDialog}<Details room={listed} onclose={() => (dialog = null)} />{/if}
+    {#if dialog === "room"}{@const Details = listed.people ? GroupDialog : RoomDialog}<Details
+        room={listed}
+        onclose={() => (dialog = null)}
+      />{/if}
   {:else if visited && !banned && visited.state !== "invited" && visited.state !== "banned" && isReadable(visited)}
     <RoomPreview room={visited} {target} {busy} onjoin={join} onreload={visit} />
   {:else if visited}
@@ -213,10 +254,14 @@
       <h1 dir="auto">{visited.name ? chat.title(visited) : t.aRoom}</h1>
       {#if visited.topic}<p class="soft" dir="auto">{visited.topic}</p>{/if}
       {#if visited.archived}<p class="soft">{t.archivedNote}</p>{/if}
-      {#if visited.state === "invited"}<p>{visited.invited_by ? t.invitedBy(isolated(chat.person(visited.invited_by).display_name)) : t.invitedHere}</p>{/if}
+      {#if visited.state === "invited"}<p>
+          {visited.invited_by ? t.invitedBy(isolated(chat.person(visited.invited_by).display_name)) : t.invitedHere}
+        </p>{/if}
       {#if visited.member_count}<p class="soft tiny">{t.members(visited.member_count)}</p>{/if}
       <div class="line">
-        {#if visited.state === "invited"}<button class="button" type="button" onclick={() => chat.leave(id).catch(chat.tellError)}>{t.decline}</button>
+        {#if visited.state === "invited"}<button class="button" type="button" onclick={() => chat.leave(id).catch(chat.tellError)}>
+            {t.decline}
+          </button>
         {:else}<a class="button" href="#/">{t.back}</a>{/if}
         <button class="button primary" type="button" disabled={busy} onclick={join}>{t.join}</button>
       </div>
@@ -225,26 +270,78 @@
     <div class="visit">
       <h1>{banned ? t.bannedHere : t.cantOpen}</h1>
       {#if banReason}<p class="note danger">{t.reason}: <bdi>{banReason}</bdi></p>
-      {:else if !banned}<p class="soft">{failure instanceof Refusal && failure.code === "not_found" ? t.cantOpenWhy : reason(failure)}</p>{/if}
+      {:else if !banned}<p class="soft">
+          {failure instanceof Refusal && failure.code === "not_found" ? t.cantOpenWhy : reason(failure)}
+        </p>{/if}
       <button class="button" type="button" onclick={() => router.go("#/")}>{t.backToRooms}</button>
     </div>
   {/if}
 </main>
 
 <style>
-  .room { --gutter: calc(var(--author) + var(--s4)); position: relative; display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
-  .room.wide { grid-template-columns: minmax(0, 1fr) min(18rem, 30vw); }
-  .room.reading { grid-template-columns: minmax(0, 1fr) minmax(20rem, 32%); }
-  .talk { position: relative; display: flex; flex-direction: column; min-height: 0; min-width: 0; }
-  .phone-note { display: none; }
-  .typing { height: 1.5rem; padding: 0 var(--s4); font-size: var(--text-s); line-height: 1.5rem; }
-  .absent { width: fit-content; margin: var(--s2) auto 0; }
-  .ephemeral { margin: var(--s2) var(--s4) 0; }
-  .visit { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
-  .visit h1 { overflow-wrap: anywhere; }
-  @media (max-width: 62.5em) { .room.wide, .room.reading { grid-template-columns: minmax(0, 1fr); } }
+  .room {
+    --gutter: calc(var(--author) + var(--s4));
+    position: relative;
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    min-width: 0;
+    min-height: 0;
+    height: 100dvh;
+  }
+  .room.wide {
+    grid-template-columns: minmax(0, 1fr) min(18rem, 30vw);
+  }
+  .room.reading {
+    grid-template-columns: minmax(0, 1fr) minmax(20rem, 32%);
+  }
+  .talk {
+    position: relative;
+    display: flex;
+    flex-direction: column;
+    min-height: 0;
+    min-width: 0;
+  }
+  .phone-note {
+    display: none;
+  }
+  .typing {
+    height: 1.5rem;
+    padding: 0 var(--s4);
+    font-size: var(--text-s);
+    line-height: 1.5rem;
+  }
+  .absent {
+    width: fit-content;
+    margin: var(--s2) auto 0;
+  }
+  .ephemeral {
+    margin: var(--s2) var(--s4) 0;
+  }
+  .visit {
+    display: grid;
+    place-content: center;
+    justify-items: center;
+    gap: var(--s3);
+    padding: var(--s4);
+    text-align: center;
+  }
+  .visit h1 {
+    overflow-wrap: anywhere;
+  }
+  @media (max-width: 62.5em) {
+    .room.wide,
+    .room.reading {
+      grid-template-columns: minmax(0, 1fr);
+    }
+  }
   @media (max-width: 45em) {
-    .phone-note { display: block; }
-    .typing { height: max(1.25rem, env(safe-area-inset-bottom)); padding: 0 var(--s4); line-height: 1.25rem; }
+    .phone-note {
+      display: block;
+    }
+    .typing {
+      height: max(1.25rem, env(safe-area-inset-bottom));
+      padding: 0 var(--s4);
+      line-height: 1.25rem;
+    }
   }
 </style>

@@ -9,10 +9,28 @@
   let broken = $state("");
 </script>
 
-{#if picture && picture !== broken}<img class="face" src={picture} alt="" decoding="async" draggable="false" onerror={() => (broken = picture)} />
+{#if picture && picture !== broken}<img
+    class="face"
+    src={picture}
+    alt=""
+    decoding="async"
+    draggable="false"
+    onerror={() => (broken = picture)}
+  />
 {:else if emoji}<span class="face" aria-hidden="true">{initials(emoji)}</span>
 {:else}<Avatar {name} colour={chat.colour(user)} avatar={chat.profile(user)?.avatar} />{/if}
 
 <style>
-  .face { display: grid; place-items: center; width: var(--avatar); height: var(--avatar); border-radius: 50%; background: var(--press); font: 1.25rem / 1 var(--emoji), var(--font); object-fit: cover; }
+  .face {
+    display: grid;
+    place-items: center;
+    width: var(--avatar);
+    height: var(--avatar);
+    border-radius: 50%;
+    background: var(--press);
+    font:
+      1.25rem / 1 var(--emoji),
+      var(--font);
+    object-fit: cover;
+  }
 </style>

@@ -12,21 +12,69 @@
   {#if unfinished}
     {@const { id, from, status, canStop } = unfinished}
     <!-- First, so that a changing status does not move it. -->
-    {#if canStop}<button class="button small" type="button" aria-label={words.stopAnswerOf(chat.name(from))} onclick={() => chat.streams.stop(room, id).catch(chat.tellError)}>{words.stop}</button>{/if}
+    {#if canStop}<button
+        class="button small"
+        type="button"
+        aria-label={words.stopAnswerOf(chat.name(from))}
+        onclick={() => chat.streams.stop(room, id).catch(chat.tellError)}
+      >
+        {words.stop}
+      </button>{/if}
     <span class="pulse"></span>
     <span class="status" dir="auto">{status || words.writing}</span>
   {:else if note}<span class="tiny">{note}</span>{/if}
 </div>
 
 <style>
-  .stream { --height: 1.75rem; display: flex; align-items: center; gap: var(--s2); max-width: var(--measure); min-height: var(--height); margin-top: var(--s1); font-size: var(--text-m); -webkit-user-select: none; user-select: none; }
+  .stream {
+    --height: 1.75rem;
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    max-width: var(--measure);
+    min-height: var(--height);
+    margin-top: var(--s1);
+    font-size: var(--text-m);
+    -webkit-user-select: none;
+    user-select: none;
+  }
   /* The empty row keeps the text in its place, until the next message moves the list anyway. */
-  :global(article:not(:last-child)) .vacant { display: none; }
-  .stream .button { flex: none; height: var(--height); min-height: 0; color: var(--ink); }
-  .button::before { content: ""; border: 5px solid; border-radius: 2px; }
-  .status { min-width: 0; overflow-wrap: anywhere; }
-  .pulse { flex: none; border: 4px solid var(--accent); border-radius: 50%; }
-  @media (prefers-reduced-motion: no-preference) { .pulse { animation: pulse 900ms ease-in-out infinite alternate; } }
-  @keyframes pulse { to { opacity: 0.25; } }
-  @media (pointer: coarse) { .stream { --height: 2.25rem; } }
+  :global(article:not(:last-child)) .vacant {
+    display: none;
+  }
+  .stream .button {
+    flex: none;
+    height: var(--height);
+    min-height: 0;
+    color: var(--ink);
+  }
+  .button::before {
+    content: "";
+    border: 5px solid;
+    border-radius: 2px;
+  }
+  .status {
+    min-width: 0;
+    overflow-wrap: anywhere;
+  }
+  .pulse {
+    flex: none;
+    border: 4px solid var(--accent);
+    border-radius: 50%;
+  }
+  @media (prefers-reduced-motion: no-preference) {
+    .pulse {
+      animation: pulse 900ms ease-in-out infinite alternate;
+    }
+  }
+  @keyframes pulse {
+    to {
+      opacity: 0.25;
+    }
+  }
+  @media (pointer: coarse) {
+    .stream {
+      --height: 2.25rem;
+    }
+  }
 </style>

@@ -19,8 +19,22 @@
   import MessageList from "./MessageList.svelte";
 
   /** `root`: the first message of the thread. Another thread needs another component. `target`: the reply that the URL names. */
-  let { room, root, target, timeline, pending, coversRoom, onclose }: {
-    room: ListedRoom; root: Seq; target: Seq | undefined; timeline: Timeline; pending: PendingMessage[]; coversRoom: boolean; onclose: () => void;
+  let {
+    room,
+    root,
+    target,
+    timeline,
+    pending,
+    coversRoom,
+    onclose,
+  }: {
+    room: ListedRoom;
+    root: Seq;
+    target: Seq | undefined;
+    timeline: Timeline;
+    pending: PendingMessage[];
+    coversRoom: boolean;
+    onclose: () => void;
   } = $props();
 
   const thread = untrack(() => new ThreadSource(room.id, root, () => timeline));
@@ -58,15 +72,29 @@
   const begin = (intent: Intent) => composer?.begin(intent.type === "edit" ? intent : { ...intent, type: "new" });
 </script>
 
-<aside class:covers={coversRoom} aria-label={t.thread} data-pane {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
+<aside
+  class:covers={coversRoom}
+  aria-label={t.thread}
+  data-pane
+  {@attach dropZone(
+    (files) => composer?.attach(files),
+    (isOver) => (dropping = isOver),
+  )}
+>
   {#if dropping && !isReadOnly(room)}<DropNote />{/if}
   <header>
     <div class="grow">
       <h2 aria-level={coversRoom ? 1 : undefined}>{t.thread}</h2>
-      <p class="soft cut">{#if coversRoom}<a href={roomHref(room.id, root)} title={words.showInRoom}>{words.inRoom(isolated(chat.title(room)))}</a>{:else}<bdi>{chat.title(room)}</bdi>{/if}</p>
+      <p class="soft cut">
+        {#if coversRoom}<a href={roomHref(room.id, root)} title={words.showInRoom}>
+            {words.inRoom(isolated(chat.title(room)))}
+          </a>{:else}<bdi>{chat.title(room)}</bdi>{/if}
+      </p>
     </div>
     {#if thread.following !== null || !thread.failed}
-      <button class="button small" type="button" title={t.followHelp} disabled={thread.following === null} onclick={follow}><span class="cut">{thread.following ? t.unfollow : t.follow}</span></button>
+      <button class="button small" type="button" title={t.followHelp} disabled={thread.following === null} onclick={follow}>
+        <span class="cut">{thread.following ? t.unfollow : t.follow}</span>
+      </button>
     {/if}
     <button class="icon-button" type="button" aria-label={t.closeThread} title={t.close} onclick={onclose}><Icon name="close" /></button>
     <NewsCount />
@@ -78,13 +106,59 @@
 </aside>
 
 <style>
-  aside { position: relative; display: flex; flex-direction: column; min-width: 0; min-height: 0; padding-bottom: max(var(--s3), env(safe-area-inset-bottom)); border-inline-start: 1px solid var(--line); background: var(--page); }
-  header { display: flex; align-items: center; gap: var(--s1); min-height: var(--head); flex: none; padding: 0 var(--s2) 0 var(--s4); border-bottom: 1px solid var(--line); }
-  header > div { min-width: 4em; }
-  header .button { flex: 0 1 auto; min-width: 0; }
-  header p { font-size: var(--text-m); line-height: 1.3; }
-  .phone-note { display: none; }
-  @media (max-width: 62.5em) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(26.25rem, 100vw); box-shadow: var(--shadow); } }
-  .covers { position: absolute; inset: 0; z-index: 5; width: auto; border: 0; box-shadow: none; }
-  @media (max-width: 45em) { .phone-note { display: block; } }
+  aside {
+    position: relative;
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    min-height: 0;
+    padding-bottom: max(var(--s3), env(safe-area-inset-bottom));
+    border-inline-start: 1px solid var(--line);
+    background: var(--page);
+  }
+  header {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    min-height: var(--head);
+    flex: none;
+    padding: 0 var(--s2) 0 var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  header > div {
+    min-width: 4em;
+  }
+  header .button {
+    flex: 0 1 auto;
+    min-width: 0;
+  }
+  header p {
+    font-size: var(--text-m);
+    line-height: 1.3;
+  }
+  .phone-note {
+    display: none;
+  }
+  @media (max-width: 62.5em) {
+    aside {
+      position: fixed;
+      inset: 0 0 0 auto;
+      z-index: 5;
+      width: min(26.25rem, 100vw);
+      box-shadow: var(--shadow);
+    }
+  }
+  .covers {
+    position: absolute;
+    inset: 0;
+    z-index: 5;
+    width: auto;
+    border: 0;
+    box-shadow: none;
+  }
+  @media (max-width: 45em) {
+    .phone-note {
+      display: block;
+    }
+  }
 </style>

@@ -14,7 +14,8 @@
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
 
-  let { room, thread, missed, onclose }: { room: ListedRoom; thread: Seq | undefined; missed: Missed | null; onclose: () => void } = $props();
+  let { room, thread, missed, onclose }: { room: ListedRoom; thread: Seq | undefined; missed: Missed | null; onclose: () => void } =
+    $props();
 
   const namesOf = ({ users, room }: Mentions): string =>
     [...users.flatMap((user) => chat.profile(user)?.name ?? []), ...(room ? [EVERYBODY] : [])].map((name) => `@${name}`).join(", ");
@@ -30,13 +31,27 @@
   {#if missed}
     <div class="note line">
       <p class="grow">{missed.why === "edit" ? words.editNotifiesNobody(namesOf(missed.mentions)) : words.notEverybody[missed.why]}</p>
-      {#if missed.why === "edit"}<button class="button small" type="button" onclick={() => notify(missed)}>{words.notifyByReply}</button>{/if}
-      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={onclose}><Icon name="close" size={16} /></button>
+      {#if missed.why === "edit"}<button class="button small" type="button" onclick={() => notify(missed)}>
+          {words.notifyByReply}
+        </button>{/if}
+      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={onclose}>
+        <Icon name="close" size={16} />
+      </button>
     </div>
   {/if}
 </div>
 
 <style>
-  .note { flex-wrap: wrap; margin-bottom: var(--s2); padding-block: var(--s1); padding-inline-end: var(--s1); background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
-  p { min-width: min(12rem, 100%); }
+  .note {
+    flex-wrap: wrap;
+    margin-bottom: var(--s2);
+    padding-block: var(--s1);
+    padding-inline-end: var(--s1);
+    background: var(--warn-wash);
+    color: var(--warn);
+    overflow-wrap: anywhere;
+  }
+  p {
+    min-width: min(12rem, 100%);
+  }
 </style>

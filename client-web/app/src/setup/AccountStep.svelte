@@ -19,15 +19,16 @@
   const attempt = new Attempt();
   const isSignedIn = $derived(chat.phase === "ready");
 
-  const check = () => attempt.run(async () => {
-    try {
-      await chat.rookery.auth.checkSetup(token);
-      link = "valid";
-    } catch (error) {
-      if (!(error instanceof Refusal && ["invite_invalid", "invalid"].includes(error.code))) throw error;
-      link = "dead";
-    }
-  });
+  const check = () =>
+    attempt.run(async () => {
+      try {
+        await chat.rookery.auth.checkSetup(token);
+        link = "valid";
+      } catch (error) {
+        if (!(error instanceof Refusal && ["invite_invalid", "invalid"].includes(error.code))) throw error;
+        link = "dead";
+      }
+    });
   onMount(() => void check());
 
   // The administrator has opened the link once more, and continues where they were.

@@ -9,5 +9,15 @@
 </div>
 
 <style>
-  code { display: block; margin-top: var(--s2); padding: var(--s3); border: 1px solid var(--line); border-radius: var(--radius); background: var(--code); font: var(--text-m) var(--mono); -webkit-user-select: all; user-select: all; }
+  code {
+    display: block;
+    margin-top: var(--s2);
+    padding: var(--s3);
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    background: var(--code);
+    font: var(--text-m) var(--mono);
+    -webkit-user-select: all;
+    user-select: all;
+  }
 </style>

@@ -25,10 +25,11 @@
   let last = $state.raw<{ invite?: NewServerInvite } | null>(null);
   const loading = new Attempt();
 
-  const load = () => loading.run(async () => {
-    last = account.get(LAST_STEP) as typeof last;
-    settings = await loadSettings();
-  });
+  const load = () =>
+    loading.run(async () => {
+      last = account.get(LAST_STEP) as typeof last;
+      settings = await loadSettings();
+    });
   const isAdministrator = $derived(chat.permissions.administration === "full");
   $effect(() => {
     if (!token && isAdministrator) void load();
@@ -61,7 +62,10 @@
 {:else}
   <Entrance title={last.invite ? words.teamTitle : words.readyTitle} lead={last.invite ? words.teamLead : ""} wide>
     <Steps current={2} />
-    {#if last.invite}<TeamLink invite={last.invite} />{:else}<Command help={words.closedHelp} command="rookery admin create-user NAME" />{/if}
+    {#if last.invite}<TeamLink invite={last.invite} />{:else}<Command
+        help={words.closedHelp}
+        command="rookery admin create-user NAME"
+      />{/if}
     <button class="button primary" type="button" onclick={finish}>{words.finish}</button>
   </Entrance>
 {/if}

@@ -10,8 +10,16 @@
   import { Proof } from "./proof.svelte.js";
 
   /** `AddFactor` for a signed-in user, who may have to confirm first. */
-  let { kinds, onadding, onadded, ondone }: {
-    kinds: Kind[]; onadding?: (request: Promise<unknown>) => void; onadded: () => void; ondone: () => void;
+  let {
+    kinds,
+    onadding,
+    onadded,
+    ondone,
+  }: {
+    kinds: Kind[];
+    onadding?: (request: Promise<unknown>) => void;
+    onadded: () => void;
+    ondone: () => void;
   } = $props();
   let setup = $state.raw<FactorSetup>();
   const attempt = new Attempt();

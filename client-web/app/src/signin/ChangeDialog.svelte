@@ -33,11 +33,13 @@
   let isOpen = true;
   onDestroy(() => (isOpen = false));
 
-  const submit = attempt.submit(() => proof.run(async (password) => {
-    if ((await change.run(password)) === false) return;
-    if (isOpen) onclose();
-    await own.reload().catch(chat.tellError);
-  }));
+  const submit = attempt.submit(() =>
+    proof.run(async (password) => {
+      if ((await change.run(password)) === false) return;
+      if (isOpen) onclose();
+      await own.reload().catch(chat.tellError);
+    }),
+  );
 </script>
 
 <Dialog title={change.title} {onclose}>
@@ -55,6 +57,11 @@
 </Dialog>
 
 <style>
-  form { grid-template-columns: minmax(0, 1fr); overflow-wrap: anywhere; }
-  .line { flex-wrap: wrap; }
+  form {
+    grid-template-columns: minmax(0, 1fr);
+    overflow-wrap: anywhere;
+  }
+  .line {
+    flex-wrap: wrap;
+  }
 </style>

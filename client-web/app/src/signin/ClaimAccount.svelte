@@ -37,19 +37,29 @@
   onMount(() => void attempt.run(load));
   let options = $state.raw<SignInOptions>();
   // Also for the server's name and logo, which otherwise come with the session.
-  if (chat.phase === "signed_out") session.accountOptions().then(({ sign_in }) => (options = sign_in), () => {});
-  const providers = $derived(account?.optional_link_token && !isDead && !otherReturnPage(options?.return_url, location.href) ? (options?.providers ?? []) : []);
+  if (chat.phase === "signed_out")
+    session.accountOptions().then(
+      ({ sign_in }) => (options = sign_in),
+      () => {},
+    );
+  const providers = $derived(
+    account?.optional_link_token && !isDead && !otherReturnPage(options?.return_url, location.href) ? (options?.providers ?? []) : [],
+  );
 
-  const claimWith = (provider: string) => attempt.run(async () => {
-    const linkToken = (await load()).optional_link_token;
-    // The provider returns to this address, and the link is used up by then.
-    history.replaceState(null, "", "#/");
-    await goToProvider(provider, { reauthenticate: true, linkToken });
-  });
+  const claimWith = (provider: string) =>
+    attempt.run(async () => {
+      const linkToken = (await load()).optional_link_token;
+      // The provider returns to this address, and the link is used up by then.
+      history.replaceState(null, "", "#/");
+      await goToProvider(provider, { reauthenticate: true, linkToken });
+    });
 
   async function choosePassword(name: string): Promise<void> {
     // If an earlier attempt has lost its response, the password works although the link is used up.
-    const used = await auth.askAnonymously("PUT", PATH, { token, new_password: password }).then(() => null, (error: unknown) => error);
+    const used = await auth.askAnonymously("PUT", PATH, { token, new_password: password }).then(
+      () => null,
+      (error: unknown) => error,
+    );
     if (used && codeOf(used) !== "not_found") throw used;
     await enterOrLink(() => chat.rookery.signIn(name, password)).catch((error: unknown) => Promise.reject(used ?? error));
   }
@@ -75,22 +85,42 @@
         </div>
         <div class="field">
           <label for="new-password">{t.newPassword}</label>
-          <input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={password}
-            aria-describedby="new-password-help" {@attach (field) => field.focus()} />
+          <input
+            class="input"
+            id="new-password"
+            type="password"
+            autocomplete="new-password"
+            required
+            minlength="8"
+            maxlength="256"
+            bind:value={password}
+            aria-describedby="new-password-help"
+            {@attach (field) => field.focus()}
+          />
           <small id="new-password-help" class:error={fields.length}>{fields[0]?.message ?? t.passwordHelp}</small>
         </div>
       {/if}
       <Failure error={!fields.length && attempt.failure} why={(error) => (isDead ? words.claimInvalid : reason(error))} />
-      {#if !isDead}<button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : account ? words.claim : t.goOn}</button>{/if}
+      {#if !isDead}<button class="button primary" disabled={attempt.busy}>
+          {attempt.busy ? t.moment : account ? words.claim : t.goOn}
+        </button>{/if}
       {#each providers as { name, label } (name)}
-        <button class="button" type="button" disabled={attempt.busy} onclick={() => claimWith(name)}>{words.claimWith(isolated(label))}</button>
+        <button class="button" type="button" disabled={attempt.busy} onclick={() => claimWith(name)}>
+          {words.claimWith(isolated(label))}
+        </button>
       {/each}
     {/if}
-    <button class="link" type="button" onclick={() => router.replace("#/")}>{chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}</button>
+    <button class="link" type="button" onclick={() => router.replace("#/")}>
+      {chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}
+    </button>
   </form>
 </Entrance>
 
 <style>
-  .button { white-space: normal; }
-  .link { font-size: var(--text-m); }
+  .button {
+    white-space: normal;
+  }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

@@ -36,16 +36,18 @@
     form?.querySelector<HTMLElement>("button:not([type])")?.focus();
   }
 
-  const withPasskey = () => attempt.run(async () => {
-    why = passkeyReason;
-    await credentials.confirmWithPasskey();
-    await confirmed();
-  });
+  const withPasskey = () =>
+    attempt.run(async () => {
+      why = passkeyReason;
+      await credentials.confirmWithPasskey();
+      await confirmed();
+    });
 
-  const withProvider = (provider: string) => attempt.run(async () => {
-    why = providerReason;
-    if (await visit.run(provider, "confirm")) await confirmed();
-  });
+  const withProvider = (provider: string) =>
+    attempt.run(async () => {
+      why = providerReason;
+      if (await visit.run(provider, "confirm")) await confirmed();
+    });
 </script>
 
 {#if proof.isAsked && proof.isConfirmed}<p class="note" role="status">{words.confirmed}</p>
@@ -56,7 +58,16 @@
       <input hidden readonly autocomplete="username" value={chat.me?.name} />
       <div class="field">
         <label for={id}>{words.yourPassword}</label>
-        <input class="input" {id} type="password" autocomplete="current-password" required={!hasButtons} maxlength="256" aria-invalid={proof.refusal === "wrong"} bind:value={proof.password} />
+        <input
+          class="input"
+          {id}
+          type="password"
+          autocomplete="current-password"
+          required={!hasButtons}
+          maxlength="256"
+          aria-invalid={proof.refusal === "wrong"}
+          bind:value={proof.password}
+        />
       </div>
     {:else}<p class="soft">{hasButtons ? words.confirmFirst : words.cannotConfirm}</p>{/if}
     {#if hasPasskey}<button class="button" type="button" onclick={withPasskey}>{words.confirmWithPasskey}</button>{/if}
@@ -65,11 +76,19 @@
     {/each}
     <VisitNote {visit} />
     {#if attempt.failure}<Failure error={attempt.failure} {why} />
-    {:else if proof.refusal && !visit.url}<p class="note danger" role="alert">{proof.refusal === "wrong" ? words.wrongPassword : words.notConfirmed}</p>{/if}
+    {:else if proof.refusal && !visit.url}<p class="note danger" role="alert">
+        {proof.refusal === "wrong" ? words.wrongPassword : words.notConfirmed}
+      </p>{/if}
   </div>
 {/if}
 
 <style>
-  .confirmation { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); }
-  .button { white-space: normal; }
+  .confirmation {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+  }
+  .button {
+    white-space: normal;
+  }
 </style>

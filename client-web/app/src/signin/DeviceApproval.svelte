@@ -20,12 +20,18 @@
   let { given }: { given: string | undefined } = $props();
   let typed = $state(untrack(() => given ?? ""));
   /** As the program shows it. */
-  const code = $derived(typed.toUpperCase().replace(/[^A-Z\d]/g, "").replace(/^.{4}(?=.)/, "$&-"));
+  const code = $derived(
+    typed
+      .toUpperCase()
+      .replace(/[^A-Z\d]/g, "")
+      .replace(/^.{4}(?=.)/, "$&-"),
+  );
   let request = $state.raw<DeviceRequest>();
   let outcome = $state<"approved" | "denied">();
   const attempt = new Attempt();
   const proof = new Proof("if refused");
-  const why = (error: unknown) => ({ not_found: words.unknownDeviceCode, rate_limited: words.tooManyCodes })[codeOf(error)] ?? reason(error);
+  const why = (error: unknown) =>
+    ({ not_found: words.unknownDeviceCode, rate_limited: words.tooManyCodes })[codeOf(error)] ?? reason(error);
 
   const lookUp = async () => (request = await credentials.deviceRequest(code));
   onMount(() => void (given && attempt.run(lookUp)));
@@ -33,10 +39,11 @@
   const approve = attempt.submit(async () => {
     if (await proof.run((password) => credentials.approveDevice(code, password))) outcome = "approved";
   });
-  const deny = () => attempt.run(async () => {
-    await credentials.denyDevice(code);
-    outcome = "denied";
-  });
+  const deny = () =>
+    attempt.run(async () => {
+      await credentials.denyDevice(code);
+      outcome = "denied";
+    });
 </script>
 
 <Entrance title={words.deviceTitle} lead={outcome ? "" : words.deviceLead(isolated(chat.me?.display_name ?? ""))}>
@@ -45,9 +52,12 @@
     <form class="form" onsubmit={approve}>
       <p class="code" translate="no" dir="ltr">{code}</p>
       <dl>
-        <dt>{words.deviceName}</dt><dd><bdi>{request.label || t.aDevice}</bdi></dd>
-        <dt>{words.deviceAddress}</dt><dd>{request.address}</dd>
-        <dt>{words.deviceAsked}</dt><dd>{moment(request.created_at)}</dd>
+        <dt>{words.deviceName}</dt>
+        <dd><bdi>{request.label || t.aDevice}</bdi></dd>
+        <dt>{words.deviceAddress}</dt>
+        <dd>{request.address}</dd>
+        <dt>{words.deviceAsked}</dt>
+        <dd>{moment(request.created_at)}</dd>
       </dl>
       <p class="note warn">{words.deviceWarning}</p>
       <Confirmation {proof} />
@@ -59,8 +69,18 @@
     </form>
   {:else}
     <form class="form" onsubmit={attempt.submit(lookUp)}>
-      <Field label={words.deviceCode} help={words.deviceCodeHelp} required pattern=".*[A-Za-z].*" maxlength={32} dir="ltr" autocapitalize="characters" spellcheck="false" bind:value={typed}
-        {@attach (field) => void (given || field.focus())} />
+      <Field
+        label={words.deviceCode}
+        help={words.deviceCodeHelp}
+        required
+        pattern=".*[A-Za-z].*"
+        maxlength={32}
+        dir="ltr"
+        autocapitalize="characters"
+        spellcheck="false"
+        bind:value={typed}
+        {@attach (field) => void (given || field.focus())}
+      />
       <Failure error={attempt.failure} {why} />
       <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.goOn}</button>
     </form>
@@ -69,12 +89,36 @@
 </Entrance>
 
 <style>
-  .outcome { text-align: center; }
-  .outcome:focus { outline: none; }
-  .code { font: 600 var(--text-xxl) var(--mono); letter-spacing: 0.06em; text-align: center; }
-  dl { display: grid; grid-template-columns: auto minmax(0, 1fr); gap: var(--s1) var(--s4); margin: 0; font-size: var(--text-m); }
-  dt { color: var(--soft); }
-  dd { margin: 0; overflow-wrap: anywhere; }
-  .warn { background: var(--warn-wash); color: var(--warn); }
-  .link { font-size: var(--text-m); }
+  .outcome {
+    text-align: center;
+  }
+  .outcome:focus {
+    outline: none;
+  }
+  .code {
+    font: 600 var(--text-xxl) var(--mono);
+    letter-spacing: 0.06em;
+    text-align: center;
+  }
+  dl {
+    display: grid;
+    grid-template-columns: auto minmax(0, 1fr);
+    gap: var(--s1) var(--s4);
+    margin: 0;
+    font-size: var(--text-m);
+  }
+  dt {
+    color: var(--soft);
+  }
+  dd {
+    margin: 0;
+    overflow-wrap: anywhere;
+  }
+  .warn {
+    background: var(--warn-wash);
+    color: var(--warn);
+  }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

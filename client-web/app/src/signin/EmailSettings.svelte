@@ -30,11 +30,12 @@
     email = "";
   }
 
-  const changeDigest = (digest: DigestChoice) => attempt.run(async () => {
-    await rest.changeDigest(digest);
-    current = { ...current!, digest };
-    attempt.told = t.saved;
-  });
+  const changeDigest = (digest: DigestChoice) =>
+    attempt.run(async () => {
+      await rest.changeDigest(digest);
+      current = { ...current!, digest };
+      attempt.told = t.saved;
+    });
 </script>
 
 {#if current}
@@ -42,14 +43,24 @@
   <section class="form part" aria-labelledby="email-settings">
     <h3 id="email-settings">{t.email}</h3>
     <div class="line">
-      <p class="grow">{address ?? t.noEmail} {#if address}<span class="soft tiny">{confirmed ? words.isConfirmed : words.isNotConfirmed}</span>{/if}</p>
-      {#if address && !confirmed}<button class="button small" type="button" onclick={() => attempt.run(() => change(address))}>{t.sendLink}</button>{/if}
+      <p class="grow">
+        {address ?? t.noEmail}
+        {#if address}<span class="soft tiny">{confirmed ? words.isConfirmed : words.isNotConfirmed}</span>{/if}
+      </p>
+      {#if address && !confirmed}<button class="button small" type="button" onclick={() => attempt.run(() => change(address))}>
+          {t.sendLink}
+        </button>{/if}
     </div>
     {#if own.hasPassword}<p class="soft tiny">{words.emailUse}</p>{/if}
     {#if current.digest && confirmed}
       <div class="field">
         <label for="digest">{words.digest}</label>
-        <select class="input" id="digest" value={current.digest} onchange={(event) => changeDigest(event.currentTarget.value as DigestChoice)}>
+        <select
+          class="input"
+          id="digest"
+          value={current.digest}
+          onchange={(event) => changeDigest(event.currentTarget.value as DigestChoice)}
+        >
           {#each ["off", "rooms", "messages"] as const as choice (choice)}<option value={choice}>{words.digests[choice]}</option>{/each}
         </select>
       </div>
@@ -59,7 +70,16 @@
     <details>
       <summary>{words.changeEmail}</summary>
       <form class="form" onsubmit={attempt.submit(() => proof.run((password) => change(email.trim(), password)))}>
-        <div class="field"><label for="new-email">{words.newEmail}</label><input class="input" id="new-email" type="email" autocomplete="email" maxlength="254" bind:value={email} /></div>
+        <div class="field">
+          <label for="new-email">{words.newEmail}</label><input
+            class="input"
+            id="new-email"
+            type="email"
+            autocomplete="email"
+            maxlength="254"
+            bind:value={email}
+          />
+        </div>
         <Confirmation {proof} takesFocus={false} />
         <div class="line end"><button class="button">{email.trim() || !address ? t.sendLink : words.removeEmail}</button></div>
       </form>
@@ -68,7 +88,13 @@
 {/if}
 
 <style>
-  p:empty { display: none; }
-  summary { cursor: pointer; }
-  details form { margin-top: 0.8rem; }
+  p:empty {
+    display: none;
+  }
+  summary {
+    cursor: pointer;
+  }
+  details form {
+    margin-top: 0.8rem;
+  }
 </style>

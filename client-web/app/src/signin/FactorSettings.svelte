@@ -27,7 +27,14 @@
 
   function askRemove(name: string, run: Change["run"]) {
     const last = methods.second_factor_required ? words.lastFactorStays : words.removeLastEffect;
-    change = { title: words.askRemove(isolated(name)), effects: [count > 1 ? words.removeEffect : last], act: words.remove, isDangerous: true, run, why };
+    change = {
+      title: words.askRemove(isolated(name)),
+      effects: [count > 1 ? words.removeEffect : last],
+      act: words.remove,
+      isDangerous: true,
+      run,
+      why,
+    };
   }
 
   function askNewCodes() {
@@ -43,16 +50,36 @@
     {#each methods.passkeys as passkey (passkey.id)}
       {@const name = nameOf(passkey)}
       {@const when = passkey.last_used_at ? t.lastUsed(moment(passkey.last_used_at)) : words.added(moment(passkey.created_at))}
-      <MethodRow {name} detail={passkey.name ? `${words.passkey} · ${when}` : when}
-        act={words.remove} label={t.removeNamed(name)} isDangerous onclick={() => askRemove(name, (password) => credentials.removePasskey(passkey.id, password))} />
+      <MethodRow
+        {name}
+        detail={passkey.name ? `${words.passkey} · ${when}` : when}
+        act={words.remove}
+        label={t.removeNamed(name)}
+        isDangerous
+        onclick={() => askRemove(name, (password) => credentials.removePasskey(passkey.id, password))}
+      />
     {/each}
     {#if methods.totp}
-      <MethodRow name={words.app} detail={words.appOn} act={words.remove} label={t.removeNamed(words.app)} isDangerous
-        onclick={() => askRemove(words.app, (password) => credentials.removeTotp(password))} />
+      <MethodRow
+        name={words.app}
+        detail={words.appOn}
+        act={words.remove}
+        label={t.removeNamed(words.app)}
+        isDangerous
+        onclick={() => askRemove(words.app, (password) => credentials.removeTotp(password))}
+      />
     {/if}
-    {#if count}<MethodRow name={words.recoveryCodes} detail={words.codesLeft(methods.recovery_codes)} act={words.newCodes} onclick={askNewCodes} />{/if}
+    {#if count}<MethodRow
+        name={words.recoveryCodes}
+        detail={words.codesLeft(methods.recovery_codes)}
+        act={words.newCodes}
+        onclick={askNewCodes}
+      />{/if}
   </ul>
-  {#if count && methods.recovery_codes <= FEW_CODES}<p class="note danger" role="status">{words.fewCodes(methods.recovery_codes)} {words.newCodesAdvice}</p>{/if}
+  {#if count && methods.recovery_codes <= FEW_CODES}<p class="note danger" role="status">
+      {words.fewCodes(methods.recovery_codes)}
+      {words.newCodesAdvice}
+    </p>{/if}
   <div class="line">
     {#if own.canUsePasskeys}<button class="button" type="button" onclick={() => (adding = "passkey")}>{words.add.passkey}</button>{/if}
     {#if !methods.totp}<button class="button" type="button" onclick={() => (adding = "totp")}>{words.add.totp}</button>{/if}
@@ -65,10 +92,20 @@
     <AddOwnFactor kinds={[adding]} onadded={() => own.reload().catch(chat.tellError)} ondone={() => (adding = undefined)} />
   </Dialog>
 {:else if change}<ChangeDialog {change} onclose={() => (change = undefined)} />
-{:else if codes}<Dialog title={words.recoveryCodes} onclose={() => (codes = undefined)}><RecoveryCodes {codes} ondone={() => (codes = undefined)} /></Dialog>{/if}
+{:else if codes}<Dialog title={words.recoveryCodes} onclose={() => (codes = undefined)}>
+    <RecoveryCodes {codes} ondone={() => (codes = undefined)} />
+  </Dialog>{/if}
 
 <style>
-  section { grid-template-columns: minmax(0, 1fr); gap: var(--s2); }
-  .line { flex-wrap: wrap; }
-  ul:not(:has(:global(li))), .line:not(:has(button)) { display: none; }
+  section {
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+  }
+  .line {
+    flex-wrap: wrap;
+  }
+  ul:not(:has(:global(li))),
+  .line:not(:has(button)) {
+    display: none;
+  }
 </style>

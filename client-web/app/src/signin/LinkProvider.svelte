@@ -25,12 +25,14 @@
   const visit = new ProviderVisit();
   onMount(() => void own.load());
 
-  const submit = attempt.submit(() => proof.run(async (password) => {
-    if (!(await visit.link(provider.name, password, invitationIn(location.hash)))) return;
-    chat.tell(words.nowLinked(label));
-    arriveAt(location.hash || "#/");
-    linking.setProvider(null);
-  }));
+  const submit = attempt.submit(() =>
+    proof.run(async (password) => {
+      if (!(await visit.link(provider.name, password, invitationIn(location.hash)))) return;
+      chat.tell(words.nowLinked(label));
+      arriveAt(location.hash || "#/");
+      linking.setProvider(null);
+    }),
+  );
 </script>
 
 <Entrance title={words.askLink(label)} lead={words.signedInAs(chat.me?.name ?? "")} waiting={!own.isLoaded}>
@@ -45,6 +47,11 @@
 </Entrance>
 
 <style>
-  .button { white-space: normal; overflow-wrap: anywhere; }
-  .link { font-size: var(--text-m); }
+  .button {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

@@ -1,7 +1,19 @@
 <script lang="ts">
   /** A way to sign in, with the button that changes it. `label`: the button's whole name, if `act` alone is ambiguous. */
-  let { name, detail, act, label, isDangerous = false, onclick }: {
-    name: string; detail: string; act?: string | undefined; label?: string; isDangerous?: boolean; onclick: () => void;
+  let {
+    name,
+    detail,
+    act,
+    label,
+    isDangerous = false,
+    onclick,
+  }: {
+    name: string;
+    detail: string;
+    act?: string | undefined;
+    label?: string;
+    isDangerous?: boolean;
+    onclick: () => void;
   } = $props();
 </script>
 
@@ -11,6 +23,11 @@
 </li>
 
 <style>
-  li { padding: 0.3rem 0; overflow-wrap: anywhere; }
-  .soft { display: block; }
+  li {
+    padding: 0.3rem 0;
+    overflow-wrap: anywhere;
+  }
+  .soft {
+    display: block;
+  }
 </style>

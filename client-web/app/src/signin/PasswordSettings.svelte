@@ -24,8 +24,28 @@
   <summary>{words.changePassword}</summary>
   <form class="form" onsubmit={change}>
     <input class="unseen" type="text" autocomplete="username" value={chat.me?.name} tabindex="-1" aria-hidden="true" readonly />
-    <div class="field"><label for="old-password">{words.currentPassword}</label><input class="input" id="old-password" type="password" autocomplete="current-password" required bind:value={oldPassword} /></div>
-    <div class="field"><label for="new-password">{t.newPassword}</label><input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={newPassword} /></div>
+    <div class="field">
+      <label for="old-password">{words.currentPassword}</label><input
+        class="input"
+        id="old-password"
+        type="password"
+        autocomplete="current-password"
+        required
+        bind:value={oldPassword}
+      />
+    </div>
+    <div class="field">
+      <label for="new-password">{t.newPassword}</label><input
+        class="input"
+        id="new-password"
+        type="password"
+        autocomplete="new-password"
+        required
+        minlength="8"
+        maxlength="256"
+        bind:value={newPassword}
+      />
+    </div>
     <div class="line end"><button class="button">{words.change}</button></div>
   </form>
 </details>
@@ -33,7 +53,14 @@
 <Failure error={attempt.failure} />
 
 <style>
-  p:empty { display: none; }
-  summary { font-weight: 650; cursor: pointer; }
-  form { margin-top: 0.8rem; }
+  p:empty {
+    display: none;
+  }
+  summary {
+    font-weight: 650;
+    cursor: pointer;
+  }
+  form {
+    margin-top: 0.8rem;
+  }
 </style>

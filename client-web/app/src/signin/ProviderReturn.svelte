@@ -63,14 +63,21 @@
 <Entrance title={unlinked ? words.hasAccount : hasFailed ? words.signInFailed : words.signingIn}>
   {#if unlinked}
     <p class="note" role="alert">{words.hasAccountHelp(isolated(unlinked.label))}</p>
-    <button class="button primary" type="button" onclick={signInAsBefore} {@attach (button) => button.focus()}>{words.signInAsBefore}</button>
+    <button class="button primary" type="button" onclick={signInAsBefore} {@attach (button) => button.focus()}>
+      {words.signInAsBefore}
+    </button>
   {:else if hasFailed}
-    {#if !wanted}<p class="note danger" role="alert">{words.foreignResponse}</p><StorageNote />
+    {#if !wanted}<p class="note danger" role="alert">{words.foreignResponse}</p>
+      <StorageNote />
     {:else}<Failure error={attempt.failure} why={isCancelled ? () => words.providerCancelled : providerReason} />{/if}
-    <button class="button primary" type="button" onclick={() => router.replace(next)} {@attach (button) => button.focus()}>{chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}</button>
+    <button class="button primary" type="button" onclick={() => router.replace(next)} {@attach (button) => button.focus()}>
+      {chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}
+    </button>
   {:else}<p class="soft" role="status">{t.moment}</p>{/if}
 </Entrance>
 
 <style>
-  .soft { text-align: center; }
+  .soft {
+    text-align: center;
+  }
 </style>

@@ -20,7 +20,9 @@
 
   function askLink(provider: string, label: string) {
     change = {
-      title: words.askLink(label), effects: [methods.identities.length ? words.linkAnotherEffect(label) : words.linkEffect(label), words.linkExpires], act: words.continueTo(label),
+      title: words.askLink(label),
+      effects: [methods.identities.length ? words.linkAnotherEffect(label) : words.linkEffect(label), words.linkExpires],
+      act: words.continueTo(label),
       run: async (password) => (await visit.link(provider, password)) && onlinked(),
       why: providerReason,
     };
@@ -28,8 +30,10 @@
 
   function askUnlink(provider: string, label: string) {
     change = {
-      title: words.askUnlink(label), effects: [methods.identities.length > 1 ? words.unlinkEffect(label) : words.unlinkLastEffect(label), words.unlinkLoses],
-      act: words.unlink, isDangerous: true,
+      title: words.askUnlink(label),
+      effects: [methods.identities.length > 1 ? words.unlinkEffect(label) : words.unlinkLastEffect(label), words.unlinkLoses],
+      act: words.unlink,
+      isDangerous: true,
       run: (password) => credentials.unlink(provider, password),
       why: (error) => (codeOf(error) === "conflict" ? words.lastWayStays : reason(error)),
     };
@@ -42,11 +46,23 @@
     {#if methods.identities.length}<p class="soft tiny">{words.onlyProviders}</p>{/if}
     <ul>
       {#each methods.identities as { provider, label, account }}
-        <MethodRow name={label} detail={!provider ? words.providerGone : account ? words.linkedAs(isolated(account)) : words.linked} act={provider && words.unlink} label={words.unlinkNamed(label)} isDangerous
-          onclick={() => askUnlink(provider!, isolated(label))} />
+        <MethodRow
+          name={label}
+          detail={!provider ? words.providerGone : account ? words.linkedAs(isolated(account)) : words.linked}
+          act={provider && words.unlink}
+          label={words.unlinkNamed(label)}
+          isDangerous
+          onclick={() => askUnlink(provider!, isolated(label))}
+        />
       {/each}
       {#each unlinked as { name, label } (name)}
-        <MethodRow name={label} detail={words.notLinked} act={words.link} label={words.linkNamed(label)} onclick={() => askLink(name, isolated(label))} />
+        <MethodRow
+          name={label}
+          detail={words.notLinked}
+          act={words.link}
+          label={words.linkNamed(label)}
+          onclick={() => askLink(name, isolated(label))}
+        />
       {/each}
     </ul>
   </section>
@@ -54,5 +70,8 @@
 {#if change}<ChangeDialog {change} onclose={() => (change = undefined)}><VisitNote {visit} /></ChangeDialog>{/if}
 
 <style>
-  section { grid-template-columns: minmax(0, 1fr); gap: var(--s2); }
+  section {
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+  }
 </style>

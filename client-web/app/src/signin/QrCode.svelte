@@ -14,5 +14,10 @@
 </svg>
 
 <style>
-  svg { justify-self: center; width: min(12rem, 100%); border-radius: var(--radius); forced-color-adjust: none; }
+  svg {
+    justify-self: center;
+    width: min(12rem, 100%);
+    border-radius: var(--radius);
+    forced-color-adjust: none;
+  }
 </style>

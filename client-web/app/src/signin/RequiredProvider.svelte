@@ -34,7 +34,14 @@
       <a class="button primary" href={elsewhere + location.hash} {@attach (link) => link.focus()}>{t.goOn}</a>
     {:else}
       {#each options?.providers ?? [] as { name, label }, at (name)}
-        <button class="button primary" type="button" onclick={() => attempt.busy || go(name)} {@attach (button) => void (at || button.focus())}>{words.continueTo(isolated(label))}</button>
+        <button
+          class="button primary"
+          type="button"
+          onclick={() => attempt.busy || go(name)}
+          {@attach (button) => void (at || button.focus())}
+        >
+          {words.continueTo(isolated(label))}
+        </button>
       {/each}
     {/if}
     <Failure error={attempt.failure} why={providerReason} />
@@ -43,7 +50,13 @@
 </Entrance>
 
 <style>
-  .form { overflow-wrap: anywhere; }
-  .button { white-space: normal; }
-  .link { font-size: var(--text-m); }
+  .form {
+    overflow-wrap: anywhere;
+  }
+  .button {
+    white-space: normal;
+  }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

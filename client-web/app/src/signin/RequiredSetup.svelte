@@ -27,10 +27,17 @@
 </script>
 
 <Entrance title={words.setUpTitle} lead={isAdded ? "" : words.setUpLead} waiting={!own.isLoaded}>
-  {#if own.isLoaded}<AddOwnFactor kinds={own.canUsePasskeys ? ["passkey", "totp"] : ["totp"]} {onadding} {onadded} ondone={() => onhold(false)} />{/if}
+  {#if own.isLoaded}<AddOwnFactor
+      kinds={own.canUsePasskeys ? ["passkey", "totp"] : ["totp"]}
+      {onadding}
+      {onadded}
+      ondone={() => onhold(false)}
+    />{/if}
   {#if !isAdded}<button class="link" type="button" onclick={() => chat.signOut().catch(chat.tellError)}>{t.signOut}</button>{/if}
 </Entrance>
 
 <style>
-  .link { font-size: var(--text-m); }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

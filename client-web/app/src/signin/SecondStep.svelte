@@ -16,8 +16,18 @@
   import { signIn, signInWithPasskey } from "./ways.js";
 
   /** The page after a password that was right, but is not enough. */
-  let { name, password, needed, options, onclose }: {
-    name: string; password: string; needed: SecondFactorNeeded; options: SignInOptions | undefined; onclose: () => void;
+  let {
+    name,
+    password,
+    needed,
+    options,
+    onclose,
+  }: {
+    name: string;
+    password: string;
+    needed: SecondFactorNeeded;
+    options: SignInOptions | undefined;
+    onclose: () => void;
   } = $props();
 
   /** The letters and digits in the recovery code of encrypted rooms, which the server must never receive. */
@@ -65,21 +75,45 @@
 {#if setup}
   <Entrance title={words.setUpTitle} lead={entering ? "" : words.setUpLead}>
     <!-- If that sign-in has failed, the user signs in with the new factor. -->
-    <AddFactor {setup} kinds={hasPasskeys ? ["passkey", "totp"] : ["totp"]} {onadded} ondone={() => enterOrLink(() => entering!).catch(onclose)} onexpired={onclose} />
+    <AddFactor
+      {setup}
+      kinds={hasPasskeys ? ["passkey", "totp"] : ["totp"]}
+      {onadded}
+      ondone={() => enterOrLink(() => entering!).catch(onclose)}
+      onexpired={onclose}
+    />
     {#if !entering}<button class="link" type="button" onclick={onclose}>{t.backToSignIn}</button>{/if}
   </Entrance>
 {:else}
   <Entrance title={words.confirmIdentity} lead={words.secondStepLead}>
     <form class="form" onsubmit={withCode}>
-      {#if factors.includes("passkey") && !hasPasskeys && !factors.includes("totp")}<p class="note">{words.noPasskeysHere(options?.passkey_origin)}</p>{/if}
+      {#if factors.includes("passkey") && !hasPasskeys && !factors.includes("totp")}<p class="note">
+          {words.noPasskeysHere(options?.passkey_origin)}
+        </p>{/if}
       {#if field}{#key field}<CodeInput bind:value={code} isRecovery={field === "recovery_code"} />{/key}{/if}
       <Failure error={attempt.failure} {why} />
       {#if field}<button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>{/if}
       {#if offersPasskey}
-        <button class="button" class:primary={!field} type="button" onclick={withPasskey} {@attach (button) => void (field || button.focus())}>{t.signInWithPasskey}</button>
+        <button
+          class="button"
+          class:primary={!field}
+          type="button"
+          onclick={withPasskey}
+          {@attach (button) => void (field || button.focus())}
+        >
+          {t.signInWithPasskey}
+        </button>
       {/if}
-      {#if field !== "totp" && factors.includes("totp")}<button class="link" type="button" onclick={() => show("totp")}>{words.useApp}</button>{/if}
-      {#if field !== "recovery_code" && factors.includes("recovery_code")}<button class="link" type="button" onclick={() => show("recovery_code")}>{words.useRecoveryCode}</button>
+      {#if field !== "totp" && factors.includes("totp")}<button class="link" type="button" onclick={() => show("totp")}>
+          {words.useApp}
+        </button>{/if}
+      {#if field !== "recovery_code" && factors.includes("recovery_code")}<button
+          class="link"
+          type="button"
+          onclick={() => show("recovery_code")}
+        >
+          {words.useRecoveryCode}
+        </button>
       {:else}<p class="soft tiny">{words.lostAll}</p>{/if}
       <button class="link" type="button" onclick={onclose}>{t.backToSignIn}</button>
     </form>
@@ -87,6 +121,10 @@
 {/if}
 
 <style>
-  .link { font-size: var(--text-m); }
-  .tiny { text-align: center; }
+  .link {
+    font-size: var(--text-m);
+  }
+  .tiny {
+    text-align: center;
+  }
 </style>

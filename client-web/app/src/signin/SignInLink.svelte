@@ -35,13 +35,19 @@
 
 <Entrance title={t.signInTo(isolated(chat.serverName))} lead={words.linkLead}>
   <form class="form" onsubmit={submit}>
-    {#if chat.phase === "ready" && !attempt.busy && !isDead}<p class="note">{words.linkReplaces(isolated(chat.me?.display_name ?? ""))}</p>{/if}
+    {#if chat.phase === "ready" && !attempt.busy && !isDead}<p class="note">
+        {words.linkReplaces(isolated(chat.me?.display_name ?? ""))}
+      </p>{/if}
     <Failure error={attempt.failure} why={(error) => (isDead ? t.linkInvalid : reason(error))} />
     {#if !isDead}<button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>{/if}
-    <button class="link" type="button" onclick={() => router.replace("#/")}>{chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}</button>
+    <button class="link" type="button" onclick={() => router.replace("#/")}>
+      {chat.phase === "ready" ? t.backToYourRooms : t.backToSignIn}
+    </button>
   </form>
 </Entrance>
 
 <style>
-  .link { font-size: var(--text-m); }
+  .link {
+    font-size: var(--text-m);
+  }
 </style>

@@ -11,6 +11,7 @@
 {#if visit.url}
   <p class="note" role="status">
     {words.continueInWindow}
-    <a href={visit.url} target="_blank" rel="noopener">{words.openWindow}</a> · <button class="link" type="button" onclick={visit.cancel}>{words.stopWaiting}</button>
+    <a href={visit.url} target="_blank" rel="noopener">{words.openWindow}</a> ·
+    <button class="link" type="button" onclick={visit.cancel}>{words.stopWaiting}</button>
   </p>
 {/if}

@@ -14,10 +14,16 @@ export interface EarlierSessions {
  * Whether the provider has to ask who the user is, although the browser may have a session there. In doubt it has to: that session may be
  * the previous user's. `stateOf` asks the server, because a device can be revoked while its page is closed.
  */
-export async function needsReauthentication({ isWritable, isKnown, device }: EarlierSessions, stateOf: (device: string) => Promise<string>): Promise<boolean> {
+export async function needsReauthentication(
+  { isWritable, isKnown, device }: EarlierSessions,
+  stateOf: (device: string) => Promise<string>,
+): Promise<boolean> {
   if (!isWritable) return true;
   if (typeof device !== "string") return isKnown;
-  return stateOf(device).then((state) => state === "revoked", () => true);
+  return stateOf(device).then(
+    (state) => state === "revoked",
+    () => true,
+  );
 }
 
 /** The page to which providers return, unless that is `page`. Only a page that has begun a sign-in can complete it. */

@@ -22,7 +22,9 @@ class Own {
 
   /** Components that appear together share one request. After a failure, the last answer stays. */
   load(): Promise<void> {
-    return (this.#loading ??= this.reload().catch(() => {}).finally(() => ([this.#loading, this.isLoaded] = [undefined, true])));
+    return (this.#loading ??= this.reload()
+      .catch(() => {})
+      .finally(() => ([this.#loading, this.isLoaded] = [undefined, true])));
   }
 
   async reload(): Promise<void> {

@@ -10,16 +10,24 @@ const browserReason = ({ name }: DOMException): string => (name === "InvalidStat
 
 export function passkeyReason(error: unknown): string {
   if (error instanceof DOMException) return browserReason(error);
-  return { unauthenticated: words.passkeyUnknown, forbidden: words.passkeyRefused, not_found: words.passkeyNotUsed }[codeOf(error)] ?? reason(error);
+  return (
+    { unauthenticated: words.passkeyUnknown, forbidden: words.passkeyRefused, not_found: words.passkeyNotUsed }[codeOf(error)] ??
+    reason(error)
+  );
 }
 
 /** Only the server's own words say why a user is not admitted. */
 export function providerReason(error: unknown): string {
   if (!(error instanceof Refusal) || error.nextStep === "claim_account") return reason(error);
-  return {
-    forbidden: words.providerRefused(error.message), unavailable: words.providerFailed, not_found: words.providerExpired,
-    invalid: words.foreignResponse, taken: words.identityTaken,
-  }[error.code as string] ?? reason(error);
+  return (
+    {
+      forbidden: words.providerRefused(error.message),
+      unavailable: words.providerFailed,
+      not_found: words.providerExpired,
+      invalid: words.foreignResponse,
+      taken: words.identityTaken,
+    }[error.code as string] ?? reason(error)
+  );
 }
 
 /** For the steps that take a code, or add a factor. */

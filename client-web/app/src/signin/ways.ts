@@ -36,11 +36,20 @@ const sessionState = async (device: string): Promise<string> =>
   (await chat.rookery.auth.askAnonymously<{ state: string }>("GET", `/v1/sessions/${device}/state`)).state;
 
 /** Leaves this page, and returns to its present hash after the sign-in. */
-export async function goToProvider(provider: string, options: Partial<Pick<Departure, "reauthenticate" | "linkToken">> = {}): Promise<void> {
+export async function goToProvider(
+  provider: string,
+  options: Partial<Pick<Departure, "reauthenticate" | "linkToken">> = {},
+): Promise<void> {
   const earlier = { isWritable: browser.isWritable, isKnown: session.isKnown, device: browser.get(PROVIDER_DEVICE) };
   const reauthenticate = options.reauthenticate ?? (await needsReauthentication(earlier, sessionState));
   const { url, secret } = await (reauthenticate ? signIn.reauthenticate(provider) : signIn.authorize(provider));
-  tab.set(DEPARTURE, { ...options, state: stateOf(new URL(url).search), secret, next: location.hash || "#/", reauthenticate } satisfies Departure);
+  tab.set(DEPARTURE, {
+    ...options,
+    state: stateOf(new URL(url).search),
+    secret,
+    next: location.hash || "#/",
+    reauthenticate,
+  } satisfies Departure);
   location.assign(url);
 }
 
@@ -64,8 +73,9 @@ export function arriveAt(next: string): void {
   if (isUsed) session.openFirstRoom();
 }
 
-export const completeSignIn = ({ provider, response }: ProviderRoute, { secret, next, linkToken }: Departure): Promise<void> => session.enter(async () => {
-  const { device } = await signIn.withProvider({ provider, response, secret, invite: invitationIn(next), link_token: linkToken });
-  browser.set(PROVIDER_DEVICE, device);
-  if (linking.provider?.name === provider) linking.setProvider(null);
-});
+export const completeSignIn = ({ provider, response }: ProviderRoute, { secret, next, linkToken }: Departure): Promise<void> =>
+  session.enter(async () => {
+    const { device } = await signIn.withProvider({ provider, response, secret, invite: invitationIn(next), link_token: linkToken });
+    browser.set(PROVIDER_DEVICE, device);
+    if (linking.provider?.name === provider) linking.setProvider(null);
+  });

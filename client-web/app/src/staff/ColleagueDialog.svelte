@@ -32,8 +32,19 @@
   <p class="soft">{all.length ? words.bringInEffect : words.allHere}</p>
   {#if all.length}
     <!-- svelte-ignore a11y_autofocus -->
-    <input class="input" type="search" aria-label={t.searchByName} placeholder={t.searchByName} bind:value={text} autocomplete="off" spellcheck="false" autofocus
-      onkeydown={(event) => { if (event.key === "Enter" && !event.isComposing && found.length === 1) add(found[0]!); }} />
+    <input
+      class="input"
+      type="search"
+      aria-label={t.searchByName}
+      placeholder={t.searchByName}
+      bind:value={text}
+      autocomplete="off"
+      spellcheck="false"
+      autofocus
+      onkeydown={(event) => {
+        if (event.key === "Enter" && !event.isComposing && found.length === 1) add(found[0]!);
+      }}
+    />
     <div class="found">
       {#each shown as user (user.id)}<PersonRow {user} onchoose={() => add(user)} />{:else}<p class="soft">{t.nobodyFound}</p>{/each}
       {#if found.length > shown.length}<p class="soft tiny">{words.typeForMore}</p>{/if}
@@ -43,5 +54,8 @@
 </Dialog>
 
 <style>
-  .found { height: min(14rem, 40dvh); overflow-y: auto; }
+  .found {
+    height: min(14rem, 40dvh);
+    overflow-y: auto;
+  }
 </style>

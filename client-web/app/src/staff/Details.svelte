@@ -38,18 +38,28 @@
   }
 
   let loads = 0;
-  const load = () => loading.run(async () => {
-    const turn = ++loads;
-    const [page, colleagues] = await Promise.all([rest.members(id), rest.staff(id).catch(unlessRefused)]);
-    if (turn !== loads) return;
-    members = byName(page.items.map(({ user }) => user).filter(({ system }) => !system), (one) => one.display_name, language.locale);
-    hasMorePages = !!page.next;
-    staff = colleagues?.items ?? null;
-  });
+  const load = () =>
+    loading.run(async () => {
+      const turn = ++loads;
+      const [page, colleagues] = await Promise.all([rest.members(id), rest.staff(id).catch(unlessRefused)]);
+      if (turn !== loads) return;
+      members = byName(
+        page.items.map(({ user }) => user).filter(({ system }) => !system),
+        (one) => one.display_name,
+        language.locale,
+      );
+      hasMorePages = !!page.next;
+      staff = colleagues?.items ?? null;
+    });
 
   const openedAt = untrack(() => room.head);
   // The server refuses the requests of a user whom it has just removed.
-  const lastChange = $derived(Math.max(openedAt, chat.timelines.get(id)?.entries.findLast((entry) => entry.kind === "membership" && !removesUser(entry, chat.rookery.me))?.seq ?? 0));
+  const lastChange = $derived(
+    Math.max(
+      openedAt,
+      chat.timelines.get(id)?.entries.findLast((entry) => entry.kind === "membership" && !removesUser(entry, chat.rookery.me))?.seq ?? 0,
+    ),
+  );
   $effect(() => {
     void lastChange;
     if (chat.started) untrack(load);
@@ -69,22 +79,34 @@
     <button class="icon-button" type="button" aria-label={words.hide} title={words.hide} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="box">
-    {#if loading.failure}<section><Failure error={loading.failure} /><button class="button" type="button" onclick={load}>{t.tryAgain}</button></section>{/if}
+    {#if loading.failure}<section>
+        <Failure error={loading.failure} /><button class="button" type="button" onclick={load}>{t.tryAgain}</button>
+      </section>{/if}
     {#if customers.length}
       <section>
         <h3>{words.customers(customers.length)}</h3>
-        {#each customers as user (user.id)}<div class="people"><PersonRow {user} /></div><Facts of={user} />{/each}
+        {#each customers as user (user.id)}<div class="people"><PersonRow {user} /></div>
+          <Facts of={user} />{/each}
       </section>
     {/if}
-    <section><h3>{words.conversation}</h3><Facts of={room} /></section>
+    <section>
+      <h3>{words.conversation}</h3>
+      <Facts of={room} />
+    </section>
     {#if members.length}
       <section>
         <h3>{words.team}</h3>
-        <div class="people">{#each shown.filter((one) => !customers.includes(one)) as user (user.id)}<PersonRow {user} />{/each}</div>
-        {#if staff && !room.archived}<button class="button" type="button" onclick={() => (isChoosing = true)}><Icon name="invite" size={16} />{words.bringIn}</button>{/if}
+        <div class="people">
+          {#each shown.filter((one) => !customers.includes(one)) as user (user.id)}<PersonRow {user} />{/each}
+        </div>
+        {#if staff && !room.archived}<button class="button" type="button" onclick={() => (isChoosing = true)}>
+            <Icon name="invite" size={16} />{words.bringIn}
+          </button>{/if}
       </section>
     {/if}
-    {#if hasMorePages || members.length > MAX_SHOWN}<section><button class="button" type="button" onclick={onmembers}>{words.allMembers}</button></section>{/if}
+    {#if hasMorePages || members.length > MAX_SHOWN}<section>
+        <button class="button" type="button" onclick={onmembers}>{words.allMembers}</button>
+      </section>{/if}
   </div>
   {#if staff}
     <footer>
@@ -96,18 +118,71 @@
   {/if}
 </aside>
 {#if isChoosing && staff}
-  <ColleagueDialog room={id} colleagues={staff.filter((one) => !members.some((member) => member.id === one.id))} onclose={() => (isChoosing = false)} />
+  <ColleagueDialog
+    room={id}
+    colleagues={staff.filter((one) => !members.some((member) => member.id === one.id))}
+    onclose={() => (isChoosing = false)}
+  />
 {/if}
 
 <style>
-  aside { --under: var(--side); display: flex; flex-direction: column; min-height: 0; border-inline-start: 1px solid var(--line); background: var(--side); }
-  header { display: flex; align-items: center; height: var(--head); flex: none; padding-inline: var(--s4) var(--s2); border-bottom: 1px solid var(--line); }
-  .box { flex: 1; min-height: 0; overflow-y: auto; overscroll-behavior: contain; }
-  section, footer { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); padding: var(--s4); }
-  section + section, footer { border-top: 1px solid var(--line); }
-  footer { padding-bottom: max(var(--s4), env(safe-area-inset-bottom)); }
-  h3 { color: var(--soft); font-size: var(--text-s); }
-  .people { margin-inline: calc(-1 * var(--s2)); }
-  @media (max-width: 62.5em) { aside { position: fixed; inset-block: 0; inset-inline-end: 0; z-index: 5; width: min(320px, 100vw); box-shadow: var(--shadow); } }
-  @media (max-width: 45em) { aside { width: 100vw; border: 0; } }
+  aside {
+    --under: var(--side);
+    display: flex;
+    flex-direction: column;
+    min-height: 0;
+    border-inline-start: 1px solid var(--line);
+    background: var(--side);
+  }
+  header {
+    display: flex;
+    align-items: center;
+    height: var(--head);
+    flex: none;
+    padding-inline: var(--s4) var(--s2);
+    border-bottom: 1px solid var(--line);
+  }
+  .box {
+    flex: 1;
+    min-height: 0;
+    overflow-y: auto;
+    overscroll-behavior: contain;
+  }
+  section,
+  footer {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+    padding: var(--s4);
+  }
+  section + section,
+  footer {
+    border-top: 1px solid var(--line);
+  }
+  footer {
+    padding-bottom: max(var(--s4), env(safe-area-inset-bottom));
+  }
+  h3 {
+    color: var(--soft);
+    font-size: var(--text-s);
+  }
+  .people {
+    margin-inline: calc(-1 * var(--s2));
+  }
+  @media (max-width: 62.5em) {
+    aside {
+      position: fixed;
+      inset-block: 0;
+      inset-inline-end: 0;
+      z-index: 5;
+      width: min(320px, 100vw);
+      box-shadow: var(--shadow);
+    }
+  }
+  @media (max-width: 45em) {
+    aside {
+      width: 100vw;
+      border: 0;
+    }
+  }
 </style>

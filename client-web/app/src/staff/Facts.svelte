@@ -14,7 +14,9 @@
       <dt><bdi>{label}</bdi></dt>
       <dd>
         {#if typeof value === "boolean"}{value ? words.yes : words.no}
-        {:else if hasLinks && /^https?:\/\/\S+$/.test(value)}<a href={value} target="_blank" rel="noopener noreferrer" dir="ltr">{value.replace("https://", "")}</a>
+        {:else if hasLinks && /^https?:\/\/\S+$/.test(value)}<a href={value} target="_blank" rel="noopener noreferrer" dir="ltr">
+            {value.replace("https://", "")}
+          </a>
         {:else}<bdi>{value}</bdi>{/if}
       </dd>
     {/each}
@@ -31,8 +33,26 @@
 {#if !trusted.length && !claimed.length}<p class="soft tiny">{words.noData}</p>{/if}
 
 <style>
-  dl { display: grid; grid-template-columns: minmax(0, 1fr) minmax(0, 2fr); gap: var(--s1) var(--s2); margin: 0; font-size: var(--text-m); overflow-wrap: anywhere; }
-  dt { color: var(--soft); }
-  dd { margin: 0; }
-  .claimed { display: grid; gap: var(--s1); padding: var(--s2); overflow: hidden; border: 1px dashed var(--soft); border-radius: var(--radius); }
+  dl {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) minmax(0, 2fr);
+    gap: var(--s1) var(--s2);
+    margin: 0;
+    font-size: var(--text-m);
+    overflow-wrap: anywhere;
+  }
+  dt {
+    color: var(--soft);
+  }
+  dd {
+    margin: 0;
+  }
+  .claimed {
+    display: grid;
+    gap: var(--s1);
+    padding: var(--s2);
+    overflow: hidden;
+    border: 1px dashed var(--soft);
+    border-radius: var(--radius);
+  }
 </style>

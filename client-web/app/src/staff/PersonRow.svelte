@@ -19,9 +19,23 @@
 
 <style>
   button {
-    display: flex; align-items: center; gap: var(--s2); width: 100%; height: var(--row); padding: 0 var(--s2); border: 0; border-radius: var(--radius);
-    background: none; font-size: var(--text-m); text-align: start; outline-offset: -2px;
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+    width: 100%;
+    height: var(--row);
+    padding: 0 var(--s2);
+    border: 0;
+    border-radius: var(--radius);
+    background: none;
+    font-size: var(--text-m);
+    text-align: start;
+    outline-offset: -2px;
   }
-  button:hover { background: var(--press); }
-  .name { font-weight: 550; }
+  button:hover {
+    background: var(--press);
+  }
+  .name {
+    font-weight: 550;
+  }
 </style>

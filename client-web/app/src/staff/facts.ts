@@ -12,7 +12,10 @@ const isNested = (value: unknown): value is object => typeof value === "object" 
 
 /** `last_order` and `lastOrder` become "Last order". */
 function labelOf(key: string): string {
-  const words = key.replaceAll("_", " ").replace(/(\p{Ll})(\p{Lu}\p{Ll})/gu, (_, end: string, start: string) => `${end} ${start.toLowerCase()}`).trim();
+  const words = key
+    .replaceAll("_", " ")
+    .replace(/(\p{Ll})(\p{Lu}\p{Ll})/gu, (_, end: string, start: string) => `${end} ${start.toLowerCase()}`)
+    .trim();
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
@@ -23,5 +26,7 @@ export function factsOf(value: unknown, path: readonly string[] = []): Fact[] {
   if (!isNested(value)) return [{ label, value: typeof value === "boolean" ? value : String(value) }];
   if (Array.isArray(value) && !value.some(isNested)) return factsOf(value.join(", "), path);
   if (path.length === MAX_DEPTH) return [{ label, value: JSON.stringify(value) }];
-  return Object.entries(value).flatMap(([key, inner], at) => factsOf(inner, [...path, Array.isArray(value) ? String(at + 1) : labelOf(key)]));
+  return Object.entries(value).flatMap(([key, inner], at) =>
+    factsOf(inner, [...path, Array.isArray(value) ? String(at + 1) : labelOf(key)]),
+  );
 }

@@ -13,9 +13,21 @@
   }
 </script>
 
-{#if custom && custom.picture !== broken}<img src={pictureUrl(custom)} alt=":{custom.name}:" title=":{custom.name}:" loading="lazy" draggable="false" {onerror} />{:else}{emoji}{/if}
+{#if custom && custom.picture !== broken}<img
+    src={pictureUrl(custom)}
+    alt=":{custom.name}:"
+    title=":{custom.name}:"
+    loading="lazy"
+    draggable="false"
+    {onerror}
+  />{:else}{emoji}{/if}
 
 <style>
   /* Of a fixed size, so that nothing moves when it has loaded. */
-  img { width: 1.3em; height: 1.3em; object-fit: contain; vertical-align: -0.3em; }
+  img {
+    width: 1.3em;
+    height: 1.3em;
+    object-fit: contain;
+    vertical-align: -0.3em;
+  }
 </style>

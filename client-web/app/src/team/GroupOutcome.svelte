@@ -39,7 +39,13 @@
     if (sent === resolved) return;
     rerunOnWaking();
     reach = sent.reach ?? null;
-    if (!sent.reach && isOnline) untrack(() => people.resolveGroups(sent.text)).then((found) => { if (isCurrent) [reach, resolved] = [found, sent]; }, () => {});
+    if (!sent.reach && isOnline)
+      untrack(() => people.resolveGroups(sent.text)).then(
+        (found) => {
+          if (isCurrent) [reach, resolved] = [found, sent];
+        },
+        () => {},
+      );
     return () => (isCurrent = false);
   });
 
@@ -54,14 +60,28 @@
 <div role="status">
   {#if notes.length}
     <div class="note line">
-      <div class="grow">{#each notes as note}<p>{note}</p>{/each}</div>
+      <div class="grow">
+        {#each notes as note}<p>{note}</p>{/each}
+      </div>
       {#if missed.length && written.followUp}<button class="button small" type="button" onclick={notify}>{words.notify}</button>{/if}
-      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => onchange(null)}><Icon name="close" size={16} /></button>
+      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => onchange(null)}>
+        <Icon name="close" size={16} />
+      </button>
     </div>
   {/if}
 </div>
 
 <style>
-  .note { flex-wrap: wrap; margin-bottom: var(--s2); padding-block: var(--s1); padding-inline-end: var(--s1); background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
-  .grow { min-width: min(12rem, 100%); }
+  .note {
+    flex-wrap: wrap;
+    margin-bottom: var(--s2);
+    padding-block: var(--s1);
+    padding-inline-end: var(--s1);
+    background: var(--warn-wash);
+    color: var(--warn);
+    overflow-wrap: anywhere;
+  }
+  .grow {
+    min-width: min(12rem, 100%);
+  }
 </style>

@@ -19,7 +19,13 @@
   $effect(() => {
     let isCurrent = true;
     reach = null;
-    if (tags) untrack(() => people.resolveGroups(text)).then((found) => { if (isCurrent) reach = found; }, () => {});
+    if (tags)
+      untrack(() => people.resolveGroups(text)).then(
+        (found) => {
+          if (isCurrent) reach = found;
+        },
+        () => {},
+      );
     return () => (isCurrent = false);
   });
 </script>
@@ -28,5 +34,10 @@
 {#if showsAbsent && reach?.absent.length}<p class="note" role="status">{words.absent(tags, listOf(reach.absent))}</p>{/if}
 
 <style>
-  .note { margin-bottom: var(--s2); background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
+  .note {
+    margin-bottom: var(--s2);
+    background: var(--warn-wash);
+    color: var(--warn);
+    overflow-wrap: anywhere;
+  }
 </style>

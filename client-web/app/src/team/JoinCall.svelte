@@ -16,12 +16,20 @@
 
   $effect(() => {
     rerunOnWaking();
-    if (isOnline && !isLoaded) untrack(() => callService.load()).then(() => (isLoaded = true), () => {});
+    if (isOnline && !isLoaded)
+      untrack(() => callService.load()).then(
+        () => (isLoaded = true),
+        () => {},
+      );
   });
 </script>
 
-{#if href}<a class="button primary" {href} target="_blank" rel="noopener noreferrer" tabindex={stop}><Icon name="call" size={16} />{words.join}</a>{/if}
+{#if href}<a class="button primary" {href} target="_blank" rel="noopener noreferrer" tabindex={stop}>
+    <Icon name="call" size={16} />{words.join}
+  </a>{/if}
 
 <style>
-  a { margin: var(--s1) 0; }
+  a {
+    margin: var(--s1) 0;
+  }
 </style>

@@ -21,7 +21,17 @@ export const pictureUrl = ({ picture }: CustomEmoji): string => `${server}/v1/em
 
 class CustomEmojis {
   readonly list = new OnDemand<List<CustomEmoji>>("/v1/emoji", { items: [] }, () => !isEmbedded && !chat.me?.external);
-  readonly #byCode = $derived(new Map(this.list.value?.items.flatMap((one) => [[asReaction(`:${one.name}:`), one], [`:${one.name}:`, one]] as const)));
+  readonly #byCode = $derived(
+    new Map(
+      this.list.value?.items.flatMap(
+        (one) =>
+          [
+            [asReaction(`:${one.name}:`), one],
+            [`:${one.name}:`, one],
+          ] as const,
+      ),
+    ),
+  );
   readonly #isOnline = $derived(chat.link.state === "ready");
   /** What has already caused a request. */
   readonly #asked = new Set<string>();
@@ -47,7 +57,15 @@ class CustomEmojis {
   }
 
   /** The loaded ones, in the form of the standard emoji. */
-  readonly choices: Emoji[] = $derived(this.list.value?.items.map(({ name }) => ({ emoji: `:${name}:`, name, codes: [name], words: name.replace(/[_-]/g, " "), toned: false })) ?? []);
+  readonly choices: Emoji[] = $derived(
+    this.list.value?.items.map(({ name }) => ({
+      emoji: `:${name}:`,
+      name,
+      codes: [name],
+      words: name.replace(/[_-]/g, " "),
+      toned: false,
+    })) ?? [],
+  );
 }
 
 export const customEmoji = new CustomEmojis();

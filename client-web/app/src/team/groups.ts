@@ -18,13 +18,23 @@ const QUERY_IDS = 100;
 export const userGroups = new OnDemand<List<UserGroup>>("/v1/user-groups", { items: [] }, () => !isEmbedded && !chat.isRestricted);
 
 /** A group's name ends with a letter or a digit, so punctuation after it belongs to the sentence. */
-const candidatesIn = (text: string): string[] => [...new Set(namesIn(text).map((word) => word.slice(1).toLowerCase().replace(/[._-]+$/, "")))];
+const candidatesIn = (text: string): string[] => [
+  ...new Set(
+    namesIn(text).map((word) =>
+      word
+        .slice(1)
+        .toLowerCase()
+        .replace(/[._-]+$/, ""),
+    ),
+  ),
+];
 
 /** The names in a text that may stand for groups, for `withGroupNames`. The loaded groups can't rule a name out, because they may be outdated. */
 export const groupNamesIn = (text: string): string[] => (userGroups.isOffered() ? candidatesIn(text).slice(0, MOST_MENTIONED) : []);
 
 /** The loaded groups with these names. */
-export const groupsNamed = (names: readonly string[]): UserGroup[] => names.flatMap((name) => userGroups.value?.items.find((group) => group.name === name) ?? []);
+export const groupsNamed = (names: readonly string[]): UserGroup[] =>
+  names.flatMap((name) => userGroups.value?.items.find((group) => group.name === name) ?? []);
 
 /** The loaded groups that a text names. */
 export const groupsIn = (text: string): UserGroup[] => (userGroups.value?.items.length ? groupsNamed(candidatesIn(text)) : []);

@@ -14,7 +14,11 @@ export class OnDemand<T> {
   #running: Promise<T> | null = null;
 
   /** `none` stands for the resource if `isOffered` or the server says that this user may not read it. */
-  constructor(private readonly path: string, private readonly none: T, readonly isOffered: () => boolean) {}
+  constructor(
+    private readonly path: string,
+    private readonly none: T,
+    readonly isOffered: () => boolean,
+  ) {}
 
   /** The resource, not older than `maxAge` milliseconds. It rejects if the server can't be reached. */
   load(maxAge = FRESH_MS): Promise<T> {

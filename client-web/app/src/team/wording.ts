@@ -11,7 +11,8 @@ const MOST_NAMED = 10;
 
 export const tagsOf = (named: readonly { name: string }[]): string => named.map(({ name }) => `@${name}`).join(", ");
 
-export const listOf = (people: readonly Profile[]): string => abridged(people, MOST_NAMED, ({ display_name }) => isolated(display_name), t.andMore);
+export const listOf = (people: readonly Profile[]): string =>
+  abridged(people, MOST_NAMED, ({ display_name }) => isolated(display_name), t.andMore);
 
 /** Sentences about whom the groups of a message have not reached. `missed`: those in the room whom it does not mention. */
 export function unreachedNotes({ groups, present, absent }: GroupReach, missed: readonly Profile[]): string[] {

@@ -10,7 +10,8 @@ const en = {
   claimInvalid: "This link has expired or was already used. If you have used it, sign in. Otherwise ask an administrator for a new one.",
   claimSignedIn: (name: string) => `You are signed in as ${name}. Sign out, and open the link again.`,
   ownData: "Your data",
-  ownDataHelp: "A zip archive with your profile, and the messages and files that you have sent. It leaves out encrypted messages, which the server can't read.",
+  ownDataHelp:
+    "A zip archive with your profile, and the messages and files that you have sent. It leaves out encrypted messages, which the server can't read.",
   download: "Download my data",
   downloadBegun: "The download has begun. With many messages, it takes some minutes.",
 };
@@ -21,10 +22,12 @@ const de: typeof en = {
   claimName: "Dein Benutzername",
   claim: "Konto übernehmen",
   claimWith: (provider) => `${provider} statt eines Passworts benutzen`,
-  claimInvalid: "Dieser Link ist abgelaufen oder wurde schon benutzt. Wenn du ihn benutzt hast, melde dich an. Bitte sonst die Administration um einen neuen.",
+  claimInvalid:
+    "Dieser Link ist abgelaufen oder wurde schon benutzt. Wenn du ihn benutzt hast, melde dich an. Bitte sonst die Administration um einen neuen.",
   claimSignedIn: (name) => `Du bist als ${name} angemeldet. Melde dich ab und öffne den Link noch einmal.`,
   ownData: "Deine Daten",
-  ownDataHelp: "Ein Zip-Archiv mit deinem Profil und den Nachrichten und Dateien, die du gesendet hast. Verschlüsselte Nachrichten fehlen, weil der Server sie nicht lesen kann.",
+  ownDataHelp:
+    "Ein Zip-Archiv mit deinem Profil und den Nachrichten und Dateien, die du gesendet hast. Verschlüsselte Nachrichten fehlen, weil der Server sie nicht lesen kann.",
   download: "Meine Daten herunterladen",
   downloadBegun: "Der Download hat begonnen. Bei vielen Nachrichten dauert er einige Minuten.",
 };

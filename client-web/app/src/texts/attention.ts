@@ -36,7 +36,8 @@ const en = {
   test: "Test notifications",
   testBody: "This is how notifications look.",
   findings: {
-    shown: "The browser has accepted the notification. If you did not see it, allow this browser in your system's notification settings, and turn off the system's focus mode.",
+    shown:
+      "The browser has accepted the notification. If you did not see it, allow this browser in your system's notification settings, and turn off the system's focus mode.",
     insecure: "Browsers allow notifications only on pages with HTTPS. Ask the server's operator.",
     unsupported: "This browser has no notifications. On an iPhone or iPad, add this page to the home screen, and open it from there.",
     denied: "The browser blocks notifications of this page. Allow them under the icon beside the address, and test again.",
@@ -61,7 +62,14 @@ const en = {
 const de: typeof en = {
   inbox: "Eingang",
   filtersLabel: "Filter",
-  filters: { all: "Alles", mention: "Erwähnungen", reply: "Antworten", thread: "Threads", reaction: "Reaktionen", invitation: "Einladungen" },
+  filters: {
+    all: "Alles",
+    mention: "Erwähnungen",
+    reply: "Antworten",
+    thread: "Threads",
+    reaction: "Reaktionen",
+    invitation: "Einladungen",
+  },
   nothing: "Hier ist nichts.",
   isNew: "Neu: ",
   mentioned: (where) => `hat dich ${where} erwähnt`,
@@ -92,11 +100,14 @@ const de: typeof en = {
   test: "Benachrichtigungen testen",
   testBody: "So sehen Benachrichtigungen aus.",
   findings: {
-    shown: "Der Browser hat die Benachrichtigung angenommen. Falls du sie nicht gesehen hast, erlaube diesem Browser in den Systemeinstellungen Mitteilungen, und schalte dort den Fokusmodus aus.",
+    shown:
+      "Der Browser hat die Benachrichtigung angenommen. Falls du sie nicht gesehen hast, erlaube diesem Browser in den Systemeinstellungen Mitteilungen, und schalte dort den Fokusmodus aus.",
     insecure: "Browser erlauben Benachrichtigungen nur auf Seiten mit HTTPS. Frag den Betreiber des Servers.",
-    unsupported: "Dieser Browser kennt keine Benachrichtigungen. Leg diese Seite auf einem iPhone oder iPad auf den Home-Bildschirm, und öffne sie von dort.",
+    unsupported:
+      "Dieser Browser kennt keine Benachrichtigungen. Leg diese Seite auf einem iPhone oder iPad auf den Home-Bildschirm, und öffne sie von dort.",
     denied: "Der Browser blockiert Benachrichtigungen dieser Seite. Erlaube sie über das Symbol neben der Adresse, und teste noch einmal.",
-    unanswered: "Der Browser hat deine Erlaubnis nicht bekommen. Teste noch einmal und wähle „Erlauben“, oder such die Glocke neben der Adresse.",
+    unanswered:
+      "Der Browser hat deine Erlaubnis nicht bekommen. Teste noch einmal und wähle „Erlauben“, oder such die Glocke neben der Adresse.",
     failed: "Der Browser hat die Benachrichtigung abgelehnt. Private Fenster tun das oft.",
     off: "Benachrichtigungen sind auf diesem Gerät ausgeschaltet. Nur dieser Test wird gezeigt.",
     dnd: "Dein Status ist „Nicht stören“. Deshalb wirst du nicht benachrichtigt.",

@@ -4,7 +4,8 @@ import { inLanguage } from "../lib/settings/language.svelte.js";
 const en = {
   blockPerson: (name: string) => `Block ${name}`,
   askToBlock: (name: string) => `Block ${name}?`,
-  whatBlockingDoes: "You no longer see this person's messages in any conversation, and get no notifications of them. You can unblock them at any time.",
+  whatBlockingDoes:
+    "You no longer see this person's messages in any conversation, and get no notifications of them. You can unblock them at any time.",
   confirmBlock: "Block",
   alsoBlock: (name: string) => `Also block ${name}`,
   youHaveBlocked: (name: string) => `You have blocked ${name}. Their messages are hidden.`,
@@ -14,7 +15,8 @@ const en = {
 const de: typeof en = {
   blockPerson: (name) => `${name} blockieren`,
   askToBlock: (name) => `${name} blockieren?`,
-  whatBlockingDoes: "Du siehst die Nachrichten dieser Person in keiner Unterhaltung mehr und wirst nicht darüber benachrichtigt. Du kannst das jederzeit aufheben.",
+  whatBlockingDoes:
+    "Du siehst die Nachrichten dieser Person in keiner Unterhaltung mehr und wirst nicht darüber benachrichtigt. Du kannst das jederzeit aufheben.",
   confirmBlock: "Blockieren",
   alsoBlock: (name) => `${name} auch blockieren`,
   youHaveBlocked: (name) => `Du hast ${name} blockiert. Die Nachrichten dieser Person sind ausgeblendet.`,

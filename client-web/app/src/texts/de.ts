@@ -6,7 +6,8 @@ type Names = (user: string) => string;
 
 const s = (count: number, one: string, more: string): string => `${count.toLocaleString("de")} ${count === 1 ? one : more}`;
 const list = new Intl.ListFormat("de");
-const people = (names: string[], others: number): string => list.format(others ? [...names, s(others, "weitere Person", "weitere")] : names);
+const people = (names: string[], others: number): string =>
+  list.format(others ? [...names, s(others, "weitere Person", "weitere")] : names);
 const are = (names: string[], others: number): string => (names.length + others === 1 ? "ist" : "sind");
 
 export const de: Texts = {
@@ -48,7 +49,8 @@ export const de: Texts = {
   offline: "Offline. Neuer Versuch in",
   connecting: "Verbindung wird hergestellt …",
   tryNow: "Jetzt versuchen",
-  keepsNothing: "Dieser Browser blockiert Websitedaten. Wenn du die Seite neu lädst oder schließt, wirst du abgemeldet und verlierst Entwürfe und nicht gesendete Nachrichten.",
+  keepsNothing:
+    "Dieser Browser blockiert Websitedaten. Wenn du die Seite neu lädst oder schließt, wirst du abgemeldet und verlierst Entwürfe und nicht gesendete Nachrichten.",
 
   welcomeBack: "Willkommen zurück",
   joinServer: (server) => `Bei ${server} mitmachen`,
@@ -71,7 +73,8 @@ export const de: Texts = {
   invitedAsGuest: "Du wirst Gast sein und nur die Räume sehen, in die du eingeladen wirst.",
   signInToLink: (provider) => `Melde dich an wie bisher. Danach kannst du ${provider} verknüpfen.`,
   passwordsOnlyFor: "Ein Passwort brauchst du nur als Gast, oder um ein bestehendes Konto zu verknüpfen.",
-  deadLink: "Mit diesem Einladungslink lässt sich kein Konto anlegen. Vielleicht ist er abgelaufen, aufgebraucht oder zurückgezogen. Bitte um einen neuen.",
+  deadLink:
+    "Mit diesem Einladungslink lässt sich kein Konto anlegen. Vielleicht ist er abgelaufen, aufgebraucht oder zurückgezogen. Bitte um einen neuen.",
   deadLinkButOpen: "Dieser Einladungslink gilt nicht mehr, aber du kannst auch ohne ihn ein Konto anlegen.",
   registrationClosed: "Dieser Server nimmt zurzeit keine neuen Konten an. Frag die Person, die dich eingeladen hat.",
   inviteColleagues: "Ins Team einladen",
@@ -94,7 +97,8 @@ export const de: Texts = {
   email: "E-Mail",
   nameOrEmail: "Benutzername oder E-Mail-Adresse",
   forgotPassword: "Passwort vergessen?",
-  resetHelp: "Du bekommst einen Link, um ein neues Passwort zu wählen, wenn du deine E-Mail-Adresse bestätigt hast. Sonst bitte einen Admin darum.",
+  resetHelp:
+    "Du bekommst einen Link, um ein neues Passwort zu wählen, wenn du deine E-Mail-Adresse bestätigt hast. Sonst bitte einen Admin darum.",
   askForResetLink: "Dieser Server verschickt keine Mails. Bitte einen Admin um einen Link, mit dem du ein neues Passwort wählst.",
   resetSent: "Wenn es ein solches Konto mit bestätigter Adresse gibt, ist eine Mail unterwegs. Ihr Link gilt 30 Minuten.",
   sendLink: "Link senden",
@@ -104,7 +108,8 @@ export const de: Texts = {
   goOn: "Weiter",
   needsInvitation: "Um ein Konto anzulegen, öffne den Einladungslink, den du bekommen hast.",
   signedOut: "Du wurdest abgemeldet.",
-  signedOutWithKeys: "Deine Sitzung ist beendet, aber dieses Gerät ist noch entsperrt. Melde dich mit demselben Konto an, um deine verschlüsselten Räume wieder zu lesen.",
+  signedOutWithKeys:
+    "Deine Sitzung ist beendet, aber dieses Gerät ist noch entsperrt. Melde dich mit demselben Konto an, um deine verschlüsselten Räume wieder zu lesen.",
 
   rooms: "Räume",
   directMessages: "Direktnachrichten",
@@ -149,7 +154,8 @@ export const de: Texts = {
   notStored: "Nachrichten in diesem Raum werden nicht gespeichert.",
   privateRoom: "Privater Raum",
   publicRoom: "Öffentlicher Raum",
-  typing: (names, others) => (others ? `${names.join(", ")} und andere schreiben …` : `${list.format(names)} ${names.length === 1 ? "schreibt" : "schreiben"} …`),
+  typing: (names, others) =>
+    others ? `${names.join(", ")} und andere schreiben …` : `${list.format(names)} ${names.length === 1 ? "schreibt" : "schreiben"} …`,
   aRoom: "Ein Raum",
   invitedHere: "Du bist in diesen Raum eingeladen.",
   invitedBy: (name) => `${name} lädt dich ein`,
@@ -244,7 +250,8 @@ export const de: Texts = {
   discard: "Verwerfen",
   waiting: "Wartet auf die Verbindung",
   stillSending: "Wird noch gesendet",
-  onlyInThisTab: "Dieser Browser konnte die Nachricht nicht speichern. Sie ist nur in diesem Tab und geht verloren, wenn du ihn schließt oder neu lädst.",
+  onlyInThisTab:
+    "Dieser Browser konnte die Nachricht nicht speichern. Sie ist nur in diesem Tab und geht verloren, wenn du ihn schließt oder neu lädst.",
   tooFast: "Zu viele Nachrichten: wird gleich gesendet",
 
   messageTo: (room) => `Nachricht an ${room}`,
@@ -370,8 +377,13 @@ export const de: Texts = {
   about: (room) => `Über ${room}`,
   off: "Aus",
   duration: (seconds) =>
-    seconds < 60 ? s(seconds, "Sekunde", "Sekunden") : seconds < 3600 ? s(seconds / 60, "Minute", "Minuten")
-      : seconds < 86_400 ? s(seconds / 3600, "Stunde", "Stunden") : s(seconds / 86_400, "Tag", "Tage"),
+    seconds < 60
+      ? s(seconds, "Sekunde", "Sekunden")
+      : seconds < 3600
+        ? s(seconds / 60, "Minute", "Minuten")
+        : seconds < 86_400
+          ? s(seconds / 3600, "Stunde", "Stunden")
+          : s(seconds / 86_400, "Tag", "Tage"),
   hasNoTopic: "Dieser Raum hat kein Thema.",
   encrypt: "Ende-zu-Ende verschlüsseln (Beta)",
   askLeave: "Diesen Raum verlassen? Um zurückzukommen, brauchst du vielleicht eine Einladung.",
@@ -421,7 +433,8 @@ export const de: Texts = {
   peopleCount: (count) => s(count, "Person", "Personen"),
   add: "Hinzufügen",
   addSomebody: "Jemanden hinzufügen",
-  notJoinedYet: (names) => `${list.format(names)} ${names.length === 1 ? "ist" : "sind"} noch nicht beigetreten. Was bis dahin geschrieben wird, bleibt für sie unsichtbar.`,
+  notJoinedYet: (names) =>
+    `${list.format(names)} ${names.length === 1 ? "ist" : "sind"} noch nicht beigetreten. Was bis dahin geschrieben wird, bleibt für sie unsichtbar.`,
   askLeaveGroup: "Diese Unterhaltung verlassen? Um zurückzukommen, muss dich jemand daraus wieder hinzufügen.",
 
   startRoom: (room) => `Willkommen in ${room}`,
@@ -482,7 +495,8 @@ export const de: Texts = {
     unreachable: "Der Server ist nicht erreichbar.",
     unauthenticated: "Name oder Passwort ist falsch.",
     forbidden: "Das darfst du nicht.",
-    claim_account: "Ein importiertes Konto hat diesen Namen oder diese Adresse. Wenn es deins ist, öffne deinen Link dazu, oder bitte einen Admin um einen.",
+    claim_account:
+      "Ein importiertes Konto hat diesen Namen oder diese Adresse. Wenn es deins ist, öffne deinen Link dazu, oder bitte einen Admin um einen.",
     not_found: "Das gibt es nicht, oder du kannst es nicht sehen.",
     not_a_member: "Du bist kein Mitglied dieses Raums.",
     banned: "Du bist aus diesem Raum verbannt.",
@@ -502,7 +516,8 @@ export const de: Texts = {
     unsupported: "Dieser Server kennt diese Art von Nachricht nicht.",
     locked: "Dieses Gerät hatte deine Schlüssel zu dem Zeitpunkt nicht.",
     no_access: "Dieses Gerät hatte die Schlüssel des Raums zu dem Zeitpunkt nicht.",
-    storage_failed: "Dieser Browser konnte nicht lesen oder speichern, was er zum Verschlüsseln braucht. Gib Speicherplatz frei, oder kopiere den Text und lade die Seite neu.",
+    storage_failed:
+      "Dieser Browser konnte nicht lesen oder speichern, was er zum Verschlüsseln braucht. Gib Speicherplatz frei, oder kopiere den Text und lade die Seite neu.",
   },
   fileReasons: {
     file_gone: "Die Datei ist nicht mehr in diesem Browser. Wähle sie noch einmal aus.",
@@ -517,18 +532,30 @@ export const de: Texts = {
 function sentence(what: Happening, from: string, name: Names, isNamed: boolean): string {
   const who = isNamed ? name(from) : "Jemand";
   switch (what.type) {
-    case "remark": return what.text();
-    case "created": return `${who} hat den Raum angelegt`;
-    case "deleted": return `${who} hat den Raum gelöscht`;
-    case "archived": return what.isArchived ? `${who} hat den Raum archiviert` : `${who} hat den Raum aus dem Archiv geholt`;
-    case "closed": return `${who} hat die Unterhaltung ${what.isArchived ? "geschlossen" : "wieder geöffnet"}`;
-    case "renamed": return `${who} hat den Raum „${what.name}“ genannt`;
-    case "topic": return what.topic ? `${who} hat das Thema festgelegt: ${what.topic}` : `${who} hat das Thema entfernt`;
-    case "pin": return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;
-    case "reason": return `Grund: ${what.reason}`;
-    case "permissions": return `${who} hat die Berechtigungen des Raums geändert`;
-    case "settings": return `${who} hat die Einstellungen des Raums geändert`;
-    case "membership": return membership(what, from, name, isNamed);
+    case "remark":
+      return what.text();
+    case "created":
+      return `${who} hat den Raum angelegt`;
+    case "deleted":
+      return `${who} hat den Raum gelöscht`;
+    case "archived":
+      return what.isArchived ? `${who} hat den Raum archiviert` : `${who} hat den Raum aus dem Archiv geholt`;
+    case "closed":
+      return `${who} hat die Unterhaltung ${what.isArchived ? "geschlossen" : "wieder geöffnet"}`;
+    case "renamed":
+      return `${who} hat den Raum „${what.name}“ genannt`;
+    case "topic":
+      return what.topic ? `${who} hat das Thema festgelegt: ${what.topic}` : `${who} hat das Thema entfernt`;
+    case "pin":
+      return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;
+    case "reason":
+      return `Grund: ${what.reason}`;
+    case "permissions":
+      return `${who} hat die Berechtigungen des Raums geändert`;
+    case "settings":
+      return `${who} hat die Einstellungen des Raums geändert`;
+    case "membership":
+      return membership(what, from, name, isNamed);
   }
 }
 
@@ -536,24 +563,43 @@ function membership(what: Happening & { type: "membership" }, from: string, name
   const whom = name(what.user);
   const by = what.user === from ? "" : ` von ${name(from)}`;
   if (what.authority) {
-    const who = what.authority === "operator" ? "Der Betreiber des Servers" : isNamed ? `${name(from)}, Admin dieses Servers,` : "Ein Admin dieses Servers";
+    const who =
+      what.authority === "operator"
+        ? "Der Betreiber des Servers"
+        : isNamed
+          ? `${name(from)}, Admin dieses Servers,`
+          : "Ein Admin dieses Servers";
     const role = what.role === "member" ? "Mitglied" : what.role === "admin" ? "Admin" : "Besitzer";
     if (what.change === "role") return `${who} hat ${what.user === from ? "sich selbst" : whom} zum ${role} dieses Raums gemacht`;
     if (what.change === "kicked" && by) return `${who} hat ${whom} entfernt`;
     if (what.change === "joined") return `${who} hat ${by ? whom : "sich selbst"} hinzugefügt`;
   }
   switch (what.change) {
-    case "joined": return `${whom} ist beigetreten`;
-    case "left": return `${whom} ist gegangen`;
-    case "invited": return `${name(from)} hat ${whom} eingeladen`;
-    case "kicked": return `${whom} wurde${by} entfernt`;
-    case "banned": return `${whom} wurde${by} verbannt`;
-    case "unbanned": return `Der Bann von ${whom} wurde${by} aufgehoben`;
-    case "muted": return `${whom} wurde${by} stummgeschaltet`;
-    case "unmuted": return `${whom} ist nicht mehr stummgeschaltet`;
-    case "role": return what.role === "owner" ? `Der Raum gehört jetzt auch ${whom}` : `${whom} ist jetzt ${what.role === "admin" ? "Admin" : "Mitglied"}`;
-    case "blocked": return `${whom} wurde blockiert`;
-    case "unblocked": return `${whom} ist nicht mehr blockiert`;
-    default: return `${whom}: ${String(what.change)}`;
+    case "joined":
+      return `${whom} ist beigetreten`;
+    case "left":
+      return `${whom} ist gegangen`;
+    case "invited":
+      return `${name(from)} hat ${whom} eingeladen`;
+    case "kicked":
+      return `${whom} wurde${by} entfernt`;
+    case "banned":
+      return `${whom} wurde${by} verbannt`;
+    case "unbanned":
+      return `Der Bann von ${whom} wurde${by} aufgehoben`;
+    case "muted":
+      return `${whom} wurde${by} stummgeschaltet`;
+    case "unmuted":
+      return `${whom} ist nicht mehr stummgeschaltet`;
+    case "role":
+      return what.role === "owner"
+        ? `Der Raum gehört jetzt auch ${whom}`
+        : `${whom} ist jetzt ${what.role === "admin" ? "Admin" : "Mitglied"}`;
+    case "blocked":
+      return `${whom} wurde blockiert`;
+    case "unblocked":
+      return `${whom} ist nicht mehr blockiert`;
+    default:
+      return `${whom}: ${String(what.change)}`;
   }
 }

@@ -18,7 +18,8 @@ const de: typeof en = {
   readBy: (names) => `Gelesen von ${new Intl.ListFormat("de").format(names)}`,
   receipts: "Lesebestätigungen",
   shareReceipts: "Lesebestätigungen senden und sehen",
-  receiptsHelp: "Für Direktnachrichten und Gruppenunterhaltungen. Du tauschst sie nur mit Personen aus, die sie ebenfalls eingeschaltet haben.",
+  receiptsHelp:
+    "Für Direktnachrichten und Gruppenunterhaltungen. Du tauschst sie nur mit Personen aus, die sie ebenfalls eingeschaltet haben.",
   rejected: "Diese Nachricht ist hier nicht erlaubt.",
   unchecked: "Die Nachricht konnte nicht geprüft werden. Versuche es gleich noch einmal.",
   mayBeStored: "Ein früherer Versuch wurde vielleicht zugestellt.",
@@ -31,4 +32,8 @@ export const deliveryTexts = inLanguage({ en, de });
 
 /** A hook's own reason, or the translation of one of the server's two fixed texts. */
 export const whyRejected = (reason = ""): string =>
-  reason === "the message could not be checked" ? deliveryTexts.unchecked : reason && reason !== "the message was rejected" ? reason : deliveryTexts.rejected;
+  reason === "the message could not be checked"
+    ? deliveryTexts.unchecked
+    : reason && reason !== "the message was rejected"
+      ? reason
+      : deliveryTexts.rejected;

@@ -50,7 +50,8 @@ export const en = {
   offline: "Offline. Trying again in",
   connecting: "Connecting…",
   tryNow: "Try now",
-  keepsNothing: "This browser blocks site data. When you reload or close this page, you are signed out and lose drafts and unsent messages.",
+  keepsNothing:
+    "This browser blocks site data. When you reload or close this page, you are signed out and lose drafts and unsent messages.",
 
   // Sign in
   welcomeBack: "Welcome back",
@@ -74,7 +75,8 @@ export const en = {
   invitedAsGuest: "You will be a guest, and see only the rooms that you are invited to.",
   signInToLink: (provider: string) => `Sign in the way you did before. Then you can link ${provider}.`,
   passwordsOnlyFor: "Use a password only as a guest, or to link an existing account.",
-  deadLink: "This invitation link can't be used to create an account. It may have expired, or been used up or withdrawn. Ask for a new one.",
+  deadLink:
+    "This invitation link can't be used to create an account. It may have expired, or been used up or withdrawn. Ask for a new one.",
   deadLinkButOpen: "This invitation link no longer works, but you can create an account without it.",
   registrationClosed: "This server accepts no new accounts at the moment. Ask the person who invited you.",
   inviteColleagues: "Invite colleagues",
@@ -107,7 +109,8 @@ export const en = {
   goOn: "Continue",
   needsInvitation: "To create an account, open the invitation link that you were sent.",
   signedOut: "You have been signed out.",
-  signedOutWithKeys: "Your session has ended, but this device is still unlocked. Sign in with the same account to read your encrypted rooms again.",
+  signedOutWithKeys:
+    "Your session has ended, but this device is still unlocked. Sign in with the same account to read your encrypted rooms again.",
 
   // Rooms
   rooms: "Rooms",
@@ -387,7 +390,14 @@ export const en = {
   // About a room
   about: (room: string) => `About ${room}`,
   off: "Off",
-  duration: (seconds: number) => (seconds < 60 ? s(seconds, "second") : seconds < 3600 ? s(seconds / 60, "minute") : seconds < 86_400 ? s(seconds / 3600, "hour") : s(seconds / 86_400, "day")),
+  duration: (seconds: number) =>
+    seconds < 60
+      ? s(seconds, "second")
+      : seconds < 3600
+        ? s(seconds / 60, "minute")
+        : seconds < 86_400
+          ? s(seconds / 3600, "hour")
+          : s(seconds / 86_400, "day"),
   hasNoTopic: "This room has no topic.",
   encrypt: "Encrypt end to end (beta)",
   askLeave: "Leave this room? You may need an invitation to join it again.",
@@ -441,7 +451,8 @@ export const en = {
   peopleCount: (count: number) => s(count, "person", "people"),
   add: "Add",
   addSomebody: "Add somebody",
-  notJoinedYet: (names: string[]) => `${list.format(names)} ${names.length === 1 ? "has" : "have"} not joined yet, and won't see what is written until then.`,
+  notJoinedYet: (names: string[]) =>
+    `${list.format(names)} ${names.length === 1 ? "has" : "have"} not joined yet, and won't see what is written until then.`,
   askLeaveGroup: "Leave this conversation? Somebody in it has to add you again.",
 
   // The first minutes of a room
@@ -528,7 +539,8 @@ export const en = {
     unsupported: "This server does not support this kind of message.",
     locked: "This device did not have your keys at that time.",
     no_access: "This device did not have the room's keys at that time.",
-    storage_failed: "This browser could not read or save what it needs for encryption. Free some disk space, or copy the text and reload the page.",
+    storage_failed:
+      "This browser could not read or save what it needs for encryption. Free some disk space, or copy the text and reload the page.",
   } as Record<string, string>,
   /** Why a file was refused, after it was uploaded. */
   fileReasons: {
@@ -547,18 +559,30 @@ const people = (names: string[], others: number): string => list.format(others ?
 function sentence(what: Happening, from: string, name: Names, isNamed: boolean): string {
   const who = isNamed ? name(from) : "Somebody";
   switch (what.type) {
-    case "remark": return what.text();
-    case "created": return `${who} created the room`;
-    case "deleted": return `${who} deleted the room`;
-    case "archived": return what.isArchived ? `${who} archived the room` : `${who} restored the room from the archive`;
-    case "closed": return `${who} ${what.isArchived ? "closed" : "reopened"} the conversation`;
-    case "renamed": return `${who} named the room “${what.name}”`;
-    case "topic": return what.topic ? `${who} set the topic: ${what.topic}` : `${who} removed the topic`;
-    case "pin": return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;
-    case "reason": return `Reason: ${what.reason}`;
-    case "permissions": return `${who} changed the room's permissions`;
-    case "settings": return `${who} changed the room's settings`;
-    case "membership": return membership(what, from, name, isNamed);
+    case "remark":
+      return what.text();
+    case "created":
+      return `${who} created the room`;
+    case "deleted":
+      return `${who} deleted the room`;
+    case "archived":
+      return what.isArchived ? `${who} archived the room` : `${who} restored the room from the archive`;
+    case "closed":
+      return `${who} ${what.isArchived ? "closed" : "reopened"} the conversation`;
+    case "renamed":
+      return `${who} named the room “${what.name}”`;
+    case "topic":
+      return what.topic ? `${who} set the topic: ${what.topic}` : `${who} removed the topic`;
+    case "pin":
+      return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;
+    case "reason":
+      return `Reason: ${what.reason}`;
+    case "permissions":
+      return `${who} changed the room's permissions`;
+    case "settings":
+      return `${who} changed the room's settings`;
+    case "membership":
+      return membership(what, from, name, isNamed);
   }
 }
 
@@ -567,24 +591,42 @@ function membership(what: Happening & { type: "membership" }, from: string, name
   const by = what.user === from ? "" : ` by ${name(from)}`;
   const role = what.role === "member" ? "a member" : what.role === "admin" ? "an admin" : "an owner";
   if (what.authority) {
-    const who = what.authority === "operator" ? "The server's operator" : isNamed ? `${name(from)}, an administrator of this server,` : "An administrator of this server";
+    const who =
+      what.authority === "operator"
+        ? "The server's operator"
+        : isNamed
+          ? `${name(from)}, an administrator of this server,`
+          : "An administrator of this server";
     if (what.change === "role") return `${who} made ${what.user === from ? "themselves" : whom} ${role} of this room`;
     if (what.change === "kicked" && by) return `${who} removed ${whom}`;
-    if (what.change === "joined") return by ? `${who} added ${whom}` : `${whom} joined, using their rights as an administrator of this server`;
+    if (what.change === "joined")
+      return by ? `${who} added ${whom}` : `${whom} joined, using their rights as an administrator of this server`;
   }
   switch (what.change) {
-    case "joined": return `${whom} joined`;
-    case "left": return `${whom} left`;
-    case "invited": return `${name(from)} invited ${whom}`;
-    case "kicked": return `${whom} was removed${by}`;
-    case "banned": return `${whom} was banned${by}`;
-    case "unbanned": return `${whom} was unbanned${by}`;
-    case "muted": return `${whom} was muted${by}`;
-    case "unmuted": return `${whom} was unmuted${by}`;
-    case "role": return `${whom} is now ${role}`;
-    case "blocked": return `${whom} was blocked`;
-    case "unblocked": return `${whom} was unblocked`;
-    default: return `${whom}: ${String(what.change)}`;
+    case "joined":
+      return `${whom} joined`;
+    case "left":
+      return `${whom} left`;
+    case "invited":
+      return `${name(from)} invited ${whom}`;
+    case "kicked":
+      return `${whom} was removed${by}`;
+    case "banned":
+      return `${whom} was banned${by}`;
+    case "unbanned":
+      return `${whom} was unbanned${by}`;
+    case "muted":
+      return `${whom} was muted${by}`;
+    case "unmuted":
+      return `${whom} was unmuted${by}`;
+    case "role":
+      return `${whom} is now ${role}`;
+    case "blocked":
+      return `${whom} was blocked`;
+    case "unblocked":
+      return `${whom} was unblocked`;
+    default:
+      return `${whom}: ${String(what.change)}`;
   }
 }
 

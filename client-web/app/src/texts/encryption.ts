@@ -42,7 +42,8 @@ const en = {
   version: (number: number) => `Version ${number}`,
   wasNotEncrypted: "not encrypted, so the server can read it already",
   withCards: "With all that its cards say.",
-  revealsOnlyThis: "These administrators and the server's operator can then read this, with proof of who wrote it. All other messages stay encrypted.",
+  revealsOnlyThis:
+    "These administrators and the server's operator can then read this, with proof of who wrote it. All other messages stay encrypted.",
   revealsFiles: "The server's administrators and its operator can also open these files.",
   revealsNothing: "This device can't open the message, so the report does not include its text.",
   reasonIsReadable: "Your reason is not encrypted.",
@@ -50,17 +51,20 @@ const en = {
   // The recovery code
   recoveryCode: "Recovery code",
   yourCode: "Your recovery code",
-  codeHelp: "It opens your encrypted messages when you have no signed-in device left. Signing in alone can't do that. Keep it in a password manager or on paper.",
+  codeHelp:
+    "It opens your encrypted messages when you have no signed-in device left. Signing in alone can't do that. Keep it in a password manager or on paper.",
   codeOnce: "Once you have saved it, it is never shown again. Give it to nobody.",
   codeSaved: "I have saved it",
-  eviction: "If you don't open this page for seven days, this browser deletes its data. You then need your recovery code or another device to read encrypted rooms.",
+  eviction:
+    "If you don't open this page for seven days, this browser deletes its data. You then need your recovery code or another device to read encrypted rooms.",
   safePlaces: {
     homeScreen: "To avoid that, choose “Share”, then “Add to Home Screen”, and unlock the app there.",
     dock: "To avoid that, choose “File”, then “Add to Dock”, and unlock the app there.",
   },
   evictionNoted: "Got it",
   codeUnsaved: "You have not saved your recovery code yet.",
-  codeElsewhere: "You have not saved your recovery code yet. The device on which you set up encryption shows it. If that device is gone, get a new code.",
+  codeElsewhere:
+    "You have not saved your recovery code yet. The device on which you set up encryption shows it. If that device is gone, get a new code.",
   showCode: "Show recovery code",
   lostCode: "I have lost my recovery code",
   askReset: {
@@ -97,7 +101,8 @@ const en = {
   newDevice: "New device",
   deviceAsks: "A new device asks to read your encrypted messages. Confirm it only if you have just signed in there.",
   confirmDevice: "Confirm device",
-  approveHelp: "Type the digits that your new device shows. It can then read all your encrypted messages, so never type digits that somebody else tells you.",
+  approveHelp:
+    "Type the digits that your new device shows. It can then read all your encrypted messages, so never type digits that somebody else tells you.",
   sixDigits: "Six digits",
   digitsAccepted: "The digits are accepted. Finish on your new device.",
   done: "Done",
@@ -137,13 +142,16 @@ const en = {
 
   // In a room
   cantStart: "Encrypted messages can't be shown right now.",
-  waitsForMember: (names: string) => `You are waiting for ${names} to open Rookery and let you in. Then the room opens here by itself. They may first ask you whether it is really you. You can close this page.`,
+  waitsForMember: (names: string) =>
+    `You are waiting for ${names} to open Rookery and let you in. Then the room opens here by itself. They may first ask you whether it is really you. You can close this page.`,
   anotherMember: "another member",
   nobodyIsLeft: "Nobody is left who could let you in. You can restart the encryption to write here again.",
   nobodyCan: "Nobody can let me in",
   restart: "Restart encryption",
-  restartHelp: "This lets you write here again, but messages that you can't read now may stay hidden from you for good. The others may be asked whether it was really you. If a member can still let you in, wait for that instead.",
-  unconfirmed: (names: string) => `The encryption of this room was restarted, and this device can't tell whether these people are who they seem to be: ${names}. Ask them in person or in a call whether they have started over.`,
+  restartHelp:
+    "This lets you write here again, but messages that you can't read now may stay hidden from you for good. The others may be asked whether it was really you. If a member can still let you in, wait for that instead.",
+  unconfirmed: (names: string) =>
+    `The encryption of this room was restarted, and this device can't tell whether these people are who they seem to be: ${names}. Ask them in person or in a call whether they have started over.`,
   goOnWith: "It is really them",
   goOnWithout: "Restart without them",
   cantOpen: {
@@ -151,24 +159,30 @@ const en = {
     notLetIn: "Something written here is hidden, because you have not been let in yet.",
     loading: "Something written here is still being opened. If it does not appear, check your connection.",
     awaitsMember: "Something written here can't be opened on this device yet. It appears as soon as another member opens Rookery.",
-    beforeNewCode: "Messages from before you were let in again are hidden. A member can share them after you have compared safety numbers under “Encrypted”.",
+    beforeNewCode:
+      "Messages from before you were let in again are hidden. A member can share them after you have compared safety numbers under “Encrypted”.",
     beforeJoining: "Messages from before you were let in are not shared with you. Ask a member if you need to know what they say.",
   },
-  withoutKeys: (names: string) => `Not set up for encryption yet: ${names}. They are asked to do that when they open this room. After that, a member who has Rookery open can let them in.`,
-  unlisted: (names: string) => `Can read this room, but is not in its list of members: ${names}. Write nothing confidential until you know why.`,
+  withoutKeys: (names: string) =>
+    `Not set up for encryption yet: ${names}. They are asked to do that when they open this room. After that, a member who has Rookery open can let them in.`,
+  unlisted: (names: string) =>
+    `Can read this room, but is not in its list of members: ${names}. Write nothing confidential until you know why.`,
   notJoined: (names: string) => `Can read this room, but has not joined it: ${names}. An administrator can see who is invited.`,
   waits: (name: string) => `${name} waits to be let in.`,
   hasNewKeys: (name: string) => `${name} has set up encryption again, and waits to be let in.`,
   letIn: "Let in",
   askLetIn: (name: string) => `Let ${name} in?`,
-  letInNewKeys: "This happens when people lose their recovery code, but also when somebody poses as them. So first ask them in person or in a call. They can then read only new messages. To share earlier ones, compare safety numbers under “Encrypted” afterwards.",
+  letInNewKeys:
+    "This happens when people lose their recovery code, but also when somebody poses as them. So first ask them in person or in a call. They can then read only new messages. To share earlier ones, compare safety numbers under “Encrypted” afterwards.",
   letInWithHistory: "They can then read this room, also its earlier messages. Let in only people whom you expect.",
   letInFromNow: "They can then read what is written from now on. Let in only people whom you expect.",
   switchedOn: (name: string) => `${name} switched on encryption`,
   restarted: (name: string) => `${name} restarted encryption`,
   hasLetIn: (name: string, names: string) => `${name} let ${names} in`,
-  rejected: (name: string) => `A message is hidden, because it may be forged or damaged. Ask ${name} whether it was theirs, and to send it again.`,
-  outOfPlace: (name: string) => `Messages may be missing or out of order here: ${name} saw other ones than you do. Ask if something makes no sense.`,
+  rejected: (name: string) =>
+    `A message is hidden, because it may be forged or damaged. Ask ${name} whether it was theirs, and to send it again.`,
+  outOfPlace: (name: string) =>
+    `Messages may be missing or out of order here: ${name} saw other ones than you do. Ask if something makes no sense.`,
 
   // Who can read a room
   whoHasKeys: "Who can read this room",
@@ -186,7 +200,8 @@ const en = {
   notListed: "Not in the list of members. An administrator can see whether they are invited.",
   safetyNumber: "Safety number",
   safetyNumberWith: (name: string) => `Safety number with ${name}`,
-  compareHelp: (name: string) => `This number shows that you really write with ${name}. Compare it with the one that they see for you: in person or in a call, not in this chat.`,
+  compareHelp: (name: string) =>
+    `This number shows that you really write with ${name}. Compare it with the one that they see for you: in person or in a call, not in this chat.`,
   ifDifferent: "If they differ, somebody may be reading along. Write nothing confidential here then.",
   numbersMatch: "The numbers match",
   shareHistory: "Share earlier messages",
@@ -207,7 +222,8 @@ const en = {
 const de: typeof en = {
   title: "Verschlüsselung (Beta)",
   encrypted: "Verschlüsselt",
-  encryptHelp: "Neue Nachrichten können nur Mitglieder lesen; der Server kann es nicht. Frühere Nachrichten bleiben unverschlüsselt. Das lässt sich nicht wieder ausschalten.",
+  encryptHelp:
+    "Neue Nachrichten können nur Mitglieder lesen; der Server kann es nicht. Frühere Nachrichten bleiben unverschlüsselt. Das lässt sich nicht wieder ausschalten.",
   whoGetsKeys: "Wer mitlesen kann",
   tooMany: (most) => `Ein verschlüsselter Raum kann höchstens ${most} Personen haben.`,
   switchOn: "Dauerhaft einschalten",
@@ -243,24 +259,28 @@ const de: typeof en = {
   version: (number) => `Fassung ${number}`,
   wasNotEncrypted: "unverschlüsselt, der Server kann sie schon lesen",
   withCards: "Mit allem, was auf ihren Karten steht.",
-  revealsOnlyThis: "Diese Administratoren und der Betreiber des Servers können das dann lesen, mit einem Beleg, von wem es stammt. Alle anderen Nachrichten bleiben verschlüsselt.",
+  revealsOnlyThis:
+    "Diese Administratoren und der Betreiber des Servers können das dann lesen, mit einem Beleg, von wem es stammt. Alle anderen Nachrichten bleiben verschlüsselt.",
   revealsFiles: "Die Administratoren und der Betreiber des Servers können auch diese Dateien öffnen.",
   revealsNothing: "Dieses Gerät kann die Nachricht nicht öffnen. Die Meldung enthält ihren Text deshalb nicht.",
   reasonIsReadable: "Deine Begründung wird nicht verschlüsselt.",
 
   recoveryCode: "Wiederherstellungscode",
   yourCode: "Dein Wiederherstellungscode",
-  codeHelp: "Er öffnet deine verschlüsselten Nachrichten, wenn du kein angemeldetes Gerät mehr hast. Die Anmeldung allein kann das nicht. Bewahre ihn in einem Passwortmanager oder auf Papier auf.",
+  codeHelp:
+    "Er öffnet deine verschlüsselten Nachrichten, wenn du kein angemeldetes Gerät mehr hast. Die Anmeldung allein kann das nicht. Bewahre ihn in einem Passwortmanager oder auf Papier auf.",
   codeOnce: "Sobald du ihn gesichert hast, wird er nie wieder angezeigt. Gib ihn niemandem.",
   codeSaved: "Ich habe ihn gesichert",
-  eviction: "Wenn du diese Seite sieben Tage nicht öffnest, löscht dieser Browser ihre Daten. Für verschlüsselte Räume brauchst du dann deinen Wiederherstellungscode oder ein anderes Gerät.",
+  eviction:
+    "Wenn du diese Seite sieben Tage nicht öffnest, löscht dieser Browser ihre Daten. Für verschlüsselte Räume brauchst du dann deinen Wiederherstellungscode oder ein anderes Gerät.",
   safePlaces: {
     homeScreen: "Um das zu vermeiden, wähle „Teilen“, dann „Zum Home-Bildschirm“, und entsperre die App dort.",
     dock: "Um das zu vermeiden, wähle „Ablage“, dann „Zum Dock hinzufügen“, und entsperre die App dort.",
   },
   evictionNoted: "Verstanden",
   codeUnsaved: "Du hast deinen Wiederherstellungscode noch nicht gesichert.",
-  codeElsewhere: "Du hast deinen Wiederherstellungscode noch nicht gesichert. Das Gerät, auf dem du die Verschlüsselung eingerichtet hast, zeigt ihn. Hast du es nicht mehr, hol dir einen neuen Code.",
+  codeElsewhere:
+    "Du hast deinen Wiederherstellungscode noch nicht gesichert. Das Gerät, auf dem du die Verschlüsselung eingerichtet hast, zeigt ihn. Hast du es nicht mehr, hol dir einen neuen Code.",
   showCode: "Wiederherstellungscode zeigen",
   lostCode: "Wiederherstellungscode verloren",
   askReset: {
@@ -275,10 +295,12 @@ const de: typeof en = {
   },
 
   isEncrypted: "Dieser Raum ist verschlüsselt",
-  needsKeys: "Um hier zu lesen und zu schreiben, richte einmal die Verschlüsselung ein. Das dauert einen Moment, und du bekommst einen Wiederherstellungscode zum Aufbewahren.",
+  needsKeys:
+    "Um hier zu lesen und zu schreiben, richte einmal die Verschlüsselung ein. Das dauert einen Moment, und du bekommst einen Wiederherstellungscode zum Aufbewahren.",
   setUp: "Verschlüsselung einrichten",
   hasKeys: "Dieses Gerät ist entsperrt: Es kann deine verschlüsselten Nachrichten lesen.",
-  locked: "Dieses Gerät kann deine verschlüsselten Nachrichten noch nicht lesen. Entsperre es einmal, mit einem anderen Gerät oder deinem Wiederherstellungscode.",
+  locked:
+    "Dieses Gerät kann deine verschlüsselten Nachrichten noch nicht lesen. Entsperre es einmal, mit einem anderen Gerät oder deinem Wiederherstellungscode.",
   deviceReads: "Kann deine verschlüsselten Nachrichten lesen",
   deviceIsLocked: "Nicht für verschlüsselte Nachrichten entsperrt",
   unlock: "Gerät entsperren",
@@ -296,7 +318,8 @@ const de: typeof en = {
   newDevice: "Neues Gerät",
   deviceAsks: "Ein neues Gerät möchte deine verschlüsselten Nachrichten lesen. Bestätige es nur, wenn du dich dort gerade angemeldet hast.",
   confirmDevice: "Gerät bestätigen",
-  approveHelp: "Tippe die Ziffern ein, die dein neues Gerät zeigt. Es kann dann alle deine verschlüsselten Nachrichten lesen. Tippe deshalb nie Ziffern ein, die dir jemand anderes nennt.",
+  approveHelp:
+    "Tippe die Ziffern ein, die dein neues Gerät zeigt. Es kann dann alle deine verschlüsselten Nachrichten lesen. Tippe deshalb nie Ziffern ein, die dir jemand anderes nennt.",
   sixDigits: "Sechs Ziffern",
   digitsAccepted: "Die Ziffern sind angenommen. Mach auf deinem neuen Gerät weiter.",
   done: "Fertig",
@@ -331,41 +354,54 @@ const de: typeof en = {
   signOutCodeHelp: "Nur nötig, wenn das Gerät verloren oder gestohlen ist: Mit dem Code ist, wer das Gerät hat, endgültig ausgesperrt.",
   signedOutIn: (done, rooms) => `In ${done} von ${rooms} ${rooms === 1 ? "Raum" : "Räumen"} abgemeldet.`,
   restLater: "Aus den übrigen Räumen wird es entfernt, bevor jemand die nächste Nachricht schreibt.",
-  ifStolen: "Wurde das Gerät gestohlen? Mit Hilfe des Serverbetreibers käme der Dieb wieder herein. Ein neuer Wiederherstellungscode verhindert das.",
+  ifStolen:
+    "Wurde das Gerät gestohlen? Mit Hilfe des Serverbetreibers käme der Dieb wieder herein. Ein neuer Wiederherstellungscode verhindert das.",
 
   cantStart: "Verschlüsselte Nachrichten lassen sich gerade nicht anzeigen.",
-  waitsForMember: (names) => `Du wartest darauf, dass ${names} Rookery öffnet und dich hereinlässt. Dann öffnet sich der Raum hier von selbst. Vielleicht wirst du vorher gefragt, ob du es wirklich bist. Du kannst diese Seite schließen.`,
+  waitsForMember: (names) =>
+    `Du wartest darauf, dass ${names} Rookery öffnet und dich hereinlässt. Dann öffnet sich der Raum hier von selbst. Vielleicht wirst du vorher gefragt, ob du es wirklich bist. Du kannst diese Seite schließen.`,
   anotherMember: "ein anderes Mitglied",
-  nobodyIsLeft: "Es ist niemand mehr da, der dich hereinlassen könnte. Du kannst die Verschlüsselung neu starten, um hier wieder zu schreiben.",
+  nobodyIsLeft:
+    "Es ist niemand mehr da, der dich hereinlassen könnte. Du kannst die Verschlüsselung neu starten, um hier wieder zu schreiben.",
   nobodyCan: "Niemand kann mich hereinlassen",
   restart: "Verschlüsselung neu starten",
-  restartHelp: "Damit kannst du hier wieder schreiben, aber Nachrichten, die du jetzt nicht lesen kannst, bleiben dir womöglich für immer verborgen. Die anderen werden vielleicht gefragt, ob das wirklich du warst. Kann dich noch ein Mitglied hereinlassen, warte lieber darauf.",
-  unconfirmed: (names) => `Die Verschlüsselung dieses Raums wurde neu gestartet, und dieses Gerät kann nicht erkennen, ob diese Personen echt sind: ${names}. Frage sie persönlich oder am Telefon, ob sie neu begonnen haben.`,
+  restartHelp:
+    "Damit kannst du hier wieder schreiben, aber Nachrichten, die du jetzt nicht lesen kannst, bleiben dir womöglich für immer verborgen. Die anderen werden vielleicht gefragt, ob das wirklich du warst. Kann dich noch ein Mitglied hereinlassen, warte lieber darauf.",
+  unconfirmed: (names) =>
+    `Die Verschlüsselung dieses Raums wurde neu gestartet, und dieses Gerät kann nicht erkennen, ob diese Personen echt sind: ${names}. Frage sie persönlich oder am Telefon, ob sie neu begonnen haben.`,
   goOnWith: "Sie sind es wirklich",
   goOnWithout: "Ohne sie neu starten",
   cantOpen: {
     locked: "Etwas, das hier geschrieben wurde, ist verborgen, bis du dieses Gerät entsperrst.",
     notLetIn: "Etwas, das hier geschrieben wurde, ist verborgen, weil du noch nicht hereingelassen wurdest.",
     loading: "Etwas, das hier geschrieben wurde, wird noch geöffnet. Erscheint es nicht, prüfe deine Verbindung.",
-    awaitsMember: "Etwas, das hier geschrieben wurde, lässt sich auf diesem Gerät noch nicht öffnen. Es erscheint, sobald ein anderes Mitglied Rookery öffnet.",
-    beforeNewCode: "Nachrichten aus der Zeit, bevor du wieder hereingelassen wurdest, sind verborgen. Ein Mitglied kann sie teilen, nachdem ihr unter „Verschlüsselt“ die Sicherheitsnummer verglichen habt.",
-    beforeJoining: "Nachrichten aus der Zeit, bevor du hereingelassen wurdest, werden nicht mit dir geteilt. Frage ein Mitglied, wenn du ihren Inhalt brauchst.",
+    awaitsMember:
+      "Etwas, das hier geschrieben wurde, lässt sich auf diesem Gerät noch nicht öffnen. Es erscheint, sobald ein anderes Mitglied Rookery öffnet.",
+    beforeNewCode:
+      "Nachrichten aus der Zeit, bevor du wieder hereingelassen wurdest, sind verborgen. Ein Mitglied kann sie teilen, nachdem ihr unter „Verschlüsselt“ die Sicherheitsnummer verglichen habt.",
+    beforeJoining:
+      "Nachrichten aus der Zeit, bevor du hereingelassen wurdest, werden nicht mit dir geteilt. Frage ein Mitglied, wenn du ihren Inhalt brauchst.",
   },
-  withoutKeys: (names) => `Verschlüsselung noch nicht eingerichtet: ${names}. Die Aufforderung dazu erscheint beim Öffnen dieses Raums. Danach kann ein Mitglied, das Rookery geöffnet hat, die Person hereinlassen.`,
-  unlisted: (names) => `Kann diesen Raum lesen, steht aber nicht in der Mitgliederliste: ${names}. Schreibe nichts Vertrauliches, bis du den Grund kennst.`,
+  withoutKeys: (names) =>
+    `Verschlüsselung noch nicht eingerichtet: ${names}. Die Aufforderung dazu erscheint beim Öffnen dieses Raums. Danach kann ein Mitglied, das Rookery geöffnet hat, die Person hereinlassen.`,
+  unlisted: (names) =>
+    `Kann diesen Raum lesen, steht aber nicht in der Mitgliederliste: ${names}. Schreibe nichts Vertrauliches, bis du den Grund kennst.`,
   notJoined: (names) => `Kann diesen Raum lesen, ist aber nicht beigetreten: ${names}. Wer den Raum verwaltet, sieht die Einladungen.`,
   waits: (name) => `${name} wartet darauf, hereingelassen zu werden.`,
   hasNewKeys: (name) => `${name} hat die Verschlüsselung neu eingerichtet und wartet darauf, hereingelassen zu werden.`,
   letIn: "Hereinlassen",
   askLetIn: (name) => `${name} hereinlassen?`,
-  letInNewKeys: "Das passiert, wenn jemand den Wiederherstellungscode verloren hat, aber auch, wenn sich jemand als diese Person ausgibt. Frage deshalb zuerst persönlich oder am Telefon nach. Die Person kann dann nur neue Nachrichten lesen. Um frühere zu teilen, vergleicht danach unter „Verschlüsselt“ die Sicherheitsnummer.",
+  letInNewKeys:
+    "Das passiert, wenn jemand den Wiederherstellungscode verloren hat, aber auch, wenn sich jemand als diese Person ausgibt. Frage deshalb zuerst persönlich oder am Telefon nach. Die Person kann dann nur neue Nachrichten lesen. Um frühere zu teilen, vergleicht danach unter „Verschlüsselt“ die Sicherheitsnummer.",
   letInWithHistory: "Die Person kann dann diesen Raum lesen, auch frühere Nachrichten. Lass nur herein, wen du erwartest.",
   letInFromNow: "Die Person kann dann lesen, was ab jetzt geschrieben wird. Lass nur herein, wen du erwartest.",
   switchedOn: (name) => `${name} hat die Verschlüsselung eingeschaltet`,
   restarted: (name) => `${name} hat die Verschlüsselung neu gestartet`,
   hasLetIn: (name, names) => `${name} hat ${names} hereingelassen`,
-  rejected: (name) => `Eine Nachricht ist ausgeblendet, weil sie gefälscht oder beschädigt sein könnte. Frage ${name} danach, und bitte darum, sie noch einmal zu senden.`,
-  outOfPlace: (name) => `Hier könnten Nachrichten fehlen oder vertauscht sein: ${name} hat andere gesehen als du. Frage nach, wenn etwas keinen Sinn ergibt.`,
+  rejected: (name) =>
+    `Eine Nachricht ist ausgeblendet, weil sie gefälscht oder beschädigt sein könnte. Frage ${name} danach, und bitte darum, sie noch einmal zu senden.`,
+  outOfPlace: (name) =>
+    `Hier könnten Nachrichten fehlen oder vertauscht sein: ${name} hat andere gesehen als du. Frage nach, wenn etwas keinen Sinn ergibt.`,
 
   whoHasKeys: "Wer diesen Raum lesen kann",
   peopleLater: "Das siehst du, sobald dieses Gerät den Raum lesen kann.",
@@ -382,7 +418,8 @@ const de: typeof en = {
   notListed: "Nicht in der Mitgliederliste. Wer den Raum verwaltet, sieht, ob die Person eingeladen ist.",
   safetyNumber: "Sicherheitsnummer",
   safetyNumberWith: (name) => `Sicherheitsnummer mit ${name}`,
-  compareHelp: (name) => `Diese Nummer zeigt, dass du wirklich mit ${name} schreibst. Vergleiche sie mit der Nummer, die ${name} für dich sieht: persönlich oder am Telefon, nicht in diesem Chat.`,
+  compareHelp: (name) =>
+    `Diese Nummer zeigt, dass du wirklich mit ${name} schreibst. Vergleiche sie mit der Nummer, die ${name} für dich sieht: persönlich oder am Telefon, nicht in diesem Chat.`,
   ifDifferent: "Unterscheiden sie sich, liest vielleicht jemand mit. Schreibe hier dann nichts Vertrauliches.",
   numbersMatch: "Sie stimmen überein",
   shareHistory: "Frühere Nachrichten teilen",
@@ -392,7 +429,8 @@ const de: typeof en = {
     locked: "Entsperre zuerst dieses Gerät.",
     no_access: "Ein Mitglied muss dich zuerst hereinlassen.",
     no_library: "Dieser Server wurde ohne Verschlüsselung installiert. Sag seinem Betreiber Bescheid.",
-    no_storage: "Verschlüsselung funktioniert nur, wenn die Adresse dieser Seite mit https:// beginnt. Sag dem Betreiber des Servers Bescheid.",
+    no_storage:
+      "Verschlüsselung funktioniert nur, wenn die Adresse dieser Seite mit https:// beginnt. Sag dem Betreiber des Servers Bescheid.",
     mistyped_code: "Der Wiederherstellungscode enthält einen Tippfehler.",
     wrong_code: "Das ist nicht dein aktueller Wiederherstellungscode. Wenn du mehrere hast, versuche den neuesten.",
     wrong_number: "Die Zahlen stimmen nicht überein. Prüfe sie, oder beginne neu.",

@@ -6,7 +6,15 @@ import { inLanguage, t } from "../lib/settings/language.svelte.js";
 const en = {
   formatting: "Formatting",
   formats: {
-    bold: "Bold", italic: "Italic", struck: "Strikethrough", link: "Link", numbers: "Numbered list", bullets: "Bulleted list", quote: "Quote", code: "Code", codeBlock: "Code block",
+    bold: "Bold",
+    italic: "Italic",
+    struck: "Strikethrough",
+    link: "Link",
+    numbers: "Numbered list",
+    bullets: "Bulleted list",
+    quote: "Quote",
+    code: "Code",
+    codeBlock: "Code block",
   } satisfies Record<Format, string>,
   preview: "Preview",
   shift: "Shift",
@@ -22,7 +30,15 @@ const en = {
 const de: typeof en = {
   formatting: "Formatierung",
   formats: {
-    bold: "Fett", italic: "Kursiv", struck: "Durchgestrichen", link: "Link", numbers: "Nummerierte Liste", bullets: "Aufzählung", quote: "Zitat", code: "Code", codeBlock: "Codeblock",
+    bold: "Fett",
+    italic: "Kursiv",
+    struck: "Durchgestrichen",
+    link: "Link",
+    numbers: "Nummerierte Liste",
+    bullets: "Aufzählung",
+    quote: "Zitat",
+    code: "Code",
+    codeBlock: "Codeblock",
   },
   preview: "Vorschau",
   shift: "Umschalt",
@@ -40,5 +56,10 @@ export const formattingTexts = inLanguage({ en, de });
 export const controlName = (): string => (isMac ? "⌘" : t.controlKey);
 
 /** The keys of a format, as they are labelled on the user's keyboard. */
-export const keyNames = (format: Format): string[] =>
-  [controlName(), ...KEYS[format].replace("Shift", formattingTexts.shift).replace("Alt", isMac ? "⌥" : "Alt").split("+")];
+export const keyNames = (format: Format): string[] => [
+  controlName(),
+  ...KEYS[format]
+    .replace("Shift", formattingTexts.shift)
+    .replace("Alt", isMac ? "⌥" : "Alt")
+    .split("+"),
+];

@@ -6,10 +6,18 @@ const en = {
   command: "Later: saved messages, reminders and scheduled messages",
   showInLater: "Show in Later",
   needAttention: "due or not sent",
-  empty: "Nothing is planned. Choose “Save for later” or “Remind me” in a message's menu, or schedule a message with the clock beside the send button.",
+  empty:
+    "Nothing is planned. Choose “Save for later” or “Remind me” in a message's menu, or schedule a message with the clock beside the send button.",
   needsConnection: "Reminders and scheduled messages are loaded when there is a connection.",
 
-  presets: { in20Minutes: "In 20 minutes", in1Hour: "In 1 hour", in3Hours: "In 3 hours", thisMorning: "This morning", tomorrow: "Tomorrow", monday: "Next Monday" },
+  presets: {
+    in20Minutes: "In 20 minutes",
+    in1Hour: "In 1 hour",
+    in3Hours: "In 3 hours",
+    thisMorning: "This morning",
+    tomorrow: "Tomorrow",
+    monday: "Next Monday",
+  },
   customTime: "Choose a time…",
   date: "Date",
   time: "Time",
@@ -29,7 +37,12 @@ const en = {
   repeat: "Repeat",
   never: "Never",
   repeats: { day: "Every day", weekday: "Monday to Friday", week: "Every week", month: "Every month" },
-  thenRepeats: { day: "It repeats every day.", weekday: "It repeats from Monday to Friday.", week: "It repeats every week.", month: "It repeats every month." },
+  thenRepeats: {
+    day: "It repeats every day.",
+    weekday: "It repeats from Monday to Friday.",
+    week: "It repeats every week.",
+    month: "It repeats every month.",
+  },
   nextTime: (repeats: string, when: string) => `${repeats} · next: ${when}`,
   dueSince: (when: string) => `Due since ${when}`,
   snooze: "Remind me again",
@@ -47,11 +60,17 @@ const en = {
   messageSet: (when: string) => `Your message is scheduled for ${when}.`,
   wasFor: (when: string) => `It was scheduled for ${when}.`,
   scheduledFor: (when: string) => `Scheduled for ${when}`,
-  scheduledHere: (count: number, when: string): string => (count === 1 ? `A message is scheduled for ${when}.` : `${count} messages are scheduled, the first for ${when}.`),
+  scheduledHere: (count: number, when: string): string =>
+    count === 1 ? `A message is scheduled for ${when}.` : `${count} messages are scheduled, the first for ${when}.`,
   failedHere: (count: number): string => (count === 1 ? "A scheduled message was not sent." : `${count} scheduled messages were not sent.`),
-  blockedHere: (count: number): string => (count === 1 ? "A scheduled message can't be sent." : `${count} scheduled messages can't be sent.`),
+  blockedHere: (count: number): string =>
+    count === 1 ? "A scheduled message can't be sent." : `${count} scheduled messages can't be sent.`,
   blockedAt: (when: string) => `Can't be sent ${when}.`,
-  blockedBy: { archived: "The room is now archived.", encrypted: "The room is now encrypted.", restricted: "Only admins can post in the room now." },
+  blockedBy: {
+    archived: "The room is now archived.",
+    encrypted: "The room is now encrypted.",
+    restricted: "Only admins can post in the room now.",
+  },
   sending: "Sending…",
   sendNow: "Send now",
   moveToDraft: "Cancel and keep as draft",
@@ -59,7 +78,8 @@ const en = {
   askDeleteWhy: "It won't be sent, and its text is deleted.",
   draftStays: "Your text is kept as a draft.",
   obstacles: {
-    encrypted: "Messages in encrypted rooms can't be scheduled, because the server can't encrypt them for you. You can set a reminder in a message's menu.",
+    encrypted:
+      "Messages in encrypted rooms can't be scheduled, because the server can't encrypt them for you. You can set a reminder in a message's menu.",
     ephemeral: "This room stores no messages, so none can be scheduled.",
     files: "Messages with files can't be scheduled. Remove the files, or send the message now.",
     command: "Commands can't be scheduled. To begin a message with a slash, write two: //",
@@ -91,15 +111,27 @@ const de: typeof en = {
   command: "Später: gemerkte Nachrichten, Erinnerungen und geplante Nachrichten",
   showInLater: "Unter „Später“ zeigen",
   needAttention: "fällig oder nicht gesendet",
-  empty: "Nichts ist geplant. Wähle „Für später merken“ oder „Erinnere mich“ im Menü einer Nachricht, oder plane eine Nachricht mit der Uhr neben dem Knopf zum Senden.",
+  empty:
+    "Nichts ist geplant. Wähle „Für später merken“ oder „Erinnere mich“ im Menü einer Nachricht, oder plane eine Nachricht mit der Uhr neben dem Knopf zum Senden.",
   needsConnection: "Erinnerungen und geplante Nachrichten werden geladen, sobald es eine Verbindung gibt.",
 
-  presets: { in20Minutes: "In 20 Minuten", in1Hour: "In 1 Stunde", in3Hours: "In 3 Stunden", thisMorning: "Heute Morgen", tomorrow: "Morgen", monday: "Nächsten Montag" },
+  presets: {
+    in20Minutes: "In 20 Minuten",
+    in1Hour: "In 1 Stunde",
+    in3Hours: "In 3 Stunden",
+    thisMorning: "Heute Morgen",
+    tomorrow: "Morgen",
+    monday: "Nächsten Montag",
+  },
   customTime: "Zeit wählen …",
   date: "Datum",
   time: "Uhrzeit",
   dayAt: (day, time) => `${day} um ${time}`,
-  problems: { incomplete: "Gib ein Datum und eine Uhrzeit ein.", past: "Diese Zeit ist schon vorbei.", far: "Wähle eine Zeit innerhalb eines Jahres." },
+  problems: {
+    incomplete: "Gib ein Datum und eine Uhrzeit ein.",
+    past: "Diese Zeit ist schon vorbei.",
+    far: "Wähle eine Zeit innerhalb eines Jahres.",
+  },
   changeTime: "Zeit ändern",
 
   remindMe: "Erinnere mich",
@@ -114,7 +146,12 @@ const de: typeof en = {
   repeat: "Wiederholen",
   never: "Nie",
   repeats: { day: "Jeden Tag", weekday: "Montag bis Freitag", week: "Jede Woche", month: "Jeden Monat" },
-  thenRepeats: { day: "Sie wiederholt sich jeden Tag.", weekday: "Sie wiederholt sich von Montag bis Freitag.", week: "Sie wiederholt sich jede Woche.", month: "Sie wiederholt sich jeden Monat." },
+  thenRepeats: {
+    day: "Sie wiederholt sich jeden Tag.",
+    weekday: "Sie wiederholt sich von Montag bis Freitag.",
+    week: "Sie wiederholt sich jede Woche.",
+    month: "Sie wiederholt sich jeden Monat.",
+  },
   nextTime: (repeats, when) => `${repeats} · nächstes Mal: ${when}`,
   dueSince: (when) => `Fällig seit ${when}`,
   snooze: "Noch einmal erinnern",
@@ -132,11 +169,18 @@ const de: typeof en = {
   messageSet: (when) => `Deine Nachricht ist für ${when} geplant.`,
   wasFor: (when) => `Sie war für ${when} geplant.`,
   scheduledFor: (when) => `Geplant für ${when}`,
-  scheduledHere: (count, when) => (count === 1 ? `Eine Nachricht ist für ${when} geplant.` : `${count} Nachrichten sind geplant, die erste für ${when}.`),
-  failedHere: (count) => (count === 1 ? "Eine geplante Nachricht wurde nicht gesendet." : `${count} geplante Nachrichten wurden nicht gesendet.`),
-  blockedHere: (count) => (count === 1 ? "Eine geplante Nachricht kann nicht gesendet werden." : `${count} geplante Nachrichten können nicht gesendet werden.`),
+  scheduledHere: (count, when) =>
+    count === 1 ? `Eine Nachricht ist für ${when} geplant.` : `${count} Nachrichten sind geplant, die erste für ${when}.`,
+  failedHere: (count) =>
+    count === 1 ? "Eine geplante Nachricht wurde nicht gesendet." : `${count} geplante Nachrichten wurden nicht gesendet.`,
+  blockedHere: (count) =>
+    count === 1 ? "Eine geplante Nachricht kann nicht gesendet werden." : `${count} geplante Nachrichten können nicht gesendet werden.`,
   blockedAt: (when) => `Kann ${when} nicht gesendet werden.`,
-  blockedBy: { archived: "Der Raum ist jetzt archiviert.", encrypted: "Der Raum ist jetzt verschlüsselt.", restricted: "In dem Raum können jetzt nur Admins schreiben." },
+  blockedBy: {
+    archived: "Der Raum ist jetzt archiviert.",
+    encrypted: "Der Raum ist jetzt verschlüsselt.",
+    restricted: "In dem Raum können jetzt nur Admins schreiben.",
+  },
   sending: "Wird gesendet …",
   sendNow: "Jetzt senden",
   moveToDraft: "Abbrechen und als Entwurf behalten",
@@ -144,7 +188,8 @@ const de: typeof en = {
   askDeleteWhy: "Sie wird nicht gesendet, und ihr Text wird gelöscht.",
   draftStays: "Dein Text bleibt als Entwurf erhalten.",
   obstacles: {
-    encrypted: "In verschlüsselten Räumen lassen sich keine Nachrichten planen, weil der Server sie nicht für dich verschlüsseln kann. Im Menü einer Nachricht kannst du dich erinnern lassen.",
+    encrypted:
+      "In verschlüsselten Räumen lassen sich keine Nachrichten planen, weil der Server sie nicht für dich verschlüsseln kann. Im Menü einer Nachricht kannst du dich erinnern lassen.",
     ephemeral: "Dieser Raum speichert keine Nachrichten, daher lassen sich keine planen.",
     files: "Nachrichten mit Dateien lassen sich nicht planen. Entferne die Dateien, oder sende die Nachricht jetzt.",
     command: "Befehle lassen sich nicht planen. Soll eine Nachricht mit einem Schrägstrich beginnen, schreibe zwei: //",

@@ -10,7 +10,8 @@ const en = {
   olderUnread: (count: number) => `${count.toLocaleString("en")} more unread ${count === 1 ? "room" : "rooms"}`,
   archivedRooms: "Archived rooms",
   noneArchived: "None of your rooms is archived.",
-  inAllRooms: (rooms: number, unread: number) => `${rooms.toLocaleString("en")} rooms in all, unread messages: ${unread.toLocaleString("en")}`,
+  inAllRooms: (rooms: number, unread: number) =>
+    `${rooms.toLocaleString("en")} rooms in all, unread messages: ${unread.toLocaleString("en")}`,
   listOptions: "List options",
   sortByActivity: "Sort by activity",
   sortByName: "Sort by name",

@@ -3,12 +3,20 @@ import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   filters: {
-    "from:": "From…", "in:": "In…", "before:": "Before…", "after:": "After…",
-    "has:file": "With files", "has:link": "With links", "mentions:me": "Mentions me",
+    "from:": "From…",
+    "in:": "In…",
+    "before:": "Before…",
+    "after:": "After…",
+    "has:file": "With files",
+    "has:link": "With links",
+    "mentions:me": "Mentions me",
   },
   chosen: {
-    in: (room: string) => `In ${room}`, from: (name: string) => `From ${name}`,
-    before: (day: string) => `Before ${day}`, after: (day: string) => `After ${day}`, on: (day: string) => `On ${day}`,
+    in: (room: string) => `In ${room}`,
+    from: (name: string) => `From ${name}`,
+    before: (day: string) => `Before ${day}`,
+    after: (day: string) => `After ${day}`,
+    on: (day: string) => `On ${day}`,
   },
   fromMe: "From me",
   removeFilter: (filter: string) => `${filter}: remove this filter`,
@@ -25,12 +33,20 @@ const en = {
 
 const de: typeof en = {
   filters: {
-    "from:": "Von …", "in:": "In …", "before:": "Vor …", "after:": "Nach …",
-    "has:file": "Mit Dateien", "has:link": "Mit Links", "mentions:me": "Erwähnt mich",
+    "from:": "Von …",
+    "in:": "In …",
+    "before:": "Vor …",
+    "after:": "Nach …",
+    "has:file": "Mit Dateien",
+    "has:link": "Mit Links",
+    "mentions:me": "Erwähnt mich",
   },
   chosen: {
-    in: (room) => `In ${room}`, from: (name) => `Von ${name}`,
-    before: (day) => `Vor dem ${day}`, after: (day) => `Nach dem ${day}`, on: (day) => `Am ${day}`,
+    in: (room) => `In ${room}`,
+    from: (name) => `Von ${name}`,
+    before: (day) => `Vor dem ${day}`,
+    after: (day) => `Nach dem ${day}`,
+    on: (day) => `Am ${day}`,
   },
   fromMe: "Von mir",
   removeFilter: (filter) => `${filter}: diesen Filter entfernen`,

@@ -43,7 +43,8 @@ const de: typeof en = {
   dead: "Dieser Einrichtungslink gilt nicht mehr",
   deadWhy: "Ein Einrichtungslink gilt einmal und für eine Stunde, und nur, bis der Server einen Admin hat.",
   deadHelp: "Einen neuen Link bekommst du mit diesem Befehl auf dem Server:",
-  signedIn: (name) => `Dieser Link legt ein neues Konto an, aber du bist als ${name} angemeldet. Melde dich ab und öffne den Link dann noch einmal.`,
+  signedIn: (name) =>
+    `Dieser Link legt ein neues Konto an, aber du bist als ${name} angemeldet. Melde dich ab und öffne den Link dann noch einmal.`,
   appointHelp: "Oder mache dieses Konto zum Administrator, mit diesem Befehl auf dem Server:",
   serverTitle: "Gib dem Server einen Namen",
   serverLead: "Das alles kannst du später in der Verwaltung ändern.",

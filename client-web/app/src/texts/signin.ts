@@ -5,7 +5,8 @@ const en = {
   // Providers
   signingIn: "Signing in",
   signInFailed: "You could not be signed in",
-  foreignResponse: "This sign-in was not started in this tab, or was already completed. It has changed nothing. Start again if you want to sign in.",
+  foreignResponse:
+    "This sign-in was not started in this tab, or was already completed. It has changed nothing. Start again if you want to sign in.",
   providerCancelled: "The sign-in was cancelled, or your organisation does not allow it.",
   providerExpired: "This sign-in has expired or was already used. Please start again.",
   providerRefused: (detail: string) => `The sign-in was refused: ${detail}`,
@@ -19,19 +20,22 @@ const en = {
   linked: "Linked",
   linkedAs: (account: string) => `Linked to ${account}`,
   hasAccount: "You already have an account",
-  hasAccountHelp: (provider: string) => `An account here has your e-mail address, but is not linked to ${provider} yet. Sign in the way you did before, and then link it. You keep your rooms and messages. If you can't sign in, ask an administrator.`,
+  hasAccountHelp: (provider: string) =>
+    `An account here has your e-mail address, but is not linked to ${provider} yet. Sign in the way you did before, and then link it. You keep your rooms and messages. If you can't sign in, ask an administrator.`,
   signInAsBefore: "Sign in as before",
   signedInAs: (name: string) => `You are signed in as @${name}.`,
   nowLinked: (provider: string) => `Your account is linked to ${provider}.`,
   ssoRequired: "Link your account to continue",
-  ssoRequiredLead: "This server requires single sign-on. Sign in with your organisation's account, which replaces your password and passkeys here. You keep your rooms and messages.",
+  ssoRequiredLead:
+    "This server requires single sign-on. Sign in with your organisation's account, which replaces your password and passkeys here. You keep your rooms and messages.",
   providersOnlyAt: (url: string) => `Single sign-on works only at ${url}. Sign in there to continue.`,
   notLinked: "Not linked",
   providerGone: "Linked, but this server no longer offers it. An administrator can unlink it.",
   link: "Link",
   linkNamed: (provider: string) => `Link ${provider}`,
   askLink: (provider: string) => `Link your account to ${provider}?`,
-  linkEffect: (provider: string) => `From then on, your account signs in only through ${provider}. Your password and your passkeys stop working.`,
+  linkEffect: (provider: string) =>
+    `From then on, your account signs in only through ${provider}. Your password and your passkeys stop working.`,
   linkAnotherEffect: (provider: string) => `From then on, you can also sign in through ${provider}.`,
   linkExpires: "Your other devices have to sign in again. They keep their access to encrypted rooms.",
   continueTo: (provider: string) => `Continue to ${provider}`,
@@ -39,14 +43,16 @@ const en = {
   unlinkNamed: (provider: string) => `Unlink ${provider}`,
   askUnlink: (provider: string) => `Unlink ${provider}?`,
   unlinkEffect: (provider: string) => `You can no longer sign in to this account through ${provider}.`,
-  unlinkLastEffect: (provider: string) => `You can no longer sign in to this account through ${provider}. You will need the password that you had before, so make sure that you still know it.`,
+  unlinkLastEffect: (provider: string) =>
+    `You can no longer sign in to this account through ${provider}. You will need the password that you had before, so make sure that you still know it.`,
   unlinkLoses: "You lose the role and the rooms that your groups at the provider have given you. The administrators are told.",
   lastWayStays: "This is your only way to sign in, so it can't be unlinked.",
 
   // Confirmation
   confirmIdentity: "Confirm that it's you",
   confirmFirst: "First confirm that it's you.",
-  cannotConfirm: "This needs a confirmation, but your account has no password or provider that works here. Ask the server's operator for help.",
+  cannotConfirm:
+    "This needs a confirmation, but your account has no password or provider that works here. Ask the server's operator for help.",
   yourPassword: "Your password",
   wrongPassword: "This is not your password.",
   notConfirmed: "Confirm that it's you first. A confirmation lasts only a few minutes.",
@@ -60,22 +66,26 @@ const en = {
   appCodeHelp: "The six digits that the app shows now.",
   recoveryCode: "Recovery code for signing in",
   recoveryCodeHelp: "One of the codes that you saved with your second factor. Each works once.",
-  isEncryptionCode: "This looks like the recovery code of your encrypted rooms, so it was not sent. Enter one of your codes for signing in.",
+  isEncryptionCode:
+    "This looks like the recovery code of your encrypted rooms, so it was not sent. Enter one of your codes for signing in.",
   useApp: "Use your authenticator app",
   useRecoveryCode: "Use a recovery code",
   lostAll: "If you have no passkey, app or recovery code any more, ask an administrator to reset your second factor.",
   factorWasReset: "Your second factor was just reset, so its codes no longer work. Go back and sign in again to set up a new one.",
   wrongCode: "This code is wrong, or was already used.",
   tooManyCodes: "Too many wrong codes. Wait a little, then try again.",
-  passkeyNotUsed: "No passkey was used. The request was cancelled or took too long, or the device can't store a passkey behind a PIN or screen lock.",
+  passkeyNotUsed:
+    "No passkey was used. The request was cancelled or took too long, or the device can't store a passkey behind a PIN or screen lock.",
   passkeyUnknown: "This passkey belongs to no account on this server. It may have been removed.",
   passkeyRefused: "This passkey can't be used for this account. An account that is linked to a provider signs in only there.",
   passkeyExists: "This device already has a passkey for your account.",
-  noPasskeysHere: (origin?: string): string => (origin && origin !== location.origin ? `Passkeys work only at ${origin}.` : "Passkeys are not available here."),
+  noPasskeysHere: (origin?: string): string =>
+    origin && origin !== location.origin ? `Passkeys work only at ${origin}.` : "Passkeys are not available here.",
 
   // Setting up factors
   setUpTitle: "Set up a second factor",
-  setUpLead: "A second factor is a passkey or an authenticator app. This server requires one, so that a stolen password is not enough to sign in.",
+  setUpLead:
+    "A second factor is a passkey or an authenticator app. This server requires one, so that a stolen password is not enough to sign in.",
   setupExpired: "This set-up is no longer valid: it took too long, or your account was changed meanwhile.",
   startAgain: "Start again",
   kinds: {
@@ -84,7 +94,8 @@ const en = {
   },
   chooseAnother: "Choose another way",
   add: { passkey: "Add a passkey", totp: "Add an authenticator app" },
-  passkeyHelp: "A passkey signs you in with your fingerprint, face, screen lock or security key. Once you have one, your password alone is no longer enough.",
+  passkeyHelp:
+    "A passkey signs you in with your fingerprint, face, screen lock or security key. Once you have one, your password alone is no longer enough.",
   passkeyName: "Name of the passkey",
   passkeyNameHelp: "Helps you to recognise it later, such as “Work laptop”.",
   createPasskey: "Create passkey",
@@ -93,7 +104,8 @@ const en = {
   openInApp: "Open in an app on this device",
   turnOn: "Turn on",
   saveCodes: "Save your recovery codes for signing in",
-  codesHelp: "If you lose your second factor, you can enter one of these codes instead. Each works once. They are shown only now. They don't open encrypted rooms, which have their own recovery code.",
+  codesHelp:
+    "If you lose your second factor, you can enter one of these codes instead. Each works once. They are shown only now. They don't open encrypted rooms, which have their own recovery code.",
   codesFor: (server: string, host: string) => `Recovery codes for signing in to ${server} (${host}). Each works once.`,
   copyByHand: "This browser can't copy them. Select the codes, or download them.",
   download: "Download",
@@ -119,7 +131,8 @@ const en = {
   remove: "Remove",
   askRemove: (name: string) => `Remove “${name}”?`,
   removeEffect: "You can no longer use it to sign in.",
-  removeLastEffect: "This is your last second factor. Your password alone is then enough to sign in, and your recovery codes for signing in are deleted.",
+  removeLastEffect:
+    "This is your last second factor. Your password alone is then enough to sign in, and your recovery codes for signing in are deleted.",
   lastFactorStays: "This server requires a second factor. Add another one before you remove your last.",
 
   // Password and e-mail address
@@ -139,7 +152,8 @@ const en = {
 
   // Links and device codes
   linkLead: "This link signs you in once, without a password.",
-  linkReplaces: (name: string) => `You are already signed in as ${name}. The link replaces that session in this browser, so you may have to unlock encrypted rooms again.`,
+  linkReplaces: (name: string) =>
+    `You are already signed in as ${name}. The link replaces that session in this browser, so you may have to unlock encrypted rooms again.`,
   deviceTitle: "Sign in on another device",
   deviceLead: (name: string) => `The device will be signed in as ${name}.`,
   deviceCode: "Code",
@@ -148,7 +162,8 @@ const en = {
   deviceName: "Device name (not verified)",
   deviceAddress: "IP address",
   deviceAsked: "Requested",
-  deviceWarning: "Approve only if you have just started this sign-in yourself, and your device shows the same code. If somebody has sent you this link or code, deny it: they would get full access to your account.",
+  deviceWarning:
+    "Approve only if you have just started this sign-in yourself, and your device shows the same code. If somebody has sent you this link or code, deny it: they would get full access to your account.",
   approve: "Approve",
   deny: "Deny",
   deviceOutcomes: { approved: "Approved. You can continue on the other device.", denied: "Denied. The device was not signed in." },
@@ -157,7 +172,8 @@ const en = {
 const de: typeof en = {
   signingIn: "Anmeldung läuft",
   signInFailed: "Die Anmeldung ist fehlgeschlagen",
-  foreignResponse: "Diese Anmeldung wurde nicht in diesem Tab begonnen oder ist schon abgeschlossen. Sie hat nichts geändert. Beginne neu, wenn du dich anmelden willst.",
+  foreignResponse:
+    "Diese Anmeldung wurde nicht in diesem Tab begonnen oder ist schon abgeschlossen. Sie hat nichts geändert. Beginne neu, wenn du dich anmelden willst.",
   providerCancelled: "Die Anmeldung wurde abgebrochen, oder deine Organisation erlaubt sie nicht.",
   providerExpired: "Diese Anmeldung ist abgelaufen oder wurde schon benutzt. Bitte beginne neu.",
   providerRefused: (detail) => `Die Anmeldung wurde abgelehnt: ${detail}`,
@@ -171,19 +187,22 @@ const de: typeof en = {
   linked: "Verknüpft",
   linkedAs: (account) => `Verknüpft mit ${account}`,
   hasAccount: "Du hast schon ein Konto",
-  hasAccountHelp: (provider) => `Ein Konto hier hat deine E-Mail-Adresse, ist aber noch nicht mit ${provider} verknüpft. Melde dich an wie bisher, und verknüpfe es dann. Deine Räume und Nachrichten bleiben. Wenn du dich nicht anmelden kannst, frag einen Admin.`,
+  hasAccountHelp: (provider) =>
+    `Ein Konto hier hat deine E-Mail-Adresse, ist aber noch nicht mit ${provider} verknüpft. Melde dich an wie bisher, und verknüpfe es dann. Deine Räume und Nachrichten bleiben. Wenn du dich nicht anmelden kannst, frag einen Admin.`,
   signInAsBefore: "Wie bisher anmelden",
   signedInAs: (name) => `Du bist als @${name} angemeldet.`,
   nowLinked: (provider) => `Dein Konto ist mit ${provider} verknüpft.`,
   ssoRequired: "Verknüpfe zuerst dein Konto",
-  ssoRequiredLead: "Dieser Server verlangt Single Sign-on. Melde dich mit dem Konto deiner Organisation an: Es ersetzt hier dein Passwort und deine Passkeys. Deine Räume und Nachrichten bleiben.",
+  ssoRequiredLead:
+    "Dieser Server verlangt Single Sign-on. Melde dich mit dem Konto deiner Organisation an: Es ersetzt hier dein Passwort und deine Passkeys. Deine Räume und Nachrichten bleiben.",
   providersOnlyAt: (url) => `Single Sign-on funktioniert nur unter ${url}. Melde dich dort an, um fortzufahren.`,
   notLinked: "Nicht verknüpft",
   providerGone: "Verknüpft, aber dieser Server bietet ihn nicht mehr an. Ein Admin kann ihn trennen.",
   link: "Verknüpfen",
   linkNamed: (provider) => `${provider} verknüpfen`,
   askLink: (provider) => `Dein Konto mit ${provider} verknüpfen?`,
-  linkEffect: (provider) => `Danach meldet sich dein Konto nur noch über ${provider} an. Dein Passwort und deine Passkeys gelten nicht mehr.`,
+  linkEffect: (provider) =>
+    `Danach meldet sich dein Konto nur noch über ${provider} an. Dein Passwort und deine Passkeys gelten nicht mehr.`,
   linkAnotherEffect: (provider) => `Danach kannst du dich auch über ${provider} anmelden.`,
   linkExpires: "Deine anderen Geräte müssen sich neu anmelden. Ihren Zugang zu verschlüsselten Räumen behalten sie.",
   continueTo: (provider) => `Weiter zu ${provider}`,
@@ -191,13 +210,15 @@ const de: typeof en = {
   unlinkNamed: (provider) => `${provider} trennen`,
   askUnlink: (provider) => `${provider} trennen?`,
   unlinkEffect: (provider) => `Du kannst dich bei diesem Konto dann nicht mehr über ${provider} anmelden.`,
-  unlinkLastEffect: (provider) => `Du kannst dich bei diesem Konto dann nicht mehr über ${provider} anmelden. Du brauchst wieder dein früheres Passwort: Stelle sicher, dass du es noch kennst.`,
+  unlinkLastEffect: (provider) =>
+    `Du kannst dich bei diesem Konto dann nicht mehr über ${provider} anmelden. Du brauchst wieder dein früheres Passwort: Stelle sicher, dass du es noch kennst.`,
   unlinkLoses: "Du verlierst die Rolle und die Räume, die dir deine Gruppen beim Anbieter gegeben haben. Die Admins werden benachrichtigt.",
   lastWayStays: "Das ist dein einziger Weg zur Anmeldung, daher lässt er sich nicht trennen.",
 
   confirmIdentity: "Bestätige, dass du es bist",
   confirmFirst: "Bestätige zuerst, dass du es bist.",
-  cannotConfirm: "Dafür ist eine Bestätigung nötig, aber dein Konto hat weder ein Passwort noch einen Anbieter, die hier gelten. Bitte den Betreiber des Servers um Hilfe.",
+  cannotConfirm:
+    "Dafür ist eine Bestätigung nötig, aber dein Konto hat weder ein Passwort noch einen Anbieter, die hier gelten. Bitte den Betreiber des Servers um Hilfe.",
   yourPassword: "Dein Passwort",
   wrongPassword: "Das ist nicht dein Passwort.",
   notConfirmed: "Bestätige zuerst, dass du es bist. Eine Bestätigung gilt nur wenige Minuten.",
@@ -210,30 +231,39 @@ const de: typeof en = {
   appCodeHelp: "Die sechs Ziffern, die die App gerade zeigt.",
   recoveryCode: "Ersatzcode für die Anmeldung",
   recoveryCodeHelp: "Einer der Codes, die du mit deinem zweiten Faktor gesichert hast. Jeder gilt einmal.",
-  isEncryptionCode: "Das sieht aus wie der Wiederherstellungscode deiner verschlüsselten Räume und wurde daher nicht gesendet. Gib einen deiner Ersatzcodes ein.",
+  isEncryptionCode:
+    "Das sieht aus wie der Wiederherstellungscode deiner verschlüsselten Räume und wurde daher nicht gesendet. Gib einen deiner Ersatzcodes ein.",
   useApp: "Authenticator-App verwenden",
   useRecoveryCode: "Ersatzcode verwenden",
   lostAll: "Wenn du weder Passkey noch App noch Ersatzcode hast, bitte einen Admin, deinen zweiten Faktor zurückzusetzen.",
-  factorWasReset: "Dein zweiter Faktor wurde gerade zurückgesetzt, daher gelten seine Codes nicht mehr. Geh zurück und melde dich neu an, um einen neuen einzurichten.",
+  factorWasReset:
+    "Dein zweiter Faktor wurde gerade zurückgesetzt, daher gelten seine Codes nicht mehr. Geh zurück und melde dich neu an, um einen neuen einzurichten.",
   wrongCode: "Dieser Code ist falsch oder wurde schon benutzt.",
   tooManyCodes: "Zu viele falsche Codes. Warte etwas, und versuche es dann wieder.",
-  passkeyNotUsed: "Es wurde kein Passkey benutzt. Die Anfrage wurde abgebrochen oder hat zu lange gedauert, oder das Gerät kann keinen Passkey mit PIN oder Bildschirmsperre speichern.",
+  passkeyNotUsed:
+    "Es wurde kein Passkey benutzt. Die Anfrage wurde abgebrochen oder hat zu lange gedauert, oder das Gerät kann keinen Passkey mit PIN oder Bildschirmsperre speichern.",
   passkeyUnknown: "Dieser Passkey gehört zu keinem Konto auf diesem Server. Vielleicht wurde er entfernt.",
   passkeyRefused: "Dieser Passkey gilt nicht für dieses Konto. Ein Konto, das mit einem Anbieter verknüpft ist, meldet sich nur dort an.",
   passkeyExists: "Dieses Gerät hat schon einen Passkey für dein Konto.",
-  noPasskeysHere: (origin) => (origin && origin !== location.origin ? `Passkeys funktionieren nur unter ${origin}.` : "Passkeys sind hier nicht verfügbar."),
+  noPasskeysHere: (origin) =>
+    origin && origin !== location.origin ? `Passkeys funktionieren nur unter ${origin}.` : "Passkeys sind hier nicht verfügbar.",
 
   setUpTitle: "Zweiten Faktor einrichten",
-  setUpLead: "Ein zweiter Faktor ist ein Passkey oder eine Authenticator-App. Dieser Server verlangt ihn, damit ein gestohlenes Passwort nicht zur Anmeldung reicht.",
+  setUpLead:
+    "Ein zweiter Faktor ist ein Passkey oder eine Authenticator-App. Dieser Server verlangt ihn, damit ein gestohlenes Passwort nicht zur Anmeldung reicht.",
   setupExpired: "Diese Einrichtung gilt nicht mehr: Sie hat zu lange gedauert, oder dein Konto wurde inzwischen geändert.",
   startAgain: "Neu beginnen",
   kinds: {
-    passkey: { name: "Passkey", help: "Fingerabdruck, Gesicht, Bildschirmsperre oder Sicherheitsschlüssel. Er meldet dich ohne Passwort an." },
+    passkey: {
+      name: "Passkey",
+      help: "Fingerabdruck, Gesicht, Bildschirmsperre oder Sicherheitsschlüssel. Er meldet dich ohne Passwort an.",
+    },
     totp: { name: "Authenticator-App", help: "Eine App auf deinem Telefon zeigt einen Code, den du nach dem Passwort eingibst." },
   },
   chooseAnother: "Anderen Weg wählen",
   add: { passkey: "Passkey hinzufügen", totp: "Authenticator-App hinzufügen" },
-  passkeyHelp: "Ein Passkey meldet dich mit Fingerabdruck, Gesicht, Bildschirmsperre oder Sicherheitsschlüssel an. Sobald du einen hast, reicht dein Passwort allein nicht mehr.",
+  passkeyHelp:
+    "Ein Passkey meldet dich mit Fingerabdruck, Gesicht, Bildschirmsperre oder Sicherheitsschlüssel an. Sobald du einen hast, reicht dein Passwort allein nicht mehr.",
   passkeyName: "Name des Passkeys",
   passkeyNameHelp: "Damit du ihn später erkennst, etwa „Arbeitslaptop“.",
   createPasskey: "Passkey erstellen",
@@ -242,7 +272,8 @@ const de: typeof en = {
   openInApp: "In einer App auf diesem Gerät öffnen",
   turnOn: "Einschalten",
   saveCodes: "Sichere deine Ersatzcodes für die Anmeldung",
-  codesHelp: "Wenn du deinen zweiten Faktor verlierst, ersetzt ihn jeder dieser Codes einmal. Sie werden nur jetzt gezeigt. Verschlüsselte Räume öffnen sie nicht: Dafür gibt es den Wiederherstellungscode.",
+  codesHelp:
+    "Wenn du deinen zweiten Faktor verlierst, ersetzt ihn jeder dieser Codes einmal. Sie werden nur jetzt gezeigt. Verschlüsselte Räume öffnen sie nicht: Dafür gibt es den Wiederherstellungscode.",
   codesFor: (server, host) => `Ersatzcodes für die Anmeldung bei ${server} (${host}). Jeder gilt einmal.`,
   copyByHand: "Dieser Browser kann sie nicht kopieren. Markiere die Codes, oder lade sie herunter.",
   download: "Herunterladen",
@@ -258,7 +289,8 @@ const de: typeof en = {
   appOn: "Zeigt einen Code für jede Anmeldung",
   recoveryCodes: "Ersatzcodes für die Anmeldung",
   codesLeft: (count) => `${count} übrig`,
-  fewCodes: (count) => (count ? `Du hast nur noch ${count === 1 ? "einen Ersatzcode" : `${count} Ersatzcodes`}.` : "Du hast keine Ersatzcodes mehr."),
+  fewCodes: (count) =>
+    count ? `Du hast nur noch ${count === 1 ? "einen Ersatzcode" : `${count} Ersatzcodes`}.` : "Du hast keine Ersatzcodes mehr.",
   newCodesAdvice: "Erzeuge neue, damit du dich auch ohne deinen Passkey oder dein Telefon anmelden kannst.",
   newCodesInSettings: "Erzeuge neue in den Einstellungen unter „Konto“.",
   newCodes: "Neue Codes erzeugen",
@@ -267,7 +299,8 @@ const de: typeof en = {
   remove: "Entfernen",
   askRemove: (name) => `„${name}“ entfernen?`,
   removeEffect: "Du kannst dich damit nicht mehr anmelden.",
-  removeLastEffect: "Das ist dein letzter zweiter Faktor. Danach reicht dein Passwort allein zur Anmeldung, und deine Ersatzcodes werden gelöscht.",
+  removeLastEffect:
+    "Das ist dein letzter zweiter Faktor. Danach reicht dein Passwort allein zur Anmeldung, und deine Ersatzcodes werden gelöscht.",
   lastFactorStays: "Dieser Server verlangt einen zweiten Faktor. Füge einen anderen hinzu, bevor du den letzten entfernst.",
 
   changePassword: "Passwort ändern",
@@ -285,7 +318,8 @@ const de: typeof en = {
   linkSentTo: (email) => `Ein Link wurde an ${email} gesendet. Öffne ihn, um die Adresse zu bestätigen.`,
 
   linkLead: "Dieser Link meldet dich einmal an, ohne Passwort.",
-  linkReplaces: (name) => `Du bist schon als ${name} angemeldet. Der Link ersetzt diese Sitzung in diesem Browser, daher musst du verschlüsselte Räume vielleicht neu entsperren.`,
+  linkReplaces: (name) =>
+    `Du bist schon als ${name} angemeldet. Der Link ersetzt diese Sitzung in diesem Browser, daher musst du verschlüsselte Räume vielleicht neu entsperren.`,
   deviceTitle: "Auf einem anderen Gerät anmelden",
   deviceLead: (name) => `Das Gerät wird als ${name} angemeldet.`,
   deviceCode: "Code",
@@ -294,10 +328,14 @@ const de: typeof en = {
   deviceName: "Gerätename (ungeprüft)",
   deviceAddress: "IP-Adresse",
   deviceAsked: "Angefragt",
-  deviceWarning: "Erlaube das nur, wenn du diese Anmeldung gerade selbst begonnen hast und dein Gerät denselben Code zeigt. Hat dir jemand diesen Link oder Code geschickt, lehne ab: Die Person bekäme vollen Zugriff auf dein Konto.",
+  deviceWarning:
+    "Erlaube das nur, wenn du diese Anmeldung gerade selbst begonnen hast und dein Gerät denselben Code zeigt. Hat dir jemand diesen Link oder Code geschickt, lehne ab: Die Person bekäme vollen Zugriff auf dein Konto.",
   approve: "Erlauben",
   deny: "Ablehnen",
-  deviceOutcomes: { approved: "Erlaubt. Du kannst auf dem anderen Gerät weitermachen.", denied: "Abgelehnt. Das Gerät wurde nicht angemeldet." },
+  deviceOutcomes: {
+    approved: "Erlaubt. Du kannst auf dem anderen Gerät weitermachen.",
+    denied: "Abgelehnt. Das Gerät wurde nicht angemeldet.",
+  },
 };
 
 export const words = inLanguage({ en, de });

@@ -26,7 +26,8 @@ const de: typeof en = {
   linkHelp: (server) => `Wer diesen Link hat, kann bei ${server} ein Konto anlegen.`,
   linkWorks: (until, people) => `Gültig bis ${until}${people ? `, für bis zu ${people} Personen` : ""}.`,
   copyYourself: "Der Link ist markiert: Kopiere ihn selbst.",
-  onlyThisComputer: "Dieser Link funktioniert nur auf diesem Computer. Für alle anderen braucht der Server eine Adresse, die sie erreichen können.",
+  onlyThisComputer:
+    "Dieser Link funktioniert nur auf diesem Computer. Für alle anderen braucht der Server eine Adresse, die sie erreichen können.",
 };
 
 export const welcomeTexts = inLanguage({ en, de });

@@ -11,7 +11,17 @@
   import { views } from "./views.svelte.js";
 
   /** The frame of a view: its header, its rows, and their keys. */
-  let { title, items, hrefOf, onopen, onkey, tools, row, actions, status }: {
+  let {
+    title,
+    items,
+    hrefOf,
+    onopen,
+    onkey,
+    tools,
+    row,
+    actions,
+    status,
+  }: {
     title: string;
     items: readonly T[];
     /** The conversation that an item opens. Null if only `onopen` acts. */
@@ -73,11 +83,12 @@
   $effect.pre(() => {
     void shown;
     const [focused, at] = [document.activeElement as HTMLElement, box ? focusedAt() : -1];
-    if (at >= 0 || focused === box) void tick().then(() => {
-      if (!box || (document.activeElement !== document.body && document.activeElement !== box)) return;
-      if (at >= 0 && focused.isConnected) focused.focus();
-      else focusAt(at);
-    });
+    if (at >= 0 || focused === box)
+      void tick().then(() => {
+        if (!box || (document.activeElement !== document.body && document.activeElement !== box)) return;
+        if (at >= 0 && focused.isConnected) focused.focus();
+        else focusAt(at);
+      });
   });
 
   let isOpening = false;
@@ -121,10 +132,20 @@
 
 <!-- The keys and clicks are for the buttons inside. -->
 <!-- svelte-ignore a11y_no_static_element_interactions -->
-<section class="list-view" role={narrow.current ? "main" : undefined} aria-label={title} tabindex="-1" bind:this={box} {onkeydown} onclick={release}>
+<section
+  class="list-view"
+  role={narrow.current ? "main" : undefined}
+  aria-label={title}
+  tabindex="-1"
+  bind:this={box}
+  {onkeydown}
+  onclick={release}
+>
   <header>
     <h1 class="grow cut">{title}</h1>
-    <button class="icon-button" type="button" aria-label={words.closeView(title)} title="{words.closeView(title)} (Esc)" onclick={close}><Icon name={narrow.current ? "back" : "close"} /></button>
+    <button class="icon-button" type="button" aria-label={words.closeView(title)} title="{words.closeView(title)} (Esc)" onclick={close}>
+      <Icon name={narrow.current ? "back" : "close"} />
+    </button>
     <span class="without-sidebar"><NewsCount always /></span>
   </header>
   <div class="without-sidebar"><ConnectionNote /></div>
@@ -133,7 +154,9 @@
     <ul onpointermove={hold} onpointerleave={release}>
       {#each shown as item, at (item.key)}
         <li>
-          <button class="item" type="button" aria-current={isAtOpened && at === openedAt ? "page" : undefined} onclick={() => open(item)}>{@render row(item)}</button>
+          <button class="item" type="button" aria-current={isAtOpened && at === openedAt ? "page" : undefined} onclick={() => open(item)}>
+            {@render row(item)}
+          </button>
           {#if actions}<span class="actions">{@render actions(item)}</span>{/if}
         </li>
       {/each}
@@ -143,21 +166,84 @@
 </section>
 
 <style>
-  section { display: flex; flex-direction: column; min-width: 0; min-height: 0; border-inline-end: 1px solid var(--line); border-radius: 0; background: var(--page); outline: none; }
-  header { display: flex; align-items: center; flex: none; min-height: var(--head); padding-inline: var(--s4) var(--s2); border-bottom: 1px solid var(--line); }
-  h1 { font-size: var(--text-xl); letter-spacing: 0; }
-  .rows { flex: 1; padding: var(--s2); overflow-y: auto; overscroll-behavior: contain; }
-  li { display: flex; align-items: flex-start; border-radius: var(--radius); }
-  li:has(> [aria-current]) { background: var(--accent-wash); }
-  li > .item { flex: 1; align-items: flex-start; min-width: 0; padding: var(--s2); outline-offset: -2px; }
-  li > .item:hover { background: none; }
-  .actions { display: flex; flex: none; min-width: var(--tap); }
-  .status { display: grid; gap: var(--s2); justify-items: center; padding: var(--s4); font-size: var(--text-m); text-align: center; }
-  @media (hover: hover) { li:hover:not(:has(> [aria-current])) { background: var(--hover); } }
-  @media (min-width: 70.01em) { .without-sidebar { display: none; } }
+  section {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    min-height: 0;
+    border-inline-end: 1px solid var(--line);
+    border-radius: 0;
+    background: var(--page);
+    outline: none;
+  }
+  header {
+    display: flex;
+    align-items: center;
+    flex: none;
+    min-height: var(--head);
+    padding-inline: var(--s4) var(--s2);
+    border-bottom: 1px solid var(--line);
+  }
+  h1 {
+    font-size: var(--text-xl);
+    letter-spacing: 0;
+  }
+  .rows {
+    flex: 1;
+    padding: var(--s2);
+    overflow-y: auto;
+    overscroll-behavior: contain;
+  }
+  li {
+    display: flex;
+    align-items: flex-start;
+    border-radius: var(--radius);
+  }
+  li:has(> [aria-current]) {
+    background: var(--accent-wash);
+  }
+  li > .item {
+    flex: 1;
+    align-items: flex-start;
+    min-width: 0;
+    padding: var(--s2);
+    outline-offset: -2px;
+  }
+  li > .item:hover {
+    background: none;
+  }
+  .actions {
+    display: flex;
+    flex: none;
+    min-width: var(--tap);
+  }
+  .status {
+    display: grid;
+    gap: var(--s2);
+    justify-items: center;
+    padding: var(--s4);
+    font-size: var(--text-m);
+    text-align: center;
+  }
+  @media (hover: hover) {
+    li:hover:not(:has(> [aria-current])) {
+      background: var(--hover);
+    }
+  }
+  @media (min-width: 70.01em) {
+    .without-sidebar {
+      display: none;
+    }
+  }
   @media (max-width: 45em) {
-    section { border: 0; }
-    header { padding-inline-start: var(--s1); }
-    h1 { order: 1; }
+    section {
+      border: 0;
+    }
+    header {
+      padding-inline-start: var(--s1);
+    }
+    h1 {
+      order: 1;
+    }
   }
 </style>

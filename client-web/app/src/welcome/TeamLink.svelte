@@ -35,7 +35,15 @@
 {#if isLocal(url)}<p class="note">{words.onlyThisComputer}</p>{/if}
 
 <style>
-  strong { color: var(--accent); font-weight: 600; }
-  .input { text-overflow: ellipsis; }
-  .note { background: var(--warn-wash); color: var(--warn); }
+  strong {
+    color: var(--accent);
+    font-weight: 600;
+  }
+  .input {
+    text-overflow: ellipsis;
+  }
+  .note {
+    background: var(--warn-wash);
+    color: var(--warn);
+  }
 </style>

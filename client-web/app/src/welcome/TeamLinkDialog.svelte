@@ -20,6 +20,8 @@
   {#if invite}<TeamLink {invite} />
   {:else}
     <Failure error={attempt.failure} />
-    <div class="line end"><button class="button primary" type="button" disabled={attempt.busy} onclick={create}>{t.createLink}</button></div>
+    <div class="line end">
+      <button class="button primary" type="button" disabled={attempt.busy} onclick={create}>{t.createLink}</button>
+    </div>
   {/if}
 </Dialog>

@@ -6,7 +6,17 @@
  */
 import { socketUrl } from "../connection/address.js";
 import type {
-  AccountOptions, AuthEvents, AuthOptions, CheckedInvite, DeviceFields, LiveSession, Registration, RegistrationPolicy, RequestOptions, Session, SignedOutReason,
+  AccountOptions,
+  AuthEvents,
+  AuthOptions,
+  CheckedInvite,
+  DeviceFields,
+  LiveSession,
+  Registration,
+  RegistrationPolicy,
+  RequestOptions,
+  Session,
+  SignedOutReason,
 } from "./authtypes.js";
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "../runtime/deadline.js";
 import { checkOrigin } from "../connection/diagnosis.js";
@@ -58,7 +68,10 @@ export class Auth extends Emitter<AuthEvents> {
   /** Tells this server from others that pages of this origin use. */
   #server: string;
 
-  constructor(private readonly platform: Platform, private readonly options: AuthOptions) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly options: AuthOptions,
+  ) {
     super();
     this.#server = socketUrl(options.server);
     this.#refreshToken = options.refreshToken;
@@ -169,10 +182,12 @@ export class Auth extends Emitter<AuthEvents> {
   /** Refreshes the access token. `stale` is the one to replace: if another tab has done so already, its new token is used. */
   refresh(stale: string | undefined = this.#session?.access_token): Promise<LiveSession> {
     const { token } = this.options;
-    this.#refreshing ??= (typeof token === "function" ? this.#exchange(token) : this.#inTurn(() => this.#refreshInTurn(stale))).finally(() => {
-      this.#refreshing = null;
-      this.#hurry = null;
-    });
+    this.#refreshing ??= (typeof token === "function" ? this.#exchange(token) : this.#inTurn(() => this.#refreshInTurn(stale))).finally(
+      () => {
+        this.#refreshing = null;
+        this.#hurry = null;
+      },
+    );
     return this.#refreshing;
   }
 
@@ -296,7 +311,9 @@ export class Auth extends Emitter<AuthEvents> {
   #onStalled(run: () => void): void {
     const { clock } = this.platform;
     const from = clock.now() + STALLED_MS;
-    this.#hurry = () => { if (clock.now() >= from) run(); };
+    this.#hurry = () => {
+      if (clock.now() >= from) run();
+    };
   }
 
   /** Asks for new tokens. Begins anew when `wake` interrupts it. */
@@ -310,7 +327,9 @@ export class Auth extends Emitter<AuthEvents> {
     this.#onStalled(() => interrupt.abort());
     const body = { client: this.#client, refresh_token: this.#refreshToken || undefined };
     try {
-      return this.#timed(await this.#call("POST", "/v1/sessions/refresh", body, undefined, { ms: REFRESH_MS, interrupt: interrupt.signal }));
+      return this.#timed(
+        await this.#call("POST", "/v1/sessions/refresh", body, undefined, { ms: REFRESH_MS, interrupt: interrupt.signal }),
+      );
     } catch (error) {
       if (!interrupt.signal.aborted) throw error;
       return this.#askForTokens();
@@ -433,7 +452,12 @@ export class Auth extends Emitter<AuthEvents> {
     // Cookies of another origin are sent only on request.
     const credentials = this.#client === WEB ? "include" : "same-origin";
     const { ms = REQUEST_MS, interrupt, read = readAnswer<T> } = options;
-    const init: RequestInit = { method, headers: { ...headers, ...options.headers }, credentials, body: isRaw ? body : JSON.stringify(body) };
+    const init: RequestInit = {
+      method,
+      headers: { ...headers, ...options.headers },
+      credentials,
+      body: isRaw ? body : JSON.stringify(body),
+    };
     const { clock, fetch } = this.platform;
     const ask = async (signal: AbortSignal) => read(await fetch(this.options.server + path, { ...init, signal }), readAnswer);
     try {
@@ -448,8 +472,7 @@ export class Auth extends Emitter<AuthEvents> {
 }
 
 type TabMessage =
-  | { type: "session"; session: LiveSession; replaced: string | undefined }
-  | { type: "signed_out"; device: Id; reason: SignedOutReason };
+  { type: "session"; session: LiveSession; replaced: string | undefined } | { type: "signed_out"; device: Id; reason: SignedOutReason };
 
 /** The device that a refresh token belongs to: the token begins with that id and a dot. */
 export const deviceOfToken = (refreshToken: string | undefined): Id | undefined => /^([0-9a-f]{32})\./.exec(refreshToken ?? "")?.[1];

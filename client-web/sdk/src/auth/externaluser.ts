@@ -29,7 +29,10 @@ export class ExternalUser {
   #reported = "";
 
   constructor(
-    private readonly platform: Platform, private readonly auth: Auth, private readonly connection: Connection, report: (error: Refusal) => void,
+    private readonly platform: Platform,
+    private readonly auth: Auth,
+    private readonly connection: Connection,
+    report: (error: Refusal) => void,
   ) {
     auth.on("session", ({ user }) => this.#found(user.id));
     auth.on("signed_out", () => this.#found(""));
@@ -61,11 +64,14 @@ export class ExternalUser {
       };
       const prepare = () => {
         const loaded = load();
-        attempt = loaded.then(() => resolve(finish()), (error: unknown) => {
-          if (!isPermanent(error)) return;
-          reject(error);
-          if (this.prepare === prepare) this.connection.stop();
-        });
+        attempt = loaded.then(
+          () => resolve(finish()),
+          (error: unknown) => {
+            if (!isPermanent(error)) return;
+            reject(error);
+            if (this.prepare === prepare) this.connection.stop();
+          },
+        );
         return loaded;
       };
       this.prepare = prepare;

@@ -41,13 +41,17 @@ export class Assistant extends Follower {
   #settings: Settings;
 
   constructor(
-    clock: Clock, private readonly user: string, private readonly reader: (room: string, repeat: Repeat, signal: AbortSignal) => RoomReader,
-    handler: AssistantHandler, { attempts = 3, deadlineMs = 120_000, failureText = "Sorry, I can't answer right now." }: AssistOptions,
+    clock: Clock,
+    private readonly user: string,
+    private readonly reader: (room: string, repeat: Repeat, signal: AbortSignal) => RoomReader,
+    handler: AssistantHandler,
+    { attempts = 3, deadlineMs = 120_000, failureText = "Sorry, I can't answer right now." }: AssistOptions,
   ) {
     super();
     if (byteLength(user) > MAX_USER_BYTES) throw new RangeError(`the id of an assistant has at most ${MAX_USER_BYTES} bytes`);
     if (!Number.isInteger(attempts) || attempts < 1) throw new RangeError("`attempts` must be an integer of at least 1");
-    if (!(deadlineMs > 0 && deadlineMs <= MAX_DEADLINE_MS)) throw new RangeError(`\`deadlineMs\` must be above 0, and at most ${MAX_DEADLINE_MS}`);
+    if (!(deadlineMs > 0 && deadlineMs <= MAX_DEADLINE_MS))
+      throw new RangeError(`\`deadlineMs\` must be above 0, and at most ${MAX_DEADLINE_MS}`);
     this.#settings = { clock, handler, attempts, deadlineMs, failureText };
   }
 
@@ -84,7 +88,10 @@ class Turn {
   #deadline: number | undefined;
   #attempt: AbortController | undefined;
 
-  constructor(readonly asked: BackendEvent, private readonly settings: Settings) {}
+  constructor(
+    readonly asked: BackendEvent,
+    private readonly settings: Settings,
+  ) {}
 
   withdraw(): void {
     this.#isWithdrawn = true;
@@ -103,7 +110,10 @@ class Turn {
     else if (left <= 0) expire();
     this.isBlank = true;
     try {
-      for await (const item of untilAborted(itemsOf(() => handler(question, { signal: attempt.signal })), attempt.signal)) {
+      for await (const item of untilAborted(
+        itemsOf(() => handler(question, { signal: attempt.signal })),
+        attempt.signal,
+      )) {
         if (typeof item === "string" && item.trim()) this.isBlank = false;
         yield item;
       }

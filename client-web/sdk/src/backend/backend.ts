@@ -14,12 +14,40 @@ import { Assistant, type AssistantHandler, type AssistOptions } from "./assistan
 import { isPrivate, withText, withTexts } from "./events.js";
 import { blobOf, isStored, type NewFile, type StoredFile } from "./files.js";
 import { idText, path } from "./ids.js";
-import { Listener, type Follower, type ListenOptions, type Outgoing, type Repeat, type StoredProgress, type StreamingEventHandler } from "./listener.js";
+import {
+  Listener,
+  type Follower,
+  type ListenOptions,
+  type Outgoing,
+  type Repeat,
+  type StoredProgress,
+  type StreamingEventHandler,
+} from "./listener.js";
 import { backendOf, signToken } from "./signatures.js";
 import { Transport, type Abortable, type BackendPlatform } from "./transport.js";
 import type {
-  Answer, BackendEvent, BackendMember, BackendMessages, BackendRoom, BackendRoomChange, BackendSettings, BackendUser, EventBatch, ExternalId, FcmCredentials,
-  MemberChange, MessageChange, MessageHook, MessageHookOptions, SendOptions, StaffMember, StreamedAnswer, TokenOptions, UnreadRoom, UserChange, Webhook,
+  Answer,
+  BackendEvent,
+  BackendMember,
+  BackendMessages,
+  BackendRoom,
+  BackendRoomChange,
+  BackendSettings,
+  BackendUser,
+  EventBatch,
+  ExternalId,
+  FcmCredentials,
+  MemberChange,
+  MessageChange,
+  MessageHook,
+  MessageHookOptions,
+  SendOptions,
+  StaffMember,
+  StreamedAnswer,
+  TokenOptions,
+  UnreadRoom,
+  UserChange,
+  Webhook,
 } from "./types.js";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -204,7 +232,9 @@ export class Backend {
   /** The content of a file of the entry `seq`. `filesOf(event)` lists an entry's files. */
   async download(room: ExternalId, seq: Seq, file: StoredFile, { signal }: Abortable = {}): Promise<Uint8Array> {
     const route = path`rooms/${room}/entries/${seq}/files/${typeof file === "string" ? file : file.id}`;
-    return new Uint8Array(await this.#transport.call<ArrayBuffer>("GET", route, { read: (response) => response.arrayBuffer(), waitMs: TRANSFER_MS, signal }));
+    return new Uint8Array(
+      await this.#transport.call<ArrayBuffer>("GET", route, { read: (response) => response.arrayBuffer(), waitMs: TRANSFER_MS, signal }),
+    );
   }
 
   /**
@@ -330,13 +360,15 @@ export class Backend {
     const stored: StoredFile[] = [];
     // Further parts of a long text repeat neither mentions nor files.
     const first = async () => {
-      for (const file of files?.slice(stored.length) ?? []) stored.push(isStored(file) ? file : await this.upload(room, file, { from, signal }));
+      for (const file of files?.slice(stored.length) ?? [])
+        stored.push(isStored(file) ? file : await this.upload(room, file, { from, signal }));
       return { ...fields, mentions: mentioned, files: files && stored };
     };
     const put = <T>(route: string, body: object) => this.#transport.call<T>("PUT", route, { body, signal });
     return {
       id,
-      start: async (part, lease) => put(path`rooms/${room}/streams/${part}`, { ...(part === id ? await first() : fields), question, lease }),
+      start: async (part, lease) =>
+        put(path`rooms/${room}/streams/${part}`, { ...(part === id ? await first() : fields), question, lease }),
       sendWhole: async (text) => (await put<{ seq: Seq }>(path`rooms/${room}/messages/${id}`, { ...(await first()), text, cards })).seq,
     };
   }

@@ -19,7 +19,10 @@ export class Backlog {
   #batches = 0;
 
   /** `end`: the cursor after the last batch. */
-  constructor(public end: string | null, private readonly concurrency: number) {}
+  constructor(
+    public end: string | null,
+    private readonly concurrency: number,
+  ) {}
 
   get size(): number {
     return this.#unfinished.size;

@@ -6,7 +6,8 @@ export type NewFile = (Blob & { name: string }) | { name: string; content: Blob 
 /** What `upload` has returned, or its id. */
 export type StoredFile = FileInfo | string;
 
-export const isStored = (file: NewFile | StoredFile): file is StoredFile => typeof file === "string" || ("id" in file && !("content" in file));
+export const isStored = (file: NewFile | StoredFile): file is StoredFile =>
+  typeof file === "string" || ("id" in file && !("content" in file));
 
 /** Throws for other contents, which a `Blob` would turn into a text such as "[object Object]". */
 export function blobOf(file: NewFile): Blob {

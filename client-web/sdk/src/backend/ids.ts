@@ -9,7 +9,9 @@ export function idText(id: ExternalId): string {
   const isId = typeof id === "string" || typeof id === "bigint" || Number.isSafeInteger(id);
   const text = String(id);
   if (isId && !["", ".", ".."].includes(text) && byteLength(text) <= MAX_BYTES) return text;
-  throw new TypeError(`an id is a safe integer, or a text of 1 to ${MAX_BYTES} bytes other than "." and "..", but this is ${typeof id} "${text}"`);
+  throw new TypeError(
+    `an id is a safe integer, or a text of 1 to ${MAX_BYTES} bytes other than "." and "..", but this is ${typeof id} "${text}"`,
+  );
 }
 
 /** A tag for paths, which checks and encodes each id. */

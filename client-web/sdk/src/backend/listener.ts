@@ -27,7 +27,10 @@ type HandlerResult = Answer | false | null | void;
 /** Returns the answer, or nothing. If it throws, it is called again until it succeeds; later events wait. */
 export type EventHandler = (event: BackendEvent) => HandlerResult | Promise<HandlerResult>;
 /** An `EventHandler` that may stream its answer. It is also called again if its iterable throws. */
-export type StreamingEventHandler = (event: BackendEvent, context: HandlerContext) => HandlerResult | StreamedAnswer | Promise<HandlerResult | StreamedAnswer>;
+export type StreamingEventHandler = (
+  event: BackendEvent,
+  context: HandlerContext,
+) => HandlerResult | StreamedAnswer | Promise<HandlerResult | StreamedAnswer>;
 
 /** A failure that does not stop `listen`. */
 export interface ListenProblem {
@@ -110,7 +113,8 @@ const deservesAnotherCall = (error: unknown): boolean => error instanceof Source
 /** A handler would answer its own answers. */
 const isForHandler = (event: BackendEvent): boolean => event.type === "unread" || isPrivate(event) || !(event.system || event.answer);
 
-const isStreamed = (result: unknown): result is StreamedAnswer => isTextStream(result) || isTextStream((result as { text?: unknown } | null)?.text);
+const isStreamed = (result: unknown): result is StreamedAnswer =>
+  isTextStream(result) || isTextStream((result as { text?: unknown } | null)?.text);
 
 /** Handlers in JavaScript may return anything by accident, such as the result of their last call. */
 const isAnswer = (result: HandlerResult): result is Answer => !!result && (typeof result === "string" || typeof result.text === "string");
@@ -146,8 +150,12 @@ export class Listener {
   #follower: Follower | undefined;
 
   constructor(
-    private readonly platform: BackendPlatform, private readonly feed: Feed, private readonly progress: StoredProgress, private readonly streams: Streams,
-    private readonly handler: StreamingEventHandler | Follower, private readonly options: ListenOptions,
+    private readonly platform: BackendPlatform,
+    private readonly feed: Feed,
+    private readonly progress: StoredProgress,
+    private readonly streams: Streams,
+    private readonly handler: StreamingEventHandler | Follower,
+    private readonly options: ListenOptions,
   ) {
     if (handler instanceof Follower) this.#follower = handler;
   }
@@ -180,7 +188,7 @@ export class Listener {
   /** Reads up to the feed's end or its first new event, and stores that place at once. Returns the cursor from which to continue. */
   async #skipPast(signal: AbortSignal): Promise<string | null> {
     const now = Date.now();
-    for (let after: string | null = null; ; ) {
+    for (let after: string | null = null; ;) {
       const { events, cursor }: EventBatch = await this.#repeat(() => this.feed.readFeed(after, { wait: 0, signal }), signal);
       if (cursor === after || events.some(({ at }) => at >= now)) {
         // Another copy may have started meanwhile. A later cursor would pass over the events that it has not finished.
@@ -210,7 +218,8 @@ export class Listener {
       const { events, cursor } = await this.#read(backlog.end, signal);
       backlog.add(events, cursor);
       this.#dispatch(backlog);
-      if (backlog.size >= MAX_BACKLOG) this.#report("retrying", new Refusal("too_many", `${MAX_BACKLOG} events are waiting, so the feed is paused`, 0));
+      if (backlog.size >= MAX_BACKLOG)
+        this.#report("retrying", new Refusal("too_many", `${MAX_BACKLOG} events are waiting, so the feed is paused`, 0));
       await this.#until(() => backlog.size < MAX_BACKLOG, signal);
       await pause(this.platform.clock, READ_MS, signal);
     }
@@ -218,7 +227,7 @@ export class Listener {
 
   async #saveRegularly(backlog: Backlog, signal: AbortSignal): Promise<never> {
     const state = () => backlog.handled && `${backlog.handled} ${backlog.finished.at(-1)}`;
-    for (let saved = state(); ; ) {
+    for (let saved = state(); ;) {
       await this.#until(() => state() !== saved, signal);
       const { handled: cursor, finished } = backlog;
       saved = state();
@@ -284,7 +293,9 @@ export class Listener {
     const event = this.#follower ? read : await this.#current(read, signal);
     const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
     const [handler, context] = [this.handler, writer.newContext()];
-    const result = await (handler instanceof Follower ? handler.answer(event, context, repeat, signal) : SourceFailure.wrap(() => handler(event, context)));
+    const result = await (handler instanceof Follower
+      ? handler.answer(event, context, repeat, signal)
+      : SourceFailure.wrap(() => handler(event, context)));
     if (isPrivate(read)) return SourceFailure.wrap(() => begin(result)).then(() => true);
     if (isStreamed(result)) {
       const { text, to } = this.streams.address(event, result, signal);
@@ -294,7 +305,12 @@ export class Listener {
     return true;
   }
 
-  async #repeat<T>(work: () => Promise<T>, signal: AbortSignal, event?: BackendEvent, mayRetry: (error: unknown) => boolean = isTemporary): Promise<T> {
+  async #repeat<T>(
+    work: () => Promise<T>,
+    signal: AbortSignal,
+    event?: BackendEvent,
+    mayRetry: (error: unknown) => boolean = isTemporary,
+  ): Promise<T> {
     const { clock, random } = this.platform;
     for (let attempt = 0; ; attempt++) {
       signal.throwIfAborted();
@@ -318,7 +334,13 @@ export class Listener {
       this.#stop();
     };
     // The task begins after it is registered, because a handler may stop the loop at once.
-    this.#tasks.set(control, Promise.resolve(control.signal).then(task).catch(fail).finally(() => this.#tasks.delete(control)));
+    this.#tasks.set(
+      control,
+      Promise.resolve(control.signal)
+        .then(task)
+        .catch(fail)
+        .finally(() => this.#tasks.delete(control)),
+    );
   }
 
   #stop = (): void => {

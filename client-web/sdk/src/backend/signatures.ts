@@ -16,7 +16,10 @@ export type WebhookBody = string | Uint8Array | ArrayBuffer;
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const base64Url = (bytes: Uint8Array) =>
-  btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))
+    .replaceAll("+", "-")
+    .replaceAll("/", "_")
+    .replaceAll("=", "");
 const fromBase64 = (text: string) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 
 /** The name of the backend that an API key belongs to. */
@@ -48,9 +51,12 @@ export async function verifyRequest<T>(secret: string, headers: WebhookHeaders, 
   signed.set(bytes, prefix.length);
   const key = await subtle.importKey("raw", fromBase64(encodedKey), HMAC, false, ["verify"]);
   // `verify` compares in constant time.
-  const checks = [...signatures!.matchAll(/\bv1,([A-Za-z0-9+/]{43}=)/g)].map(([, one]) => subtle.verify(HMAC, key, fromBase64(one!), signed));
+  const checks = [...signatures!.matchAll(/\bv1,([A-Za-z0-9+/]{43}=)/g)].map(([, one]) =>
+    subtle.verify(HMAC, key, fromBase64(one!), signed),
+  );
   if (!(await Promise.all(checks)).includes(true)) throw new Refusal("unauthenticated", "the signature is missing or wrong", 401);
-  if (!(Math.abs(Date.now() / 1000 - Number(timestamp)) <= TOLERANCE_S)) throw new Refusal("expired", "the request is too old, or a clock is wrong", 401);
+  if (!(Math.abs(Date.now() / 1000 - Number(timestamp)) <= TOLERANCE_S))
+    throw new Refusal("expired", "the request is too old, or a clock is wrong", 401);
   return JSON.parse(new TextDecoder().decode(bytes)) as T;
 }
 
@@ -61,6 +67,7 @@ function bytesOf(body: WebhookBody): Uint8Array {
 }
 
 function headerOf(headers: WebhookHeaders, name: string): string {
-  const value = typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
+  const value =
+    typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
   return String(value ?? "");
 }

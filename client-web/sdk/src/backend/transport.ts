@@ -31,7 +31,12 @@ export class Transport {
   #key: string;
   #warned = new Set<string>();
 
-  constructor(private readonly platform: BackendPlatform, private readonly server: string, key: string, readonly timeoutMs: number) {
+  constructor(
+    private readonly platform: BackendPlatform,
+    private readonly server: string,
+    key: string,
+    readonly timeoutMs: number,
+  ) {
     this.#key = key;
   }
 
@@ -43,7 +48,9 @@ export class Transport {
   async attempt<T>(method: string, path: string, { body, read, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
     signal?.throwIfAborted();
     const { clock, fetch } = this.platform;
-    const search = String(new URLSearchParams(Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]))));
+    const search = String(
+      new URLSearchParams(Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]))),
+    );
     const url = `${this.server}/v1/backend/${path}${search && "?"}${search}`;
     const [type, content] = body instanceof Blob ? ["application/octet-stream", body] : ["application/json", JSON.stringify(body)];
     const headers = { authorization: `Bearer ${this.#key}`, ...(body && { "content-type": type }) };

@@ -35,7 +35,11 @@ class Blocks extends Emitter<BlocksEvents> {
     super();
     const { auth, connection, people } = client;
     this.#refreshes = new Refreshes(connection.platform, connection);
-    this.#listing = new FilteredListing(client, () => this.#ids, () => this.#load());
+    this.#listing = new FilteredListing(
+      client,
+      () => this.#ids,
+      () => this.#load(),
+    );
     people.filter = this.#listing;
     client.on("preferences", () => this.#refresh());
     auth.on("session", ({ user }) => this.#owner && this.#owner !== user.id && this.#show("", NONE));

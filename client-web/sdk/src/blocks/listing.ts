@@ -25,7 +25,11 @@ export class FilteredListing implements UserFilter {
   readonly #refreshes: Refreshes;
   #timer: unknown = null;
 
-  constructor(private readonly client: Client, private readonly hidden: () => ReadonlySet<Id>, readonly load: () => Promise<void>) {
+  constructor(
+    private readonly client: Client,
+    private readonly hidden: () => ReadonlySet<Id>,
+    readonly load: () => Promise<void>,
+  ) {
     const { connection } = client;
     this.#refreshes = new Refreshes(connection.platform, connection);
     connection.on("ready", () => {
@@ -68,7 +72,8 @@ export class FilteredListing implements UserFilter {
     if (!this.hidden().size) return source;
     if (this.#list.source !== source) {
       const all = new Map(source.map((room) => [room.id, this.room(room)]));
-      for (const known of [this.#recent, this.#shown, this.#wanted]) for (const room of known.keys()) if (!all.has(room)) known.delete(room);
+      for (const known of [this.#recent, this.#shown, this.#wanted])
+        for (const room of known.keys()) if (!all.has(room)) known.delete(room);
       const rooms = inOrder(all);
       this.#list = { source, rooms: isEqual(rooms, this.#list.rooms) ? this.#list.rooms : rooms };
     }
@@ -134,7 +139,13 @@ export class FilteredListing implements UserFilter {
     if (!before || user !== client.me) return;
     this.#wanted.delete(room);
     const paged = withEntries({ head: Math.max(head, page.head), messages: [], isPaged: true }, page.entries);
-    this.#set(room, withEntries(paged, before.messages.filter(({ seq }) => seq > page.head)));
+    this.#set(
+      room,
+      withEntries(
+        paged,
+        before.messages.filter(({ seq }) => seq > page.head),
+      ),
+    );
     client.people.filterChanged("rooms");
   }
 }

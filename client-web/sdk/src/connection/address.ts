@@ -22,7 +22,8 @@ export function serverUrl(server: string): string {
   // Without the value, which may contain a password.
   if (!/^https?:/.test(url)) throw new TypeError(`the server's URL must begin with https://, http://, wss:// or ws://, not ${scheme}://`);
   if (/[?#]|^[^/]*@/.test(rest)) throw new TypeError("the server's URL must not have a query, a fragment or a user name");
-  if (!parseUrl(url) || /^[^/]*:(\/|$)/.test(rest)) throw new TypeError(`"${server}" is not a server's URL, such as https://chat.example.org`);
+  if (!parseUrl(url) || /^[^/]*:(\/|$)/.test(rest))
+    throw new TypeError(`"${server}" is not a server's URL, such as https://chat.example.org`);
   return url;
 }
 

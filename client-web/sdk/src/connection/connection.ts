@@ -114,7 +114,11 @@ export class Connection extends Emitter<ConnectionEvents> {
   #requests = 0;
   #offs: (() => void)[] = [];
 
-  constructor(readonly platform: Platform, private readonly auth: Auth, private readonly options: ConnectionOptions) {
+  constructor(
+    readonly platform: Platform,
+    private readonly auth: Auth,
+    private readonly options: ConnectionOptions,
+  ) {
     super();
   }
 
@@ -239,16 +243,31 @@ export class Connection extends Emitter<ConnectionEvents> {
       const resume = this.options.resume();
       const { client, latest, totals, previews } = this.options;
       write(socket, {
-        type: "identify", id: this.nextId(), token, client, resume,
+        type: "identify",
+        id: this.nextId(),
+        token,
+        client,
+        resume,
         // Servers of 0.4.0 send the frames `changed`, `draft` and `receipt` only on request, and a cluster has such servers during its update.
-        changes: true, drafts: true, receipts: true,
-        ...(latest && { latest }), ...(totals && { totals }), ...(previews && { previews }), ...(this.asksForStreams?.() && { streamed: true }),
+        changes: true,
+        drafts: true,
+        receipts: true,
+        ...(latest && { latest }),
+        ...(totals && { totals }),
+        ...(previews && { previews }),
+        ...(this.asksForStreams?.() && { streamed: true }),
       });
     };
-    socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
-    socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };
+    socket.onmessage = (event) => {
+      if (socket === this.#socket) this.#heard(event.data);
+    };
+    socket.onclose = (event) => {
+      if (socket === this.#socket) this.#closed(event.code, event.reason);
+    };
     // `close` follows, but not in every WebSocket client when the connection is refused.
-    socket.onerror = () => { if (socket === this.#socket && socket.readyState === 0) this.#closed(SILENT, ""); };
+    socket.onerror = () => {
+      if (socket === this.#socket && socket.readyState === 0) this.#closed(SILENT, "");
+    };
   }
 
   #heard(data: unknown): void {

@@ -12,8 +12,15 @@ export async function checkOrigin({ clock, fetch }: Platform, server: string): P
   const { origin, href } = location;
   if ((parseUrl(server, href)?.origin ?? origin) === origin) return;
   const answers = (mode: RequestMode, signal: AbortSignal) =>
-    fetch(`${server}/v1/registration`, { method: "GET", mode, cache: "no-store", signal }).then(() => true, () => false);
-  const isHidden = await within(clock, PROBE_MS, async (signal) => (await answers("no-cors", signal)) && !(await answers("cors", signal))).catch(() => false);
+    fetch(`${server}/v1/registration`, { method: "GET", mode, cache: "no-store", signal }).then(
+      () => true,
+      () => false,
+    );
+  const isHidden = await within(
+    clock,
+    PROBE_MS,
+    async (signal) => (await answers("no-cors", signal)) && !(await answers("cors", signal)),
+  ).catch(() => false);
   if (!isHidden) return;
   const advice = `add ${origin} to the server's listen.origins (ROOKERY__LISTEN__ORIGINS), or check the proxy in front of it`;
   throw new Refusal("origin_refused", `${server} answers, but does not allow this page's origin: ${advice}`, 0);

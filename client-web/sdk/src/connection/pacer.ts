@@ -37,7 +37,11 @@ export class Pacer {
   #frames: ClientFrame[] = [];
   #timer: unknown;
 
-  constructor(private readonly clock: Clock, private readonly rates: Rates, private readonly write: (frame: ClientFrame) => void) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly rates: Rates,
+    private readonly write: (frame: ClientFrame) => void,
+  ) {}
 
   /** Writes the frame now or later. False if too many wait. */
   send(frame: ClientFrame): boolean {

@@ -23,7 +23,10 @@ interface Waiting {
 export class Requests {
   #waiting = new Map<number, Waiting>();
 
-  constructor(private readonly clock: Clock, private readonly connection: Connection) {
+  constructor(
+    private readonly clock: Clock,
+    private readonly connection: Connection,
+  ) {
     connection.on("down", () => this.#abandon());
   }
 

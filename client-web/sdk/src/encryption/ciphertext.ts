@@ -6,7 +6,19 @@
  */
 import type { FileEncryption } from "../files/fileinfo.js";
 import { isEqual } from "../runtime/snapshots.js";
-import { BATCH_CHUNKS, CHUNK_BYTES, hashOfPart, HEADER, importKey, KEY_BYTES, Part, sha256, TAG_BYTES, toBase64, type Bytes } from "./fileformat.js";
+import {
+  BATCH_CHUNKS,
+  CHUNK_BYTES,
+  hashOfPart,
+  HEADER,
+  importKey,
+  KEY_BYTES,
+  Part,
+  sha256,
+  TAG_BYTES,
+  toBase64,
+  type Bytes,
+} from "./fileformat.js";
 
 export interface Plaintext {
   content: Blob;
@@ -32,7 +44,8 @@ export async function encrypt({ content, thumbnail }: Plaintext, key: string, si
   return {
     size: contentStart + second.size,
     encryption: {
-      key, hash: await second.noteHashes(signal),
+      key,
+      hash: await second.noteHashes(signal),
       ...(first && { thumbnail: { type: thumbnail.type, size: thumbnail.size, hash: await first.noteHashes(signal) } }),
     },
     read: async (from, to) => [
@@ -46,7 +59,10 @@ export async function encrypt({ content, thumbnail }: Plaintext, key: string, si
 class EncryptedPart {
   readonly #hashes: Bytes[] = [];
 
-  constructor(private readonly part: Part, private readonly plain: Blob) {}
+  constructor(
+    private readonly part: Part,
+    private readonly plain: Blob,
+  ) {}
 
   get size(): number {
     return this.part.encryptedSize;
@@ -78,10 +94,12 @@ class EncryptedPart {
     for (let first = from; first < to; first += BATCH_CHUNKS) {
       const length = Math.min(BATCH_CHUNKS, to - first);
       const batch = new Uint8Array(await this.plain.slice(first * CHUNK_BYTES, (first + length) * CHUNK_BYTES).arrayBuffer());
-      yield* await Promise.all(Array.from({ length }, async (_, at) => {
-        const bytes = await this.part.encrypt(first + at, batch.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES));
-        return { index: first + at, bytes, hash: await sha256(bytes) };
-      }));
+      yield* await Promise.all(
+        Array.from({ length }, async (_, at) => {
+          const bytes = await this.part.encrypt(first + at, batch.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES));
+          return { index: first + at, bytes, hash: await sha256(bytes) };
+        }),
+      );
     }
   }
 }

@@ -35,7 +35,12 @@ function toShown({ encryption: _, sealed: __, ...entry }: Entry, opened: Opened)
   }
   const { body: sealed = {}, ...bare } = entry;
   const { mentions, thread, also_in_room } = sealed;
-  return { ...bare, sealed, encryption: opened.state, ...(isMessage(entry) && { body: defined({ text: LOCK, mentions, thread, also_in_room }) }) };
+  return {
+    ...bare,
+    sealed,
+    encryption: opened.state,
+    ...(isMessage(entry) && { body: defined({ text: LOCK, mentions, thread, also_in_room }) }),
+  };
 }
 
 /** See the top of this file. */
@@ -48,19 +53,27 @@ export class Decrypter {
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(
-    private readonly context: Context, private readonly keys: Keys, private readonly sealer: Sealer, private readonly onFailure: (error: unknown) => void,
+    private readonly context: Context,
+    private readonly keys: Keys,
+    private readonly sealer: Sealer,
+    private readonly onFailure: (error: unknown) => void,
   ) {}
 
   /** The rooms in which entries wait for their keys. */
   get waitingRooms(): Id[] {
-    return [...this.#missing].filter(([, entries]) => [...entries.values()].some(({ encryption }) => encryption === "waiting")).map(([room]) => room);
+    return [...this.#missing]
+      .filter(([, entries]) => [...entries.values()].some(({ encryption }) => encryption === "waiting"))
+      .map(([room]) => room);
   }
 
   /** Never fails: what can't be decrypted now is `waiting`. */
   async decrypt(room: Id, entries: readonly Entry[]): Promise<Entry[]> {
     const own = entries.length === 1 && this.sealer.takeOwn(room, entries[0]!);
     // Also for an own one, whose place the library notes. Copies, because the caller may change the entries meanwhile.
-    const opening = this.#open(room, entries.map((entry) => ({ ...entry })));
+    const opening = this.#open(
+      room,
+      entries.map((entry) => ({ ...entry })),
+    );
     const opened: Opened[] = own ? [{ state: "decrypted", body: own, is_out_of_place: false }] : await opening;
     const shown = entries.map((entry, at) => toShown(entry, opened[at] ?? WAITING));
     const missing = this.#missing.get(room) ?? new Map<string, Entry>();
@@ -148,7 +161,9 @@ export class Decrypter {
     try {
       for (let at = 0; at < entries.length; at += AT_ONCE) {
         const part = entries.slice(at, at + AT_ONCE);
-        opened.push(...(await within(this.context.platform.clock, OPEN_MS, () => this.keys.call((device) => this.#openNew(device, room, part)))));
+        opened.push(
+          ...(await within(this.context.platform.clock, OPEN_MS, () => this.keys.call((device) => this.#openNew(device, room, part)))),
+        );
       }
     } catch (error) {
       this.onFailure(error);
@@ -159,7 +174,9 @@ export class Decrypter {
   /** Opening a room brings the same entries as frames and as a page. One call at a time, so that the second finds those of the first. */
   #openNew(device: Device, room: Id, entries: Entry[]): Promise<Opened[]> {
     const done = this.#turn.then(async () => {
-      const names = entries.map(({ seq, at, from, kind, target, edited_at, body }) => JSON.stringify([room, seq, at, from, kind, target, edited_at, body]));
+      const names = entries.map(({ seq, at, from, kind, target, edited_at, body }) =>
+        JSON.stringify([room, seq, at, from, kind, target, edited_at, body]),
+      );
       const news = entries.filter((_, at) => !this.#recent.has(names[at]!));
       const opened = news.some(hasContent) ? await device.open(room, news) : [];
       const all = names.map((name) => this.#recent.get(name) ?? opened.shift() ?? WAITING);

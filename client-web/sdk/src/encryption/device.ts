@@ -29,7 +29,8 @@ export class EncryptionError extends Error {
 }
 
 type Method = Record<string, unknown[]>;
-type Input = { call: { user: Id; device: Id; now: number; method: Method } } | "found" | "absent" | { failed: { code: unknown; message: string } };
+type Input =
+  { call: { user: Id; device: Id; now: number; method: Method } } | "found" | "absent" | { failed: { code: unknown; message: string } };
 type Question = { request: { method: string; path: string; body: string | null } } | { load: string } | { store: string };
 type Output = Question | { result: unknown } | { error: { code: string; message: string } };
 
@@ -39,7 +40,9 @@ type CleanPicture = (bytes: Uint8Array) => Promise<{ picture: Blob; animated: bo
 /** Calls run one after the other. */
 export class Device {
   constructor(
-    private readonly call: <T>(method: Method) => Promise<T>, private readonly tryCall: <T>(method: Method) => T | undefined, readonly cleanPicture: CleanPicture,
+    private readonly call: <T>(method: Method) => Promise<T>,
+    private readonly tryCall: <T>(method: Method) => T | undefined,
+    readonly cleanPicture: CleanPicture,
   ) {}
 
   account = (): Promise<AccountStatus> => this.call({ account: [] });

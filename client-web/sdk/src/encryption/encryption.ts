@@ -33,7 +33,11 @@ export interface SignIn {
  * a decision of the user, never a list or an entry from the server.
  */
 export class Encryption extends Emitter<EncryptionEvents> {
-  constructor(private readonly client: Client, private readonly signIn: () => SignIn, faults: (report: (error: unknown) => void) => void) {
+  constructor(
+    private readonly client: Client,
+    private readonly signIn: () => SignIn,
+    faults: (report: (error: unknown) => void) => void,
+  ) {
     super();
     faults((error) => this.emit("fault", { error }));
   }

@@ -27,7 +27,8 @@ export async function importKey(base64: string): Promise<CryptoKey> {
 }
 
 /** The hash of a part, from the hashes of its encrypted chunks. */
-export const hashOfPart = async (chunkHashes: Bytes[]): Promise<string> => toBase64(await sha256(await new Blob(chunkHashes).arrayBuffer()));
+export const hashOfPart = async (chunkHashes: Bytes[]): Promise<string> =>
+  toBase64(await sha256(await new Blob(chunkHashes).arrayBuffer()));
 
 /** The thumbnail or the content of a file. */
 export class Part {
@@ -35,7 +36,11 @@ export class Part {
   readonly encryptedSize: number;
 
   /** `size`: in plain bytes. */
-  constructor(private readonly key: CryptoKey, private readonly name: keyof typeof PART_NUMBERS, size: number) {
+  constructor(
+    private readonly key: CryptoKey,
+    private readonly name: keyof typeof PART_NUMBERS,
+    size: number,
+  ) {
     this.chunks = Math.max(1, Math.ceil(size / CHUNK_BYTES));
     this.encryptedSize = size + this.chunks * TAG_BYTES;
   }

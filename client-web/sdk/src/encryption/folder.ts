@@ -22,7 +22,9 @@ export class FolderKeys implements KeyStorage {
   constructor(private readonly folder: string) {}
 
   load(device: Id, name: string): Promise<Uint8Array | undefined> {
-    return readFile(join(this.folder, device, name)).catch((error: unknown) => (codeOf(error) === "ENOENT" ? undefined : Promise.reject(error)));
+    return readFile(join(this.folder, device, name)).catch((error: unknown) =>
+      codeOf(error) === "ENOENT" ? undefined : Promise.reject(error),
+    );
   }
 
   async store(device: Id, name: string, value: Uint8Array): Promise<void> {

@@ -33,7 +33,8 @@ interface QueuedFrame {
 type Answer = Partial<MyRoom & { room: Id; root: Entry; entry: Entry; target: Entry; entries: Entry[]; quoted: Entry[]; items: unknown[] }>;
 
 const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
-const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" || frame.type === "latest" ? frame.entries : []);
+const entriesIn = (frame: ServerFrame): Entry[] =>
+  frame.type === "entries" || frame.type === "page" || frame.type === "latest" ? frame.entries : [];
 const looksEncrypted = ({ kind, body }: Entry): boolean => kind === "commit" || !!body?.["sealed"];
 /** A message that the user sends again gets another id: the first may be stored. */
 const draftOf = ({ local, createdAt, kind, target, body }: Pending): Draft => defined({ id: `${local}-${createdAt}`, kind, target, body });
@@ -48,11 +49,22 @@ export class EncryptionHooks {
 
   constructor(private readonly context: Context) {
     const { client } = context;
-    this.encryption = new Encryption(client, () => this.#current(), (report) => (this.#report = report));
-    this.#scheduler = new Scheduler(context, this.encryption, () => this.#signIn?.keys.rooms, (error) => this.#failed(error));
+    this.encryption = new Encryption(
+      client,
+      () => this.#current(),
+      (report) => (this.#report = report),
+    );
+    this.#scheduler = new Scheduler(
+      context,
+      this.encryption,
+      () => this.#signIn?.keys.rooms,
+      (error) => this.#failed(error),
+    );
     this.encryption.on("account", ({ state }) => state === "ready" && this.#unlocked());
     // Later, so that other listeners get the lists in order.
-    client.on("rooms", (rooms) => queueMicrotask(() => rooms.forEach(({ id, last }) => last?.sealed && this.#signIn?.decrypter.showLast(id))));
+    client.on("rooms", (rooms) =>
+      queueMicrotask(() => rooms.forEach(({ id, last }) => last?.sealed && this.#signIn?.decrypter.showLast(id))),
+    );
   }
 
   /** The frames of an encrypted room stay in order. Other rooms don't wait for them. */
@@ -73,7 +85,8 @@ export class EncryptionHooks {
     const { connection } = this.context.client;
     const entries = entriesIn(frame);
     const queue = this.#queues.get(room);
-    if (!queue && entries.length && (this.#signIn?.keys.rooms.has(room) || entries.some(looksEncrypted))) void this.#drain(room, [{ frame, pass }]);
+    if (!queue && entries.length && (this.#signIn?.keys.rooms.has(room) || entries.some(looksEncrypted)))
+      void this.#drain(room, [{ frame, pass }]);
     else if (!queue) pass(frame);
     else if (queue.push({ frame, pass }) > QUEUED_FRAMES) {
       queue.length = 0;
@@ -164,7 +177,10 @@ export class EncryptionHooks {
     while (queue.length) {
       const frames = queue.splice(0);
       // It fails only when the sign-in has ended, and the connection with it: then nothing is passed on.
-      await this.#decrypt(room, frames.flatMap(({ frame }) => entriesIn(frame))).catch(this.#report);
+      await this.#decrypt(
+        room,
+        frames.flatMap(({ frame }) => entriesIn(frame)),
+      ).catch(this.#report);
       for (const { frame, pass } of frames) pass(frame);
     }
     this.#queues.delete(room);
@@ -172,12 +188,21 @@ export class EncryptionHooks {
 
   async #read(part: Answer, room: Id | undefined): Promise<void> {
     if (part.id && part.visibility) return this.#readRoom(part as MyRoom);
-    const items: TimelineItem[] = [part.root, part.last, part.entry, part.target, ...(part.entries ?? []), ...(part.quoted ?? []), ...(part.items ?? [])].filter(isEntry);
+    const items: TimelineItem[] = [
+      part.root,
+      part.last,
+      part.entry,
+      part.target,
+      ...(part.entries ?? []),
+      ...(part.quoted ?? []),
+      ...(part.items ?? []),
+    ].filter(isEntry);
     const entries = [...items, ...items.flatMap(({ changes = [] }) => changes)];
     const place = room ?? part.room;
     if (place && entries.length) await this.#decrypt(place, entries);
     // Nothing proves what the server says about the content of an encrypted message.
-    for (const item of entries as TimelineItem[]) if (item.encryption) for (const field of ["reactions", "original", "edit_seq"] as const) delete item[field];
+    for (const item of entries as TimelineItem[])
+      if (item.encryption) for (const field of ["reactions", "original", "edit_seq"] as const) delete item[field];
   }
 
   #readRoom(room: MyRoom): void {
@@ -195,7 +220,11 @@ export class EncryptionHooks {
     const { keys, decrypter } = this.#current();
     if (entries.some(({ kind }) => kind === "commit")) keys.remember(room);
     // Anybody may have written a body that looks sealed, so the room decides. Without an answer, it counts as encrypted.
-    const ask = () => this.context.client.rest.room(room).then(({ encrypted }) => encrypted, () => true);
+    const ask = () =>
+      this.context.client.rest.room(room).then(
+        ({ encrypted }) => encrypted,
+        () => true,
+      );
     if (!keys.rooms.has(room) && !(entries.some(looksEncrypted) && (await ask()))) return;
     const shown = await decrypter.decrypt(room, entries);
     entries.forEach((entry, at) => {

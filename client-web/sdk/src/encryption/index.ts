@@ -23,7 +23,12 @@ export type { KeyStorage } from "./storage.js";
 const LOAD_MS = 120_000;
 
 /** Called by the client. */
-export const attach: EncryptionModule["attach"] = (client, { server = "", keys, token, refreshToken, client: name = "web" }, platform, conversations) => {
+export const attach: EncryptionModule["attach"] = (
+  client,
+  { server = "", keys, token, refreshToken, client: name = "web" },
+  platform,
+  conversations,
+) => {
   const own = typeof keys === "object" ? keys : undefined;
   const hasCookie = name === "web" && platform.sharesCookies?.(server) !== false;
   // The storage for files exists where tabs share IndexedDB and locks.
@@ -31,7 +36,14 @@ export const attach: EncryptionModule["attach"] = (client, { server = "", keys, 
   // Keys in memory are of no use to a sign-in that outlasts the page.
   const library = own || shared || !(hasCookie || token) ? loadLibrary : refuse;
   return new EncryptionHooks({
-    client, platform, conversations, library, server, refreshToken, storage: own ?? shared ?? new MemoryKeys(), isOfOneServer: !own,
+    client,
+    platform,
+    conversations,
+    library,
+    server,
+    refreshToken,
+    storage: own ?? shared ?? new MemoryKeys(),
+    isOfOneServer: !own,
   });
 };
 
@@ -39,9 +51,12 @@ async function loadLibrary(): Promise<WebAssembly.Module> {
   const url = new URL("../../encryption.wasm", import.meta.url);
   const response = await fetch(url, { signal: AbortSignal.timeout(LOAD_MS) });
   // Bundlers rename the file if it exists. A renamed one is only missing because the server has a newer build.
-  if (response.status === 404 && url.pathname.endsWith("/encryption.wasm")) throw new Refusal("no_library", "this page was built without encryption.wasm", 0);
+  if (response.status === 404 && url.pathname.endsWith("/encryption.wasm"))
+    throw new Refusal("no_library", "this page was built without encryption.wasm", 0);
   if (!response.ok) throw new Error(`encryption.wasm can't be loaded: HTTP ${response.status}`);
-  return response.headers.get("content-type") === "application/wasm" ? WebAssembly.compileStreaming(response) : WebAssembly.compile(await response.arrayBuffer());
+  return response.headers.get("content-type") === "application/wasm"
+    ? WebAssembly.compileStreaming(response)
+    : WebAssembly.compile(await response.arrayBuffer());
 }
 
 const refuse = () => Promise.reject(new Refusal("no_storage", "the keys can't be stored: use HTTPS, or give the option `keys`", 0));

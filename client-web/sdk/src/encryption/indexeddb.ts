@@ -19,7 +19,10 @@ export class IndexedDbKeys implements KeyStorage {
   #copy: { device: Id; revision: string; records: Map<string, Uint8Array | undefined> } | undefined;
 
   /** `server`: tells this server's devices from those of others that pages of this origin use. */
-  constructor(private readonly name: string, private readonly server: string) {}
+  constructor(
+    private readonly name: string,
+    private readonly server: string,
+  ) {}
 
   async load(device: Id, name: string): Promise<Uint8Array | undefined> {
     const records = this.#copy?.device === device ? this.#copy.records : undefined;
@@ -32,7 +35,8 @@ export class IndexedDbKeys implements KeyStorage {
 
   async store(device: Id, name: string, value: Uint8Array): Promise<void> {
     if (name === REMOVALS) return void (await this.#within("readwrite", (table) => table.put(value, [device, name])));
-    if (this.#servers[device] !== this.server || localStorage.getItem(this.name) !== device) this.#servers = { ...this.#servers, [device]: this.server };
+    if (this.#servers[device] !== this.server || localStorage.getItem(this.name) !== device)
+      this.#servers = { ...this.#servers, [device]: this.server };
     localStorage.setItem(this.name, device);
     const revision = crypto.randomUUID();
     // First, so that no tab takes its copy for current after the write.
@@ -60,7 +64,10 @@ export class IndexedDbKeys implements KeyStorage {
   }
 
   async devices(): Promise<Id[]> {
-    return Object.entries(this.#servers).filter(([, server]) => server === this.server).map(([device]) => device).reverse();
+    return Object.entries(this.#servers)
+      .filter(([, server]) => server === this.server)
+      .map(([device]) => device)
+      .reverse();
   }
 
   async clear(device?: Id): Promise<void> {
@@ -76,7 +83,10 @@ export class IndexedDbKeys implements KeyStorage {
 
   /** By device, the oldest first. Releases before 0.2.0 stored only one device. */
   get #servers(): Record<Id, string> {
-    const [device, known] = [localStorage.getItem(this.name), JSON.parse(localStorage.getItem(`${this.name}.servers`) ?? "{}") as Record<Id, string>];
+    const [device, known] = [
+      localStorage.getItem(this.name),
+      JSON.parse(localStorage.getItem(`${this.name}.servers`) ?? "{}") as Record<Id, string>,
+    ];
     return device && !known[device] ? { ...known, [device]: this.server } : known;
   }
 
@@ -91,7 +101,10 @@ export class IndexedDbKeys implements KeyStorage {
   /** Tries again with a new connection: browsers end those of background tabs. */
   #within<T>(mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {
     return this.#attempt(mode, work).catch(() => {
-      void this.#database?.then((database) => database.close(), () => {});
+      void this.#database?.then(
+        (database) => database.close(),
+        () => {},
+      );
       this.#database = undefined;
       return this.#attempt(mode, work);
     });

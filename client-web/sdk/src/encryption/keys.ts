@@ -30,7 +30,12 @@ export class Keys {
   #hasEnded = false;
   #isOwnerStored = false;
 
-  constructor(private readonly context: Context, readonly user: Id, readonly device: Id, private readonly isBot: boolean) {
+  constructor(
+    private readonly context: Context,
+    readonly user: Id,
+    readonly device: Id,
+    private readonly isBot: boolean,
+  ) {
     // Other rooms work without the storage. In encrypted ones, each call reports its failure.
     this.restored = within(context.platform.clock, STORAGE_MS, () => this.#loadRooms()).catch(() => {});
   }
@@ -72,7 +77,10 @@ export class Keys {
    * and files of encrypted rooms. Returns whether they stay.
    */
   async end(reason: SignedOutReason): Promise<boolean> {
-    const { storage, platform: { store, files } } = this.context;
+    const {
+      storage,
+      platform: { store, files },
+    } = this.context;
     this.#hasEnded = true;
     await this.restored;
     if (reason !== "asked" && storage.devices && !this.isBot && !(await isRevoked(this.context, this.device))) return true;
@@ -87,13 +95,18 @@ export class Keys {
 
   async #load(): Promise<Device> {
     try {
-      this.#loaded = createDevice(await this.context.library(), {
-        request: (method, path, body) => this.#request(method, path, body),
-        load: (name) => this.context.storage.load(name === REMOVALS ? this.user : this.device, name).catch(storageFailed),
-        store: (name, value) => this.#store(name, value),
-        exclusively: (work) => this.#exclusively(work),
-        cached: () => this.context.storage.cached?.(this.device),
-      }, this.user, this.device);
+      this.#loaded = createDevice(
+        await this.context.library(),
+        {
+          request: (method, path, body) => this.#request(method, path, body),
+          load: (name) => this.context.storage.load(name === REMOVALS ? this.user : this.device, name).catch(storageFailed),
+          store: (name, value) => this.#store(name, value),
+          exclusively: (work) => this.#exclusively(work),
+          cached: () => this.context.storage.cached?.(this.device),
+        },
+        this.user,
+        this.device,
+      );
       return this.#loaded;
     } catch (error) {
       this.#library = undefined;
@@ -116,7 +129,10 @@ export class Keys {
     if (this.#isOwnerStored || this.isBot || this.context.isOfOneServer) return;
     this.#checkSignedIn();
     // The keys can still be read if this fails. The next call tries again.
-    this.#isOwnerStored = await storeOwner(this.context, this.device, this.user).then(() => true, () => false);
+    this.#isOwnerStored = await storeOwner(this.context, this.device, this.user).then(
+      () => true,
+      () => false,
+    );
   }
 
   async #store(name: string, value: Uint8Array): Promise<void> {
@@ -135,19 +151,26 @@ export class Keys {
         await this.#storeOwner();
         return work();
       };
-      return this.context.storage.exclusively(this.device, withLock).catch((error: unknown) => (hasLock ? Promise.reject(error) : storageFailed(error)));
+      return this.context.storage
+        .exclusively(this.device, withLock)
+        .catch((error: unknown) => (hasLock ? Promise.reject(error) : storageFailed(error)));
     });
     this.#turn = done.catch(() => {});
     return done;
   }
 
   async #request(method: string, path: string, json: string | undefined): Promise<string> {
-    const { client: { auth }, platform: { clock } } = this.context;
+    const {
+      client: { auth },
+      platform: { clock },
+    } = this.context;
     for (let attempt = 1; ; attempt++) {
       this.#checkSignedIn();
       try {
         const body = json ? new Blob([json], { type: "application/json" }) : undefined;
-        return await auth.ask<string>(method, path, body, { read: (response, standard) => (response.ok ? response.text() : standard(response)) });
+        return await auth.ask<string>(method, path, body, {
+          read: (response, standard) => (response.ok ? response.text() : standard(response)),
+        });
       } catch (error) {
         const { code, status, message, retryAfterMs = AGAIN_MS } = error as Refusal;
         if (status === 0 || status >= 500) throw new Refusal("unavailable", message, status);

@@ -6,7 +6,15 @@ import type { EncryptionHooks } from "./hooks.js";
 
 /** Whether a frame or an answer has an encrypted room, or entries of one. */
 export function showsEncryption(value: unknown): boolean {
-  const { encrypted, kind, body, root, changes, entries = changes, items = entries } = Object(value) as Partial<Room & Entry & Record<"root" | "changes" | "entries" | "items", unknown[]>>;
+  const {
+    encrypted,
+    kind,
+    body,
+    root,
+    changes,
+    entries = changes,
+    items = entries,
+  } = Object(value) as Partial<Room & Entry & Record<"root" | "changes" | "entries" | "items", unknown[]>>;
   return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption) || (root && showsEncryption(root)));
 }
 
@@ -21,7 +29,10 @@ export class EncryptionLoader<Module> {
   #hooks: Promise<EncryptionHooks> | undefined;
 
   /** `load`: the option `encryption`. */
-  constructor(private readonly load: (() => Promise<Module>) | undefined, private readonly attach: (module: Module) => EncryptionHooks) {}
+  constructor(
+    private readonly load: (() => Promise<Module>) | undefined,
+    private readonly attach: (module: Module) => EncryptionHooks,
+  ) {}
 
   /** The hooks, if they are or were needed. */
   hooks(isNeeded?: unknown): Promise<EncryptionHooks> | undefined {

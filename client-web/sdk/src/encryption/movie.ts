@@ -32,7 +32,10 @@ const LONG_HEADER_BYTES = 16;
 
 /** Some bytes of the file, which are read by their positions in the file. Numbers outside are 0. */
 class Excerpt {
-  constructor(private readonly view: DataView, private readonly start: number) {}
+  constructor(
+    private readonly view: DataView,
+    private readonly start: number,
+  ) {}
 
   static async of(file: Blob, start: number, end: number): Promise<Excerpt> {
     return new Excerpt(new DataView(await file.slice(start, end).arrayBuffer()), start);
@@ -93,12 +96,16 @@ export async function cleanMovie(file: Blob): Promise<Movie | null> {
     ...(header ? [dates(tables, header)] : []),
     ...tracks.flatMap((track) => track.patches()),
   ];
-  return { content: patched(file, patches), ...tracks.find(({ handler }) => handler === "vide")?.size(), ...(header && duration(tables, header)) };
+  return {
+    content: patched(file, patches),
+    ...tracks.find(({ handler }) => handler === "vide")?.size(),
+    ...(header && duration(tables, header)),
+  };
 }
 
 async function boxesOf(file: Blob): Promise<Box[]> {
   const boxes: Box[] = [];
-  for (let at = 0; at < file.size && boxes.length < MOST_BOXES; ) {
+  for (let at = 0; at < file.size && boxes.length < MOST_BOXES;) {
     const box = (await Excerpt.of(file, at, at + LONG_HEADER_BYTES)).box(at, file.size);
     if (!box) break;
     boxes.push(box);
@@ -108,14 +115,19 @@ async function boxesOf(file: Blob): Promise<Box[]> {
 }
 
 /** Turns a box into one whose content means nothing. Its size stays, which may stand between its type and its body. */
-const freed = ({ start, body, end }: Box): Patch[] => [[start + 4, start + 8, "free"], [body, end]];
+const freed = ({ start, body, end }: Box): Patch[] => [
+  [start + 4, start + 8, "free"],
+  [body, end],
+];
 
 /** When a movie or track was created and changed. */
 const dates = (tables: Excerpt, box: Box): Patch => [box.body + 4, Math.min(box.end, box.body + (tables.isLong(box) ? 20 : 12))];
 
 function duration(tables: Excerpt, header: Box): Pick<Movie, "duration_ms"> {
   const { body } = header;
-  const [perSecond, ticks] = tables.isLong(header) ? [tables.word(body + 20), tables.long(body + 24)] : [tables.word(body + 12), tables.word(body + 16)];
+  const [perSecond, ticks] = tables.isLong(header)
+    ? [tables.word(body + 20), tables.long(body + 24)]
+    : [tables.word(body + 12), tables.word(body + 16)];
   const duration_ms = Math.round((1000 * ticks) / perSecond);
   // All ones mean that it is unknown.
   return duration_ms && Number.isSafeInteger(duration_ms) && ticks !== 2 ** 32 - 1 ? { duration_ms } : {};
@@ -126,7 +138,10 @@ class Track {
   /** The boxes of all levels, the outer ones first. */
   readonly #boxes: Box[];
 
-  constructor(private readonly tables: Excerpt, private readonly box: Box) {
+  constructor(
+    private readonly tables: Excerpt,
+    private readonly box: Box,
+  ) {
     this.#boxes = tables.children(box);
     for (const type of CONTAINERS) {
       const container = this.#find(type);
@@ -138,7 +153,9 @@ class Track {
 
   patches(): Patch[] {
     if (this.handler !== "vide" && this.handler !== "soun") return [...freed(this.box), ...this.#samples()];
-    return this.#boxes.flatMap((box) => (ERASED_IN_TRACK.includes(box.type) ? freed(box) : ["tkhd", "mdhd"].includes(box.type) ? [dates(this.tables, box)] : []));
+    return this.#boxes.flatMap((box) =>
+      ERASED_IN_TRACK.includes(box.type) ? freed(box) : ["tkhd", "mdhd"].includes(box.type) ? [dates(this.tables, box)] : [],
+    );
   }
 
   /** Upright, by the matrix of the track. */
@@ -158,7 +175,10 @@ class Track {
   /** Samples are stored in chunks. One table has the chunks' positions, one their numbers of samples, and one the samples' sizes. */
   #samples(): Patch[] {
     const { tables } = this;
-    const starts = [...tables.rows(this.#find("stco"), 4, 4).map((row) => tables.word(row)), ...tables.rows(this.#find("co64"), 4, 8).map((row) => tables.long(row))];
+    const starts = [
+      ...tables.rows(this.#find("stco"), 4, 4).map((row) => tables.word(row)),
+      ...tables.rows(this.#find("co64"), 4, 8).map((row) => tables.long(row)),
+    ];
     const counts = new Map(tables.rows(this.#find("stsc"), 4, 12).map((row) => [tables.word(row), tables.word(row + 4)]));
     const sizeBox = this.#find("stsz");
     const commonSize = sizeBox ? tables.word(sizeBox.body + 4) : 0;

@@ -15,7 +15,14 @@ export const attach: EncryptionModule["attach"] = (client, { keys, server = "", 
   if (!keys) throw new Refusal("no_storage", "encrypted rooms need the option `keys`: a folder", 0);
   const storage = typeof keys === "string" ? new FolderKeys(keys) : keys;
   return new EncryptionHooks({
-    client, platform, conversations, server, refreshToken, storage, isOfOneServer: false, library: () => (compiled ??= loadLibrary()),
+    client,
+    platform,
+    conversations,
+    server,
+    refreshToken,
+    storage,
+    isOfOneServer: false,
+    library: () => (compiled ??= loadLibrary()),
   });
 };
 

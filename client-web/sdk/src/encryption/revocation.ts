@@ -37,7 +37,8 @@ export async function deleteRevoked(context: Context, current?: { device: Id; us
   const { storage, isOfOneServer } = context;
   const others: Id[] = [];
   for (const device of (await storage.devices?.()) ?? []) {
-    if (device !== current?.device && (isOfOneServer || (current && (await ownerOf(context, device)) === current.user))) others.push(device);
+    if (device !== current?.device && (isOfOneServer || (current && (await ownerOf(context, device)) === current.user)))
+      others.push(device);
   }
   const revoked = await Promise.all(others.map((device) => isRevoked(context, device)));
   for (const device of others.filter((_, at) => revoked[at])) await storage.clear(device);

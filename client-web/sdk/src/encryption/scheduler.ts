@@ -27,7 +27,9 @@ export class Scheduler {
 
   /** `known`: the rooms that this device has ever known as encrypted. */
   constructor(
-    private readonly context: Context, private readonly encryption: Encryption, private readonly known: () => ReadonlySet<Id> | undefined,
+    private readonly context: Context,
+    private readonly encryption: Encryption,
+    private readonly known: () => ReadonlySet<Id> | undefined,
     private readonly onFailure: (error: unknown) => void,
   ) {
     const { connection } = context.client;
@@ -68,7 +70,8 @@ export class Scheduler {
   #latest({ room, entries }: Latest): void {
     const known = Math.max(this.context.client.room(room)?.head ?? 0, this.#unchanged.get(room) ?? 0);
     const isComplete = (entries[0]?.seq ?? Infinity) <= known + 1;
-    if (isComplete && !entries.some((entry) => changesKeys(entry) || entry.encryption === "waiting")) this.#unchanged.set(room, entries.at(-1)!.seq);
+    if (isComplete && !entries.some((entry) => changesKeys(entry) || entry.encryption === "waiting"))
+      this.#unchanged.set(room, entries.at(-1)!.seq);
     else this.#unchanged.delete(room);
   }
 
@@ -85,7 +88,10 @@ export class Scheduler {
   }
 
   #plan(room: Id | undefined, ms: number): void {
-    const { client, platform: { clock, random } } = this.context;
+    const {
+      client,
+      platform: { clock, random },
+    } = this.context;
     const wait = ms * (1 + random());
     const [at, known] = [clock.now() + wait, this.#timers.get(room)];
     if (client.connection.state !== "ready" || (known && known.at <= at)) return;
@@ -94,7 +100,10 @@ export class Scheduler {
   }
 
   async #run(room: Id | undefined): Promise<void> {
-    const { encryption, context: { client, platform } } = this;
+    const {
+      encryption,
+      context: { client, platform },
+    } = this;
     this.#timers.delete(room);
     const isUnlisted = !!room && !client.room(room) && client.timelines.isOpen(room);
     const isEncrypted = client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id));

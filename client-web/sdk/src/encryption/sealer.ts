@@ -11,7 +11,8 @@ const ATTEMPTS = 5;
 const REPEATABLE = 200;
 
 /** Whether a user has written the body of an entry. Only such bodies are encrypted. */
-export const hasContent = ({ kind, body }: Pick<Entry, "kind" | "body">): boolean => !!body && ["message", "reply", "edit", "reaction"].includes(kind);
+export const hasContent = ({ kind, body }: Pick<Entry, "kind" | "body">): boolean =>
+  !!body && ["message", "reply", "edit", "reaction"].includes(kind);
 
 /** See the top of this file. */
 export class Sealer {
@@ -41,7 +42,14 @@ export class Sealer {
   /** The body of an entry that is exactly what was sealed last, once: the user's message is shown without waiting for the library. */
   takeOwn(room: Id, { from, kind, target, body, edited_at }: Entry): Body | undefined {
     const own = this.#newest;
-    if (!own || !isEqual([room, from, kind, target, body, edited_at], [own.room, this.keys.user, own.draft.kind, own.draft.target, own.sealed, undefined])) return undefined;
+    if (
+      !own ||
+      !isEqual(
+        [room, from, kind, target, body, edited_at],
+        [own.room, this.keys.user, own.draft.kind, own.draft.target, own.sealed, undefined],
+      )
+    )
+      return undefined;
     this.#newest = undefined;
     return own.draft.body;
   }

@@ -58,7 +58,10 @@ export class MemoryKeys implements KeyStorage {
   }
 
   async devices(): Promise<Id[]> {
-    return [...this.#records.keys()].filter((key) => key.endsWith(` ${ACCOUNT}`)).map((key) => key.split(" ")[0]!).reverse();
+    return [...this.#records.keys()]
+      .filter((key) => key.endsWith(` ${ACCOUNT}`))
+      .map((key) => key.split(" ")[0]!)
+      .reverse();
   }
 
   async clear(device?: Id): Promise<void> {

@@ -25,16 +25,40 @@ export function thumbHash(pixels: Pixels): Uint8Array {
 
   const isTransparent = coverage < width * height;
   const frequencies = (side: number): number => Math.max(1, Math.round(((isTransparent ? 5 : 7) * side) / Math.max(width, height)));
-  const light = transform(mixed((r, g, b) => (r + g + b) / 3), pixels, Math.max(3, frequencies(width)), Math.max(3, frequencies(height)));
-  const yellowBlue = transform(mixed((r, g, b) => (r + g) / 2 - b), pixels, 3, 3);
-  const redGreen = transform(mixed((r, g) => r - g), pixels, 3, 3);
+  const light = transform(
+    mixed((r, g, b) => (r + g + b) / 3),
+    pixels,
+    Math.max(3, frequencies(width)),
+    Math.max(3, frequencies(height)),
+  );
+  const yellowBlue = transform(
+    mixed((r, g, b) => (r + g) / 2 - b),
+    pixels,
+    3,
+    3,
+  );
+  const redGreen = transform(
+    mixed((r, g) => r - g),
+    pixels,
+    3,
+    3,
+  );
   const opacity = isTransparent ? [transform(alpha, pixels, 5, 5)] : [];
 
   return packed([
-    [63 * light.mean, 6], [31.5 * (1 + yellowBlue.mean), 6], [31.5 * (1 + redGreen.mean), 6], [31 * light.scale, 5], [Number(isTransparent), 1],
-    [frequencies(Math.min(width, height)), 3], [63 * yellowBlue.scale, 6], [63 * redGreen.scale, 6], [Number(width > height), 1],
-    ...[...opacity.flatMap(({ mean, scale }) => [15 * mean, 15 * scale]), ...[light, yellowBlue, redGreen, ...opacity].flatMap(({ nibbles }) => nibbles)]
-      .map((nibble): Field => [nibble, 4]),
+    [63 * light.mean, 6],
+    [31.5 * (1 + yellowBlue.mean), 6],
+    [31.5 * (1 + redGreen.mean), 6],
+    [31 * light.scale, 5],
+    [Number(isTransparent), 1],
+    [frequencies(Math.min(width, height)), 3],
+    [63 * yellowBlue.scale, 6],
+    [63 * redGreen.scale, 6],
+    [Number(width > height), 1],
+    ...[
+      ...opacity.flatMap(({ mean, scale }) => [15 * mean, 15 * scale]),
+      ...[light, yellowBlue, redGreen, ...opacity].flatMap(({ nibbles }) => nibbles),
+    ].map((nibble): Field => [nibble, 4]),
   ]);
 }
 
@@ -42,12 +66,15 @@ const sum = (values: number[]): number => values.reduce((total, value) => total 
 
 /** The discrete cosine transform, for the triangle of frequencies below `across` and `down`. */
 function transform(values: number[], { width, height }: Pixels, across: number, down: number): Channel {
-  const wave = (frequency: number, length: number): number[] => Array.from({ length }, (_, at) => Math.cos((Math.PI * frequency * (at + 0.5)) / length));
+  const wave = (frequency: number, length: number): number[] =>
+    Array.from({ length }, (_, at) => Math.cos((Math.PI * frequency * (at + 0.5)) / length));
   const coefficients: number[] = [];
   for (let y = 0; y < down; y++) {
     for (let x = 0; x * down < across * (down - y); x++) {
       const [horizontal, vertical] = [wave(x, width), wave(y, height)];
-      coefficients.push(sum(values.map((value, at) => value * horizontal[at % width]! * vertical[Math.floor(at / width)]!)) / values.length);
+      coefficients.push(
+        sum(values.map((value, at) => value * horizontal[at % width]! * vertical[Math.floor(at / width)]!)) / values.length,
+      );
     }
   }
   const [mean = 0, ...others] = coefficients;
@@ -60,5 +87,7 @@ type Field = [value: number, bits: number];
 /** Rounds the values, and writes them from the lowest bit on. */
 function packed(fields: Field[]): Uint8Array {
   const bits = fields.flatMap(([value, length]) => Array.from({ length }, (_, at) => (Math.round(value) >> at) & 1));
-  return Uint8Array.from({ length: Math.ceil(bits.length / 8) }, (_, byte) => sum(bits.slice(8 * byte, 8 * byte + 8).map((bit, at) => bit << at)));
+  return Uint8Array.from({ length: Math.ceil(bits.length / 8) }, (_, byte) =>
+    sum(bits.slice(8 * byte, 8 * byte + 8).map((bit, at) => bit << at)),
+  );
 }

@@ -9,24 +9,36 @@ import { cleanMovie } from "./movie.js";
 import { drawCopies } from "./thumbnail.js";
 import { drawStill } from "./videostill.js";
 
-type Prepared = Plaintext & Partial<Pick<FileInfo, "type" | "width" | "height" | "preview" | "duration_ms"> & Pick<FileEncryption, "animated">>;
+type Prepared = Plaintext &
+  Partial<Pick<FileInfo, "type" | "width" | "height" | "preview" | "duration_ms"> & Pick<FileEncryption, "animated">>;
 
 /** One picture after the other: each takes much memory. */
 let turn: Promise<unknown> = Promise.resolve();
 
 export async function encryptedPayload(keys: Keys, file: Blob, upload: Upload, signal: AbortSignal): Promise<Payload> {
   const { content, thumbnail, animated, ...details } = await prepare(keys, file, upload.type);
-  const { ciphertext: { size, encryption, read }, serverId } = await resume({ content, thumbnail }, upload, signal);
+  const {
+    ciphertext: { size, encryption, read },
+    serverId,
+  } = await resume({ content, thumbnail }, upload, signal);
   const { name, type } = upload;
   return {
-    isEncrypted: true, size, metadata: "encrypted", serverId, read,
+    isEncrypted: true,
+    size,
+    metadata: "encrypted",
+    serverId,
+    read,
     created: (serverId) => ({ encrypted: { serverId, encryption } }),
     describe: ({ id }) => ({ id, name, type, size: content.size, ...details, encrypted: { ...encryption, ...(animated && { animated }) } }),
   };
 }
 
 /** An earlier upload goes on only with exactly the same bytes. Otherwise, as when a thumbnail comes out differently, the file gets a new key. */
-async function resume(plaintext: Plaintext, { encrypted: earlier }: Upload, signal: AbortSignal): Promise<{ ciphertext: Ciphertext; serverId?: string }> {
+async function resume(
+  plaintext: Plaintext,
+  { encrypted: earlier }: Upload,
+  signal: AbortSignal,
+): Promise<{ ciphertext: Ciphertext; serverId?: string }> {
   const again = earlier && (await encrypt(plaintext, earlier.encryption.key, signal));
   if (again && isEqual(again.encryption, earlier.encryption)) return { ciphertext: again, serverId: earlier.serverId };
   return { ciphertext: await encrypt(plaintext, newKey(), signal) };
@@ -34,9 +46,13 @@ async function resume(plaintext: Plaintext, { encrypted: earlier }: Upload, sign
 
 /** The bytes decide which metadata is removed, not the name or type. */
 async function prepare(keys: Keys, file: Blob, type: string): Promise<Prepared> {
-  if (!(await pictureType(file))) return { content: file, ...(await cleanMovie(file)), ...(type.startsWith("video/") && (await drawStill(file))) };
+  if (!(await pictureType(file)))
+    return { content: file, ...(await cleanMovie(file)), ...(type.startsWith("video/") && (await drawStill(file))) };
   const prepared = turn.then(() => preparePicture(keys, file));
-  turn = prepared.then(() => {}, () => {});
+  turn = prepared.then(
+    () => {},
+    () => {},
+  );
   return prepared;
 }
 
@@ -47,6 +63,11 @@ async function preparePicture(keys: Keys, file: Blob): Promise<Prepared> {
   if (!cleaned) return { content: file };
   const { picture: content, animated } = cleaned;
   const header = await pictureHeader(content);
-  const shown = header && (await drawCopies(content, animated).then((copies) => ({ ...header, ...copies, animated }), () => null));
+  const shown =
+    header &&
+    (await drawCopies(content, animated).then(
+      (copies) => ({ ...header, ...copies, animated }),
+      () => null,
+    ));
   return { content, ...shown };
 }

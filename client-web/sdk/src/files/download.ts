@@ -35,7 +35,7 @@ async function readPlain(url: string, size: number, options: DownloadOptions): P
   if (!canStream()) return readWhole(url, options);
   const body = await Download.open(url, {}, options);
   const batches: Blob[] = [];
-  for (let received = 0; ; ) {
+  for (let received = 0; ;) {
     const batch = await body.read(1024 * 1024);
     if (!batch.length) return new Blob(batches);
     batches.push(new Blob([batch]));
@@ -90,7 +90,10 @@ async function readPart(body: Download, part: Part, hash: string, onProgress?: R
 class Download {
   #unread: Uint8Array = new Uint8Array();
 
-  private constructor(private readonly reader: ReadableStreamDefaultReader<Uint8Array> | undefined, private readonly signal: AbortSignal | undefined) {}
+  private constructor(
+    private readonly reader: ReadableStreamDefaultReader<Uint8Array> | undefined,
+    private readonly signal: AbortSignal | undefined,
+  ) {}
 
   static async open(url: string, headers: Record<string, string>, options: DownloadOptions): Promise<Download> {
     return new Download((await request(url, headers, options)).body?.getReader(), options.signal);
@@ -99,7 +102,7 @@ class Download {
   /** Returns fewer bytes only at the end. */
   async read(length: number): Promise<Bytes> {
     const bytes = new Uint8Array(length);
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       if (!this.#unread.length) {
         const next = await this.reader?.read().catch(() => interrupted(this.signal));
         if (!next?.value) return bytes.subarray(0, filled);
@@ -118,7 +121,11 @@ class Download {
   }
 }
 
-async function request(url: string, headers: Record<string, string>, { fetch = globalThis.fetch, signal }: DownloadOptions): Promise<Response> {
+async function request(
+  url: string,
+  headers: Record<string, string>,
+  { fetch = globalThis.fetch, signal }: DownloadOptions,
+): Promise<Response> {
   const response = await fetch(url, { method: "GET", headers, signal: signal ?? null }).catch(() => interrupted(signal));
   if (response.status === 416) throw damaged();
   if (!response.ok) await readAnswer(response);

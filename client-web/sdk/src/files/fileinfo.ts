@@ -112,11 +112,16 @@ export function filesOf({ body }: { body?: Body }): FileInfo[] {
 }
 
 function checked(value: unknown): FileInfo | null {
-  const { id, name, type, size, width, height, preview, duration_ms, encrypted } = (value ?? {}) as Partial<Record<keyof FileInfo, unknown>>;
+  const { id, name, type, size, width, height, preview, duration_ms, encrypted } = (value ?? {}) as Partial<
+    Record<keyof FileInfo, unknown>
+  >;
   if (typeof id !== "string" || !/^[\w-]{1,64}$/.test(id) || !isCount(size)) return null;
   const clean = typeof name === "string" ? name.replace(DECEPTIVE, "").replace(/[/\\]/g, "_").trim().slice(0, NAME_CHARS) : "";
   return {
-    id, size, name: clean || "file", type: typeof type === "string" && /^[\w.+-]{1,64}\/[\w.+-]{1,64}$/.test(type) ? type.toLowerCase() : "application/octet-stream",
+    id,
+    size,
+    name: clean || "file",
+    type: typeof type === "string" && /^[\w.+-]{1,64}\/[\w.+-]{1,64}$/.test(type) ? type.toLowerCase() : "application/octet-stream",
     ...(isCount(width, 65_535) && isCount(height, 65_535) && width && height && { width, height }),
     ...(typeof preview === "string" && /^[\w+/=-]{6,64}$/.test(preview) && { preview }),
     ...(isCount(duration_ms) && { duration_ms }),
@@ -128,7 +133,12 @@ function checked(value: unknown): FileInfo | null {
 function checkedEncryption({ key, hash, animated, thumbnail }: Partial<FileEncryption>): FileEncryption {
   const short = (text: unknown): string => (typeof text === "string" ? text.slice(0, 64) : "");
   return {
-    key: short(key), hash: short(hash), ...(animated === true && { animated }),
-    ...(thumbnail && isCount(thumbnail.size, THUMBNAIL_BYTES) && { thumbnail: { type: short(thumbnail.type), size: thumbnail.size, hash: short(thumbnail.hash) } }),
+    key: short(key),
+    hash: short(hash),
+    ...(animated === true && { animated }),
+    ...(thumbnail &&
+      isCount(thumbnail.size, THUMBNAIL_BYTES) && {
+        thumbnail: { type: short(thumbnail.type), size: thumbnail.size, hash: short(thumbnail.hash) },
+      }),
   };
 }

@@ -22,7 +22,12 @@ export interface FilesSources {
 
 export interface Files {
   /** Queues a message with one file, or with what `input.files` and `dataTransfer.files` give. Returns its `local` id. */
-  send(room: Id, files: Blob | ArrayLike<Blob> | Iterable<Blob> | null | undefined, body?: Body | string, options?: { kind?: Kind; target?: Seq }): string;
+  send(
+    room: Id,
+    files: Blob | ArrayLike<Blob> | Iterable<Blob> | null | undefined,
+    body?: Body | string,
+    options?: { kind?: Kind; target?: Seq },
+  ): string;
 }
 
 /** See the top of this file. */
@@ -31,7 +36,10 @@ export class Files {
   /** The server's time minus that of the clock for durations. */
   #ahead: number;
 
-  constructor(private readonly platform: Platform, private readonly sources: FilesSources) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly sources: FilesSources,
+  ) {
     const { clock } = platform;
     this.#ahead = timeOfDay(clock) - clock.now();
     this.#links = new FileLinks(clock, sources, () => clock.now() + this.#ahead);
@@ -42,11 +50,20 @@ export class Files {
    * Queues a message with files, such as those that a user has chosen, and perhaps a text. It waits until they are uploaded, also
    * after a reload, and messages behind it wait with it. `uploads` in `pending` says what becomes of each file. Returns its `local` id.
    */
-  send(room: Id, chosen: readonly (Blob & { readonly name?: string })[], body: Body | string = "", options: { kind?: Kind; target?: Seq } = {}): string {
+  send(
+    room: Id,
+    chosen: readonly (Blob & { readonly name?: string })[],
+    body: Body | string = "",
+    options: { kind?: Kind; target?: Seq } = {},
+  ): string {
     // A copy: the list of an input changes with it.
     const files: typeof chosen = chosen instanceof Blob ? [chosen] : Array.from(chosen ?? []);
     const uploads = files.map(({ name = "file", type, size }) => ({
-      id: this.platform.randomId(), name, type: type || "application/octet-stream", size, sent: 0,
+      id: this.platform.randomId(),
+      name,
+      type: type || "application/octet-stream",
+      size,
+      sent: 0,
     }));
     return this.sources.enqueue(room, body, { ...options, uploads }, files);
   }
@@ -58,7 +75,12 @@ export class Files {
 
   /** A file of a message that is not sent yet, by its id in `uploads`. Null if it is not here any more. */
   async unsent(file: string): Promise<Blob | null> {
-    return (await this.sources.sender()?.file(file).catch(() => null)) ?? null;
+    return (
+      (await this.sources
+        .sender()
+        ?.file(file)
+        .catch(() => null)) ?? null
+    );
   }
 
   /**
@@ -75,7 +97,8 @@ export class Files {
    */
   async read({ room, seq }: Omit<FilePlace, "file">, file: FileInfo, options: ReadOptions = {}): Promise<Blob> {
     // Otherwise, keys in a descriptor would get a file past the server's virus scanner and its list of types.
-    if (file.encrypted && !(await this.sources.isEncrypted(room))) throw new Refusal("damaged", "only encrypted rooms have encrypted files", 0);
+    if (file.encrypted && !(await this.sources.isEncrypted(room)))
+      throw new Refusal("damaged", "only encrypted rooms have encrypted files", 0);
     const link = await this.link({ room, seq, file: file.id });
     if (!link) throw new Refusal("not_found", "the file does not exist, or the user can't read it", 404);
     const { decryptFile } = await import("./download.js");

@@ -4,7 +4,11 @@
  */
 
 /** `body` and `end` are positions in the file. */
-interface Box { type: string; body: number; end: number }
+interface Box {
+  type: string;
+  body: number;
+  end: number;
+}
 
 /** The offset of the TIFF header, that header, and a directory without entries. */
 const EMPTY_EXIF = "\0\0\0\0MM\0*\0\0\0\x08";
@@ -20,7 +24,10 @@ const latin1 = (bytes: Uint8Array): string => new TextDecoder("latin1").decode(b
 class Reader {
   #at: number;
 
-  constructor(private readonly file: Uint8Array, private readonly box: Box) {
+  constructor(
+    private readonly file: Uint8Array,
+    private readonly box: Box,
+  ) {
     this.#at = box.body;
   }
 
@@ -86,13 +93,15 @@ function eraseItems(file: Uint8Array, meta: Box, whole: Box): void {
 function itemTypes(file: Uint8Array, iinf: Reader): Map<number, string> {
   // The number of entries.
   iinf.bytes(iinf.version() ? 4 : 2);
-  return new Map([...iinf.boxes()].map((box) => {
-    const entry = new Reader(file, box);
-    const version = entry.version();
-    if (version < 2) throw new RangeError("the item has no type");
-    // Two bytes about protection precede the type.
-    return [entry.number(version > 2 ? 4 : 2), latin1(entry.bytes(6).subarray(2))];
-  }));
+  return new Map(
+    [...iinf.boxes()].map((box) => {
+      const entry = new Reader(file, box);
+      const version = entry.version();
+      if (version < 2) throw new RangeError("the item has no type");
+      // Two bytes about protection precede the type.
+      return [entry.number(version > 2 ? 4 : 2), latin1(entry.bytes(6).subarray(2))];
+    }),
+  );
 }
 
 /** The pieces of all items. With the `method` 0, the offset is in the file; with 1, in the box `idat`. */
@@ -102,7 +111,13 @@ function* extents(iloc: Reader): Generator<{ id: number; method: number; offset:
   if (!lengthBytes) throw new RangeError("the items have no lengths");
   const idBytes = version < 2 ? 2 : 4;
   for (let left = iloc.number(idBytes); left > 0; left--) {
-    const [id, method, otherFile, base, count] = [iloc.number(idBytes), version ? iloc.number(2) & 15 : 0, iloc.number(2), iloc.number(baseBytes), iloc.number(2)];
+    const [id, method, otherFile, base, count] = [
+      iloc.number(idBytes),
+      version ? iloc.number(2) & 15 : 0,
+      iloc.number(2),
+      iloc.number(baseBytes),
+      iloc.number(2),
+    ];
     for (let piece = 0; piece < count; piece++) {
       iloc.bytes(indexBytes);
       yield { id, method, offset: base + iloc.number(offsetBytes), length: iloc.number(lengthBytes), isWhole: count === 1 && !otherFile };

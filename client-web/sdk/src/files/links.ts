@@ -36,7 +36,11 @@ export class FileLinks {
   #wishes = new Map<Id, Wish[]>();
 
   /** `serverTime`: the present time by the server's clock. */
-  constructor(private readonly clock: Clock, private readonly sources: { server: string; rest: Rest }, private readonly serverTime: () => Millis) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly sources: { server: string; rest: Rest },
+    private readonly serverTime: () => Millis,
+  ) {}
 
   /** The addresses of a file that work for a while. Null if the user can't read it now; rejects if the server can't be asked. */
   get(place: FilePlace): Promise<FileLink | null> {
@@ -50,7 +54,10 @@ export class FileLinks {
     const asked: Known = { link, ends: Infinity };
     // What can't be read now may be readable later.
     const end = (at: number) => void (asked.ends = at);
-    link.then((found) => end(found ? this.clock.now() + found.expires_at - this.serverTime() : 0), () => end(0));
+    link.then(
+      (found) => end(found ? this.clock.now() + found.expires_at - this.serverTime() : 0),
+      () => end(0),
+    );
     this.#known.delete(key);
     this.#known.set(key, asked);
     if (this.#known.size > MOST) this.#known.delete(this.#known.keys().next().value!);
@@ -64,7 +71,10 @@ export class FileLinks {
 
   async #askFor(room: Id, wishes: Wish[]): Promise<void> {
     try {
-      const { links } = await this.sources.rest.fileLinks(room, wishes.map(({ place: { seq, file } }) => ({ seq, file })));
+      const { links } = await this.sources.rest.fileLinks(
+        room,
+        wishes.map(({ place: { seq, file } }) => ({ seq, file })),
+      );
       for (const { place, resolve } of wishes) {
         const link = links.find((one) => one.seq === place.seq && one.file === place.file);
         resolve(link ? this.#absolute(link) : null);
@@ -77,7 +87,10 @@ export class FileLinks {
   #absolute({ url, thumbnail_url, preview_url, animated, expires_at }: FileLink): FileLink {
     const resolve = (path: string) => absoluteUrl(this.sources.server, path);
     return {
-      url: resolve(url), expires_at, ...(thumbnail_url && { thumbnail_url: resolve(thumbnail_url) }), ...(preview_url && { preview_url: resolve(preview_url) }),
+      url: resolve(url),
+      expires_at,
+      ...(thumbnail_url && { thumbnail_url: resolve(thumbnail_url) }),
+      ...(preview_url && { preview_url: resolve(preview_url) }),
       ...(animated && { animated }),
     };
   }

@@ -12,13 +12,17 @@ const MOST_PICTURE_BYTES = 32 * 1024 * 1024;
 const MOST_BYTES = 64 * 1024 * 1024;
 
 /** `content` has the size of the original. `mayHaveLocation`: the file is a photo that can't be cleaned completely. */
-export interface CleanedPhoto { content: Blob; mayHaveLocation: boolean }
+export interface CleanedPhoto {
+  content: Blob;
+  mayHaveLocation: boolean;
+}
 
 /** Never rejects. A file that can't be read is returned as it is; its upload reports that. */
 export async function cleanPhoto(content: Blob): Promise<CleanedPhoto> {
   try {
     const head = String.fromCharCode(...new Uint8Array(await bytesOf(content.slice(0, 12))));
-    if (!HEIF.test(head)) return { content, mayHaveLocation: OTHER_PHOTOS.test(head) || (content.size > MOST_PICTURE_BYTES && PICTURES.test(head)) };
+    if (!HEIF.test(head))
+      return { content, mayHaveLocation: OTHER_PHOTOS.test(head) || (content.size > MOST_PICTURE_BYTES && PICTURES.test(head)) };
     // React Native's blobs lack `arrayBuffer`, and can't be made from bytes.
     if (content.size > MOST_BYTES || !content.arrayBuffer) return { content, mayHaveLocation: true };
     const bytes = new Uint8Array(await content.arrayBuffer());

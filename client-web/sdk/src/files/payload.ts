@@ -18,7 +18,9 @@ export interface Payload {
 }
 
 export const plainPayload = (file: Blob, { name, serverId }: Upload): Payload => ({
-  isEncrypted: false, size: file.size, serverId,
+  isEncrypted: false,
+  size: file.size,
+  serverId,
   metadata: `filename ${btoa(String.fromCharCode(...new TextEncoder().encode(name)))}`,
   // React Native's blobs lack `arrayBuffer`. They are in memory, and can't change.
   read: async (from, to) => [(await file.slice(from, to).arrayBuffer?.()) ?? file.slice(from, to)],

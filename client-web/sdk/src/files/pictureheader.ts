@@ -12,14 +12,20 @@ export interface PictureHeader {
 const MOST_PIXELS = 64_000_000;
 /** In a JPEG, the size follows the colour profile and other metadata. */
 const HEAD_BYTES = 2 * 1024 * 1024;
-const SIGNATURES = { "image/jpeg": /^\xff\xd8\xff/, "image/png": /^\x89PNG\r\n/, "image/gif": /^GIF8[79]a/, "image/webp": /^RIFF.{4}WEBP/s };
+const SIGNATURES = {
+  "image/jpeg": /^\xff\xd8\xff/,
+  "image/png": /^\x89PNG\r\n/,
+  "image/gif": /^GIF8[79]a/,
+  "image/webp": /^RIFF.{4}WEBP/s,
+};
 const EXIF_MARKER = 0xe1;
 const ORIENTATION_TAG = 0x112;
 
 type Size = [width: number, height: number];
 
 const viewOf = async (file: Blob, bytes: number): Promise<DataView> => new DataView(await bytesOf(file.slice(0, bytes)));
-const textAt = ({ buffer }: DataView, at: number, length: number): string => String.fromCharCode(...new Uint8Array(buffer.slice(at, at + length)));
+const textAt = ({ buffer }: DataView, at: number, length: number): string =>
+  String.fromCharCode(...new Uint8Array(buffer.slice(at, at + length)));
 
 /** The media type, if the file begins like a picture. */
 export async function pictureType(file: Blob): Promise<string | undefined> {
@@ -50,16 +56,20 @@ function sizeOf(type: string, view: DataView): Size {
 function webpSize(view: DataView): Size {
   const bits = (at: number, skipped: number, count: number): number => (view.getUint32(at, true) >>> skipped) & (2 ** count - 1);
   switch (textAt(view, 12, 4)) {
-    case "VP8X": return [bits(24, 0, 24) + 1, bits(26, 8, 24) + 1];
-    case "VP8L": return [bits(21, 0, 14) + 1, bits(21, 14, 14) + 1];
-    case "VP8 ": return [bits(26, 0, 14), bits(26, 16, 14)];
-    default: return [0, 0];
+    case "VP8X":
+      return [bits(24, 0, 24) + 1, bits(26, 8, 24) + 1];
+    case "VP8L":
+      return [bits(21, 0, 14) + 1, bits(21, 14, 14) + 1];
+    case "VP8 ":
+      return [bits(26, 0, 14), bits(26, 16, 14)];
+    default:
+      return [0, 0];
   }
 }
 
 function jpegSize(view: DataView): Size {
   let isSideways = false;
-  for (let at = 2; view.getUint8(at) === 0xff; ) {
+  for (let at = 2; view.getUint8(at) === 0xff;) {
     const marker = view.getUint8(at + 1);
     // The other three markers of this range begin no frame.
     if (marker >> 4 === 0xc && ![0xc4, 0xc8, 0xcc].includes(marker)) {

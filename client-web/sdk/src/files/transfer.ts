@@ -39,7 +39,8 @@ export interface UploadLink {
 }
 
 /** Removes an upload that will not be sent. If this fails, the server does so after a day. */
-export const deleteUpload = ({ ask }: UploadLink, serverId: string): void => void ask("DELETE", `/v1/uploads/${serverId}`, undefined, { headers: TUS }).catch(() => {});
+export const deleteUpload = ({ ask }: UploadLink, serverId: string): void =>
+  void ask("DELETE", `/v1/uploads/${serverId}`, undefined, { headers: TUS }).catch(() => {});
 
 /** What the server knows of an upload. */
 interface UploadState {
@@ -62,7 +63,10 @@ export class Transfer {
 
   /** `tell` hears of the server's id and of progress. */
   constructor(
-    private readonly platform: Platform, private readonly link: UploadLink, private readonly room: Id, private readonly upload: Upload,
+    private readonly platform: Platform,
+    private readonly link: UploadLink,
+    private readonly room: Id,
+    private readonly upload: Upload,
     private readonly tell: (change: Partial<Upload>) => void,
   ) {
     this.#isEncrypted = !!upload.encrypted;
@@ -88,7 +92,7 @@ export class Transfer {
     let payload = plainPayload(file, this.upload);
     let { serverId } = payload;
     let arrived: number | null = null;
-    for (let restarts = 0; ; ) {
+    for (let restarts = 0; ;) {
       try {
         if (await this.#isForbidden(payload)) {
           payload = await this.#encrypt(file, this.upload.encrypted?.serverId ?? serverId);
@@ -162,14 +166,21 @@ export class Transfer {
 
   async #send(serverId: string, payload: Payload, from: number): Promise<void> {
     const { clock } = this.platform;
-    for (let offset = from; offset < payload.size; ) {
+    for (let offset = from; offset < payload.size;) {
       // Read here, so that a file that was changed or removed meanwhile is no network failure.
-      const part = new (this.platform.Blob ?? Blob)(await payload.read(offset, offset + this.#part), { type: "application/offset+octet-stream" });
+      const part = new (this.platform.Blob ?? Blob)(await payload.read(offset, offset + this.#part), {
+        type: "application/offset+octet-stream",
+      });
       if (await this.#isForbidden(payload)) return;
       const began = clock.now();
       try {
         const headers = { ...TUS, "upload-offset": String(offset) };
-        await this.#request<unknown>("PATCH", `/v1/uploads/${serverId}`, { headers, ms: PART_MS, read: async (answer, standard) => answer.ok || standard(answer) }, part);
+        await this.#request<unknown>(
+          "PATCH",
+          `/v1/uploads/${serverId}`,
+          { headers, ms: PART_MS, read: async (answer, standard) => answer.ok || standard(answer) },
+          part,
+        );
       } catch (error) {
         this.#part = Math.max(LEAST_PART, this.#part / 2);
         // A proxy may take less at once than the server.

@@ -30,7 +30,10 @@ export class Uploads {
 
   /** `fresh`: files that were just chosen. `tell` hears what becomes of each file. */
   constructor(
-    private readonly platform: Platform, private readonly user: Id, private readonly fresh: Map<string, Blob>, private readonly link: UploadLink,
+    private readonly platform: Platform,
+    private readonly user: Id,
+    private readonly fresh: Map<string, Blob>,
+    private readonly link: UploadLink,
     private readonly tell: (local: string, id: string, change: Partial<Upload>) => void,
   ) {
     this.#store = Promise.resolve(platform.files?.() ?? null).catch(() => null);
@@ -40,7 +43,8 @@ export class Uploads {
   /** Starts to upload the message's missing files. Resolves with whether these files are in local storage. */
   begin({ local, room, uploads = [] }: Pending): Promise<boolean> {
     const kept = this.#keep(uploads.map(({ id }) => id)).catch(() => false);
-    const isKnown = ({ id }: Upload) => this.#running.get(id)?.transfer.isStopped === false || this.#queue.some((task) => task.upload.id === id);
+    const isKnown = ({ id }: Upload) =>
+      this.#running.get(id)?.transfer.isStopped === false || this.#queue.some((task) => task.upload.id === id);
     this.#queue.push(...uploads.filter((upload) => !upload.file && !isKnown(upload)).map((upload) => ({ local, room, upload })));
     this.#next();
     return kept;

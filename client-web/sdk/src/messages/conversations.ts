@@ -67,11 +67,24 @@ export class Conversations {
   get(room: Id): readonly Message[] {
     const conversation = this.#of(room);
     if (conversation.isCurrent) return conversation.messages;
-    const { timelines, me, pending, person, people: { filter } } = this.sources;
+    const {
+      timelines,
+      me,
+      pending,
+      person,
+      people: { filter },
+    } = this.sources;
     conversation.system = this.sources.system(room);
     const timeline = timelines.get(room);
     const { messages, missing } = buildMessages({
-      me: me(), system: conversation.system, pages: conversation.history?.pages ?? [], timeline, pending: pending(room), quoted: conversation.quoted, person, filter,
+      me: me(),
+      system: conversation.system,
+      pages: conversation.history?.pages ?? [],
+      timeline,
+      pending: pending(room),
+      quoted: conversation.quoted,
+      person,
+      filter,
       isErased: (user) => user !== me() && isErasedProfile(this.sources.people.profile(user)),
       keys: new Map([...conversation.sent].map(([local, seq]) => [seq, local])),
     });
@@ -99,9 +112,22 @@ export class Conversations {
   /** Reads any page, and does not keep it. */
   async page(room: Id, query: TimelineQuery): Promise<TimelinePage & { messages: Message[] }> {
     const page = await this.#read(room, query);
-    const { me, system, person, people: { filter } } = this.sources;
+    const {
+      me,
+      system,
+      person,
+      people: { filter },
+    } = this.sources;
     const { messages } = buildMessages({
-      me: me(), system: system(room), pages: [page], timeline: { base: page.head, entries: [] }, pending: [], quoted: new Map(), person, filter, keys: new Map(),
+      me: me(),
+      system: system(room),
+      pages: [page],
+      timeline: { base: page.head, entries: [] },
+      pending: [],
+      quoted: new Map(),
+      person,
+      filter,
+      keys: new Map(),
     });
     return { ...page, messages };
   }

@@ -47,7 +47,12 @@ export interface EntriesSources {
 const running = new WeakMap<Client, Set<Reader>>();
 
 /** See `Rookery.entries`. */
-export async function* readEntries(sources: EntriesSources, room: Id, after: Seq | undefined, options: EntriesOptions): AsyncGenerator<Entry, void> {
+export async function* readEntries(
+  sources: EntriesSources,
+  room: Id,
+  after: Seq | undefined,
+  options: EntriesOptions,
+): AsyncGenerator<Entry, void> {
   const { client, opened } = sources;
   if (!/^[0-9a-f]{32}$/.test(room)) throw new Refusal("invalid", `not the id of a room: ${room}`, 0);
   if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) throw new Refusal("invalid", `not a position: ${after}`, 0);
@@ -81,7 +86,12 @@ class Reader {
   #wake = () => {};
   #offs: (() => void)[];
 
-  constructor(private readonly sources: EntriesSources, readonly room: Id, after: Seq | undefined, private readonly options: EntriesOptions) {
+  constructor(
+    private readonly sources: EntriesSources,
+    readonly room: Id,
+    after: Seq | undefined,
+    private readonly options: EntriesOptions,
+  ) {
     const { client } = sources;
     const { timelines } = client;
     const wake = () => this.#wake();
@@ -93,7 +103,10 @@ class Reader {
       timelines.on("reset", (event) => {
         if (event.room === room) ({ base: this.#resetAt, incarnation: this.#incarnation } = timelines.get(room));
       }),
-      timelines.on("closed", (event) => event.room === room && this.#fail(new Refusal(event.code, `the room can't be read: ${event.code}`, 0))),
+      timelines.on(
+        "closed",
+        (event) => event.room === room && this.#fail(new Refusal(event.code, `the room can't be read: ${event.code}`, 0)),
+      ),
       // A room that is forgotten has no event of its own.
       client.on("rooms", wake),
       () => options.signal?.removeEventListener("abort", wake),
@@ -199,15 +212,20 @@ class Reader {
   }
 
   #changed({ entries, incarnation, base, live }: Timeline): void {
-    const { client: { timelines }, opened } = this.sources;
+    const {
+      client: { timelines },
+      opened,
+    } = this.sources;
     // A timeline that was forgotten reports no reset.
-    if (live && incarnation !== (this.#incarnation ??= incarnation)) [this.#resetAt, this.#incarnation] = [this.#resetAt ?? base, incarnation];
+    if (live && incarnation !== (this.#incarnation ??= incarnation))
+      [this.#resetAt, this.#incarnation] = [this.#resetAt ?? base, incarnation];
     // `next` opens the room again. Later, so that other listeners get the timelines in order.
-    if (live && entries.length > TIMELINE_ENTRIES) queueMicrotask(() => {
-      if (opened.has(this.room) || timelines.get(this.room).entries.length <= TIMELINE_ENTRIES) return;
-      timelines.close(this.room);
-      timelines.forget(this.room);
-    });
+    if (live && entries.length > TIMELINE_ENTRIES)
+      queueMicrotask(() => {
+        if (opened.has(this.room) || timelines.get(this.room).entries.length <= TIMELINE_ENTRIES) return;
+        timelines.close(this.room);
+        timelines.forget(this.room);
+      });
     this.#wake();
   }
 

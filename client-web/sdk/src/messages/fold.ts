@@ -43,7 +43,8 @@ export class MessageFold {
   /** Takes an entry, or a newer copy of one. Ignores those that change nothing. */
   add(entry: Entry): void {
     const { seq, target } = entry;
-    if (isChange(entry) && target !== undefined) this.#changes.set(target, (this.#changes.get(target) ?? new Map<Seq, Entry>()).set(seq, entry));
+    if (isChange(entry) && target !== undefined)
+      this.#changes.set(target, (this.#changes.get(target) ?? new Map<Seq, Entry>()).set(seq, entry));
   }
 
   /** The changes of a message, in order. */
@@ -56,16 +57,25 @@ export class MessageFold {
     const stored = this.changes(message.seq);
     // A message from `rest` comes with its edits up to `edited_at`. A page also has the position, which is exact.
     const { edit_seq, edited_at = -1 } = message as TimelineItem;
-    const counts = ({ kind, from, at, seq }: Entry) => kind !== "edit" || (from === message.from && (edit_seq ? seq > edit_seq : at > edited_at));
+    const counts = ({ kind, from, at, seq }: Entry) =>
+      kind !== "edit" || (from === message.from && (edit_seq ? seq > edit_seq : at > edited_at));
     const changes = [...stored.filter(counts), ...unsent];
     const masked = message.masked ?? (changes.some(({ kind }) => kind === "deletion") ? "deleted" : null);
     const versions = masked ? [] : [message, ...changes.filter(({ kind, body }) => kind === "edit" && body)];
-    const last = versions.reduce<Body>((before, one) => ("partial" in one ? completeEdit(before, one.body!) : one.body ?? {}), {});
+    const last = versions.reduce<Body>((before, one) => ("partial" in one ? completeEdit(before, one.body!) : (one.body ?? {})), {});
     versions.pop();
     const trusted = versions[0]?.body?.["trusted"];
     const body = trusted ? { trusted, ...last } : last;
     const edited = !masked && (versions.length > 0 || message.edited_at !== undefined);
-    return { text: textOf({ body }), files: filesOf({ body }), body, edited, masked, versions, reactions: masked === "deleted" ? [] : reactionsIn(changes) };
+    return {
+      text: textOf({ body }),
+      files: filesOf({ body }),
+      body,
+      edited,
+      masked,
+      versions,
+      reactions: masked === "deleted" ? [] : reactionsIn(changes),
+    };
   }
 }
 
@@ -89,7 +99,9 @@ function reactionsIn(changes: readonly Said[]): FoldedReaction[] {
 export function applyChange(message: Entry, { kind, target, body, at }: Entry): Entry {
   if (target !== message.seq || message.masked) return message;
   if (kind === "deletion") return mask(message);
-  return kind === "edit" && body && at >= (message.edited_at ?? 0) ? { ...message, body: editedBody(message.body, body), edited_at: at } : message;
+  return kind === "edit" && body && at >= (message.edited_at ?? 0)
+    ? { ...message, body: editedBody(message.body, body), edited_at: at }
+    : message;
 }
 
 /**

@@ -10,7 +10,11 @@ export class History {
   #loading: Promise<void> | undefined;
 
   /** `start`: the timeline that it precedes. */
-  constructor(private readonly start: Timeline, private readonly read: (before: Seq) => Promise<TimelinePage>, private readonly changed: () => void) {}
+  constructor(
+    private readonly start: Timeline,
+    private readonly read: (before: Seq) => Promise<TimelinePage>,
+    private readonly changed: () => void,
+  ) {}
 
   /** False once the timeline has skipped entries or begun anew. */
   precedes({ incarnation, base }: Timeline): boolean {

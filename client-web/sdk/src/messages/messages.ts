@@ -108,7 +108,8 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
   const isShown = ({ from }: Entry) => !filter?.hides(from);
   const fold = new MessageFold();
   const paged = new Map(pages.flatMap(({ root, quoted, items }) => items.concat(quoted, root ?? [])).map((item) => [item.seq, item]));
-  for (const entry of [...paged.values()].flatMap(changesOf).concat(timeline.entries).filter(isReadable)) if (entry.kind === "deletion" || isShown(entry)) fold.add(entry);
+  for (const entry of [...paged.values()].flatMap(changesOf).concat(timeline.entries).filter(isReadable))
+    if (entry.kind === "deletion" || isShown(entry)) fold.add(entry);
   const missing = new Set<Seq>();
 
   const asSaid = ({ seq: _, ...item }: PendingMessage): Said => ({ ...item, from: me, at: item.createdAt });
@@ -116,7 +117,10 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
   // The user's own changes count at once, unless they have failed.
   const folded = (said: Said) => {
     const own = changes.filter(({ target }) => target === said.seq);
-    return { ...fold.of(isErased?.(said.from) ? maskErased(said) : said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)), failed: own.filter(isFailed) };
+    return {
+      ...fold.of(isErased?.(said.from) ? maskErased(said) : said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)),
+      failed: own.filter(isFailed),
+    };
   };
   const quote = (seq: Seq): Quote => {
     const entry = timeline.entries[seq - timeline.base - 1] ?? paged.get(seq) ?? quoted.get(seq);
@@ -133,19 +137,33 @@ export function buildMessages(sources: MessageSources): { messages: Message[]; m
     const verdict = system && said.from === me && replacementOf(content.body);
     return {
       ...({ ...(isObject(data) && { data }), ...(isObject(trusted) && { trusted }) } as WithOwnData<"message">),
-      ...(said.from === system && { system: true }), ...(verdict && { verdict }),
-      key, seq: said.seq ?? null, state, local, at: writtenAt(said), from: person(said.from), ...content, mentions: mentionsOf(said),
-      reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].filter((user) => !isErased?.(user)).map(person) }))
+      ...(said.from === system && { system: true }),
+      ...(verdict && { verdict }),
+      key,
+      seq: said.seq ?? null,
+      state,
+      local,
+      at: writtenAt(said),
+      from: person(said.from),
+      ...content,
+      mentions: mentionsOf(said),
+      reactions: reactions
+        .map(({ emoji, users }) => ({ emoji, people: [...users].filter((user) => !isErased?.(user)).map(person) }))
         .filter(({ people }) => people.length),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
-      thread: threadOf(said), encryption: said.encryption,
+      thread: threadOf(said),
+      encryption: said.encryption,
     };
   };
 
   const older = pages.flatMap(({ items }) => items).filter(({ seq }) => seq <= timeline.base);
-  const stored = [...older, ...timeline.entries].filter(isMessage).filter(isShown).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
+  const stored = [...older, ...timeline.entries]
+    .filter(isMessage)
+    .filter(isShown)
+    .map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
   const sending = pending.filter(isMessage).map((item) => ({
-    ...message(asSaid(item), item.local, item.state, item.local), ...(item.unsaved && { unsaved: true }),
+    ...message(asSaid(item), item.local, item.state, item.local),
+    ...(item.unsaved && { unsaved: true }),
     ...(item.code === "rejected" && { verdict: { action: "rejected" as const, reason: item.reason ?? "" } }),
   }));
   return { messages: [...stored, ...sending], missing: [...missing] };

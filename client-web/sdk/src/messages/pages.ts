@@ -79,7 +79,9 @@ export interface TimelinePage {
 
 /** The changes that come with an item, as entries for a `MessageFold`. Adding the same entries from the log changes nothing. */
 export const changesOf = ({ seq: target, at, reactions = [], changes = [] }: TimelineItem): Entry[] => [
-  ...reactions.flatMap(({ users }) => users.map(({ user, seq, emoji }) => ({ seq, at, from: user, kind: "reaction", target, body: { emoji } }))),
+  ...reactions.flatMap(({ users }) =>
+    users.map(({ user, seq, emoji }) => ({ seq, at, from: user, kind: "reaction", target, body: { emoji } })),
+  ),
   ...changes,
 ];
 

@@ -39,7 +39,10 @@ export interface Timeline {
 
 /** Events for a timeline. */
 export type TimelineInput =
-  | Opened | Entries | Gap | Reset
+  | Opened
+  | Entries
+  | Gap
+  | Reset
   /** `fill`: the page was requested to fill the hole. */
   | { type: "page"; page: PageOfLog; fill?: boolean }
   | { type: "disconnected" }
@@ -59,8 +62,17 @@ export type TimelineOutput =
 /** The timeline of a room before it is opened. */
 export function emptyTimeline(room: Id): Timeline {
   return {
-    room, incarnation: null, durability: "durable", role: null, head: 0, base: 0, entries: [], hole: null, ahead: [],
-    first: null, live: false,
+    room,
+    incarnation: null,
+    durability: "durable",
+    role: null,
+    head: 0,
+    base: 0,
+    entries: [],
+    hole: null,
+    ahead: [],
+    first: null,
+    live: false,
   };
 }
 
@@ -76,22 +88,30 @@ type Step = [Timeline, TimelineOutput[]];
 /** The timeline after `input`. */
 export function reduceTimeline(timeline: Timeline, input: TimelineInput): Step {
   switch (input.type) {
-    case "opened": return opened(timeline, input);
-    case "entries": return inLife(timeline, input.incarnation, (same) => entries(same, input.entries));
-    case "gap": return gap(timeline, input.after, input.upto);
-    case "reset": return begin(timeline, input.incarnation, input.head, input.head);
-    case "page": return inLife(timeline, input.page.incarnation, (same) => page(same, input.page, input.fill ?? false));
+    case "opened":
+      return opened(timeline, input);
+    case "entries":
+      return inLife(timeline, input.incarnation, (same) => entries(same, input.entries));
+    case "gap":
+      return gap(timeline, input.after, input.upto);
+    case "reset":
+      return begin(timeline, input.incarnation, input.head, input.head);
+    case "page":
+      return inLife(timeline, input.page.incarnation, (same) => page(same, input.page, input.fill ?? false));
     // Entries behind a hole are dropped: after the resume they arrive again, in order.
-    case "disconnected": return [{ ...timeline, hole: null, ahead: [], live: false }, []];
-    case "closed": return [{ ...timeline, live: false }, []];
+    case "disconnected":
+      return [{ ...timeline, hole: null, ahead: [], live: false }, []];
+    case "closed":
+      return [{ ...timeline, live: false }, []];
   }
 }
 
 function opened(timeline: Timeline, frame: Opened): Step {
   const known = timeline.incarnation === frame.incarnation;
-  const [next, outputs]: Step = known || timeline.incarnation === null
-    ? [{ ...timeline, incarnation: frame.incarnation }, []]
-    : begin(timeline, frame.incarnation, frame.after, frame.head);
+  const [next, outputs]: Step =
+    known || timeline.incarnation === null
+      ? [{ ...timeline, incarnation: frame.incarnation }, []]
+      : begin(timeline, frame.incarnation, frame.after, frame.head);
   const told = { ...next, durability: frame.durability, role: frame.role, head: Math.max(next.head, frame.head), live: true };
   if (told.entries.length === 0) return [{ ...told, base: frame.after }, outputs];
   if (frame.after <= lastSeq(told)) return [told, outputs];
@@ -123,7 +143,10 @@ function gap(timeline: Timeline, after: Seq, upto: Seq): Step {
 function missing(timeline: Timeline, upto: Seq): Step {
   const after = lastSeq(timeline);
   if (upto - after > FILL_MOST) {
-    return [{ ...timeline, base: upto, entries: [], hole: null, ahead: [], head: Math.max(timeline.head, upto) }, [{ type: "skipped", after, upto }]];
+    return [
+      { ...timeline, base: upto, entries: [], hole: null, ahead: [], head: Math.max(timeline.head, upto) },
+      [{ type: "skipped", after, upto }],
+    ];
   }
   return [{ ...timeline, hole: { after, upto }, head: Math.max(timeline.head, upto) }, [{ type: "fill", after, upto }]];
 }

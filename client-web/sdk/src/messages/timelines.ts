@@ -7,7 +7,17 @@ import { Refusal } from "../protocol/refusal.js";
 import { snapshots } from "../runtime/snapshots.js";
 import { Rotation } from "./rotation.js";
 import { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type TimelineInput, type TimelineOutput } from "./timeline.js";
-import { DEFAULT_LIMITS, TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type PageOfLog, type Resume, type Seq, type ServerFrame } from "../protocol/wire.js";
+import {
+  DEFAULT_LIMITS,
+  TRANSIENT_CODES,
+  type Entry,
+  type ErrorCode,
+  type Id,
+  type PageOfLog,
+  type Resume,
+  type Seq,
+  type ServerFrame,
+} from "../protocol/wire.js";
 
 /** Entries of one page when scrolling back. */
 const OLDER_ENTRIES = 50;
@@ -39,7 +49,11 @@ export class Timelines extends Emitter<TimelinesEvents> {
   #closing = new Map<Id, Promise<unknown>>();
   #paging = new Map<Id, Promise<boolean>>();
 
-  constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly requests: Requests) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly connection: Connection,
+    private readonly requests: Requests,
+  ) {
     super();
     connection.on("ready", () => this.#ready());
     connection.on("down", () => {
@@ -120,7 +134,9 @@ export class Timelines extends Emitter<TimelinesEvents> {
     switch (frame.type) {
       case "heads":
         return frame.rooms.forEach(({ room, head }) => this.followHead(room, head));
-      case "opened": case "gap": case "reset":
+      case "opened":
+      case "gap":
+      case "reset":
         return this.#put(frame.room, frame);
       case "entries":
         this.#rotation.used(frame.room);
@@ -177,10 +193,13 @@ export class Timelines extends Emitter<TimelinesEvents> {
   }
 
   #tellClosed(room: Id): void {
-    const closing = this.requests.ask((id) => ({ type: "close", id, room })).catch(() => {}).finally(() => {
-      if (this.#closing.get(room) === closing) this.#closing.delete(room);
-      this.#rotate();
-    });
+    const closing = this.requests
+      .ask((id) => ({ type: "close", id, room }))
+      .catch(() => {})
+      .finally(() => {
+        if (this.#closing.get(room) === closing) this.#closing.delete(room);
+        this.#rotate();
+      });
     this.#closing.set(room, closing);
   }
 
@@ -221,7 +240,9 @@ export class Timelines extends Emitter<TimelinesEvents> {
 
   #refused(room: Id, code: ErrorCode, retryAfterMs?: number): void {
     if (!TRANSIENT_CODES.has(code) && code !== "internal") return this.#lost(room, code);
-    this.#later(retryAfterMs, () => { if (this.#wanted.has(room) && !this.get(room).live) void this.#ask(room); });
+    this.#later(retryAfterMs, () => {
+      if (this.#wanted.has(room) && !this.get(room).live) void this.#ask(room);
+    });
   }
 
   #lost(room: Id, code: ErrorCode): void {
@@ -248,8 +269,10 @@ export class Timelines extends Emitter<TimelinesEvents> {
 
   #perform(room: Id, output: TimelineOutput): void {
     switch (output.type) {
-      case "fill": return void this.#fill(room, output.after, output.upto);
-      case "reset": return this.emit("reset", { room });
+      case "fill":
+        return void this.#fill(room, output.after, output.upto);
+      case "reset":
+        return this.emit("reset", { room });
       default: {
         const { type, ...range } = output;
         return this.emit(type, { room, ...range });
@@ -265,7 +288,10 @@ export class Timelines extends Emitter<TimelinesEvents> {
     } catch (error) {
       // Disconnecting has removed the hole: the resume continues behind the last entry before it.
       const again = error instanceof Refusal && error.code !== "unreachable";
-      if (again) this.#later(error.retryAfterMs, () => { if (this.get(room).hole?.after === after) void this.#fill(room, after, upto); });
+      if (again)
+        this.#later(error.retryAfterMs, () => {
+          if (this.get(room).hole?.after === after) void this.#fill(room, after, upto);
+        });
     }
   }
 

@@ -56,8 +56,11 @@ export class NativeRookery extends Rookery {
     super({
       ...options,
       platform: {
-        store: new RecordStore(records), files: async () => new RecordFiles(records), locks,
-        onWake: (wake) => onAppWake(appState, onNetwork, wake), ...adaptPlatform(platform, getRandomValues),
+        store: new RecordStore(records),
+        files: async () => new RecordFiles(records),
+        locks,
+        onWake: (wake) => onAppWake(appState, onNetwork, wake),
+        ...adaptPlatform(platform, getRandomValues),
       },
     });
     report = (detail) => this.emit("fault", { what: "storage", detail });
@@ -164,7 +167,9 @@ export class NativeRookery extends Rookery {
     const stored = this.#standIn?.rooms.map(({ id }) => id) ?? [];
     await super.loadRooms();
     // With the option `rooms`, the list may lack rooms that the user still has.
-    await this.includeRooms(stored.filter((room) => this.timelines.isOpen(room) || this.timeline(room).entries.length || this.#history.reads.has(room)));
+    await this.includeRooms(
+      stored.filter((room) => this.timelines.isOpen(room) || this.timeline(room).entries.length || this.#history.reads.has(room)),
+    );
     if (this.me !== user) return;
     const reads = this.#loadedFor === user ? [] : this.#history.takeReads();
     this.#loadedFor = user;
@@ -187,7 +192,8 @@ export class NativeRookery extends Rookery {
   }
 
   #open(): Promise<void> {
-    return (this.#opened ??= this.#history.read()
+    return (this.#opened ??= this.#history
+      .read()
       .then((snapshot) => (snapshot ? this.#show(snapshot) : undefined))
       .catch((detail: unknown) => this.emit("fault", { what: "storage", detail }))
       .finally(() => (this.#isOpened = true)));
@@ -198,7 +204,13 @@ export class NativeRookery extends Rookery {
     const { user, device } = snapshot;
     if (!this.me && (token ? this.auth.isExternal : deviceOfToken(refreshToken) === device)) {
       // With an expired session, the client does what it does after a long time offline, also if it then finds another user or none.
-      await this.auth.signInWith(async () => ({ user, device, access_token: "", expires_at: 0, ...defined({ refresh_token: refreshToken }) }));
+      await this.auth.signInWith(async () => ({
+        user,
+        device,
+        access_token: "",
+        expires_at: 0,
+        ...defined({ refresh_token: refreshToken }),
+      }));
       this.auth.expire();
     }
     if (this.me !== user.id) return this.#history.clear();

@@ -47,7 +47,13 @@ const chunkName = (id: string, index: number): string => `file ${id} ${index}`;
 
 /** A range of a stored file, with the members of `Blob` that an upload uses. Only `arrayBuffer` reads from storage. */
 class StoredBlob {
-  constructor(private readonly records: Records, private readonly id: string, private readonly start: number, readonly size: number, readonly type: string) {}
+  constructor(
+    private readonly records: Records,
+    private readonly id: string,
+    private readonly start: number,
+    readonly size: number,
+    readonly type: string,
+  ) {}
 
   slice(from = 0, to = this.size): StoredBlob {
     return new StoredBlob(this.records, this.id, this.start + from, Math.max(0, Math.min(to, this.size) - from), "");
@@ -55,7 +61,7 @@ class StoredBlob {
 
   async arrayBuffer(): Promise<ArrayBuffer> {
     const bytes = new Uint8Array(this.size);
-    for (let filled = 0; filled < this.size; ) {
+    for (let filled = 0; filled < this.size;) {
       const position = this.start + filled;
       const chunk = atob((await this.records.get(chunkName(this.id, Math.floor(position / CHUNK_BYTES)))) ?? "");
       const piece = chunk.slice(position % CHUNK_BYTES).slice(0, this.size - filled);
@@ -73,7 +79,10 @@ export class RecordFiles implements FileStore {
   put(files: readonly StoredFile[]): Promise<void> {
     const isNew = ({ id }: Listed): boolean => files.some((file) => file.id === id);
     return this.#use(async (before) => {
-      const index = [...before.filter((file) => !isNew(file)), ...files.map(({ blob: { size, type }, ...file }) => ({ ...file, size, type }))];
+      const index = [
+        ...before.filter((file) => !isNew(file)),
+        ...files.map(({ blob: { size, type }, ...file }) => ({ ...file, size, type })),
+      ];
       await this.records.set(INDEX, JSON.stringify(index));
       try {
         for (const file of files) await this.#writeChunks(file);

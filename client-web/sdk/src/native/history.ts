@@ -80,7 +80,12 @@ export class StoredHistory {
   #timer: unknown = null;
 
   /** `isCurrent`: whether the client's list of rooms is from the server. Before that, only read marks are written. */
-  constructor(private readonly records: Records, private readonly clock: Clock, private readonly client: Client, private readonly isCurrent: () => boolean) {
+  constructor(
+    private readonly records: Records,
+    private readonly clock: Clock,
+    private readonly client: Client,
+    private readonly isCurrent: () => boolean,
+  ) {
     client.on("rooms", () => this.#changed());
     client.on("timeline", ({ timeline }) => this.#timelineChanged(timeline));
     client.connection.on("frame", (frame) => {
@@ -140,7 +145,10 @@ export class StoredHistory {
     if (!session) return;
     if (this.isCurrent()) this.#shown = null;
     else if (!this.#shown || !this.#reads.size) return;
-    const text = JSON.stringify({ ...(this.#shown ?? this.#snapshot(session.user, session.device)), reads: Object.fromEntries(this.#reads) });
+    const text = JSON.stringify({
+      ...(this.#shown ?? this.#snapshot(session.user, session.device)),
+      reads: Object.fromEntries(this.#reads),
+    });
     this.records.inTurn(RECORD, () => this.records.set(RECORD, text)).catch(() => {});
   }
 
@@ -169,7 +177,7 @@ export class StoredHistory {
     const { base, entries } = timelines.get(room);
     const end = Math.min(this.#unchecked.get(room)!, base + entries.length);
     try {
-      for (let after = base; after < end; ) {
+      for (let after = base; after < end;) {
         const page = await rest.entries(room, { after }, end - after);
         if (page.incarnation !== timelines.get(room).incarnation) break;
         timelines.set(room, withPage(timelines.get(room), page));
@@ -191,7 +199,15 @@ export class StoredHistory {
     const rooms = budget()([...all.filter(hasTimeline), ...all.filter((room) => !hasTimeline(room))].slice(0, ROOMS));
     const authors = authorsOf([...rooms.flatMap(({ last }) => last ?? []), ...timelines.flatMap(({ timeline }) => timeline.entries)]);
     const profiles = budget()(authors.flatMap((author) => this.#profiles.get(author) ?? []));
-    return { at: timeOfDay(this.clock), user, device, rooms, timelines, profiles, ...(this.client.people.filter && { blocked: this.#blocked(new Set(authors)) }) };
+    return {
+      at: timeOfDay(this.clock),
+      user,
+      device,
+      rooms,
+      timelines,
+      profiles,
+      ...(this.client.people.filter && { blocked: this.#blocked(new Set(authors)) }),
+    };
   }
 
   /** The authors of stored entries come first, because the others may not fit. */
@@ -202,7 +218,10 @@ export class StoredHistory {
 
   #recentTimelines(): SavedTimeline[] {
     const take = budget();
-    const recent = [...this.#openAt].filter(([room]) => mayKeepTexts(this.client.room(room))).sort(([, a], [, b]) => b - a).slice(0, TIMELINES);
+    const recent = [...this.#openAt]
+      .filter(([room]) => mayKeepTexts(this.client.room(room)))
+      .sort(([, a], [, b]) => b - a)
+      .slice(0, TIMELINES);
     return recent.flatMap(([room, at]) => {
       const whole = this.client.timeline(room);
       const entries = take(whole.entries.slice(-ENTRIES).reverse()).reverse();

@@ -8,8 +8,9 @@ const RECORD = "outbox";
 type Tables = Required<Omit<Change, "forget">>;
 
 /** The rows of both lists. A new row replaces the old row with the same key. */
-const merge = <Row>(rows: Row[], news: Row[] = [], key: (row: Row) => string): Row[] =>
-  [...new Map([...rows, ...news].map((row) => [key(row), row])).values()];
+const merge = <Row>(rows: Row[], news: Row[] = [], key: (row: Row) => string): Row[] => [
+  ...new Map([...rows, ...news].map((row) => [key(row), row])).values(),
+];
 
 /** See the top of this file. */
 export class RecordStore implements Store {
@@ -28,11 +29,13 @@ export class RecordStore implements Store {
   }
 
   commit(change: Change): Promise<void> {
-    return this.#use(({ writers, lanes, sends }) => this.#write({
-      writers: merge(writers, change.writers, ({ id }) => id),
-      lanes: merge(lanes, change.lanes, ({ writer, room }) => `${writer} ${room}`),
-      sends: merge(sends, change.sends, ({ local }) => local).filter(({ local }) => !change.forget?.includes(local)),
-    }));
+    return this.#use(({ writers, lanes, sends }) =>
+      this.#write({
+        writers: merge(writers, change.writers, ({ id }) => id),
+        lanes: merge(lanes, change.lanes, ({ writer, room }) => `${writer} ${room}`),
+        sends: merge(sends, change.sends, ({ local }) => local).filter(({ local }) => !change.forget?.includes(local)),
+      }),
+    );
   }
 
   clear(user: Id): Promise<void> {
@@ -41,7 +44,9 @@ export class RecordStore implements Store {
   }
 
   #use<T>(work: (tables: Tables) => Promise<T> | T): Promise<T> {
-    return this.records.inTurn(RECORD, async () => work({ writers: [], lanes: [], sends: [], ...(await this.records.read<Tables>(RECORD)) }));
+    return this.records.inTurn(RECORD, async () =>
+      work({ writers: [], lanes: [], sends: [], ...(await this.records.read<Tables>(RECORD)) }),
+    );
   }
 
   #write(tables: Tables): Promise<void> {

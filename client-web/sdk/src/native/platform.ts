@@ -19,7 +19,10 @@ function holds(check: () => unknown): boolean {
 }
 
 /** Throws a {@link Refusal} that names each missing feature. Otherwise the client would take the failures for an outage, and retry. */
-export function checkFeatures({ server, encryption, platform = {} }: RookeryOptions & { server: string }, random: RandomSource | undefined): void {
+export function checkFeatures(
+  { server, encryption, platform = {} }: RookeryOptions & { server: string },
+  random: RandomSource | undefined,
+): void {
   const hasPath = /\/\/.*\//.test(server);
   const features: Record<string, unknown> = {
     ...Object.fromEntries(GLOBALS.map((name) => [name, has(name)])),
@@ -27,7 +30,9 @@ export function checkFeatures({ server, encryption, platform = {} }: RookeryOpti
     WebSocket: platform.socket ?? has("WebSocket"),
     "crypto.getRandomValues (pass the option `getRandomValues`)": random ?? platform.randomId ?? globalThis.crypto?.getRandomValues,
     // React Native's own class appends an absolute path to the path of the base.
-    "a standard URL (install a polyfill)": holds(() => new URL("/b", `https://example.org${hasPath ? "/a" : ""}`).href === "https://example.org/b"),
+    "a standard URL (install a polyfill)": holds(
+      () => new URL("/b", `https://example.org${hasPath ? "/a" : ""}`).href === "https://example.org/b",
+    ),
     "a standard URLSearchParams (install a polyfill)": holds(() => String(new URLSearchParams([["a", "&"]])) === "a=%26"),
     "WebAssembly (for the option `encryption`)": !encryption || has("WebAssembly"),
     "crypto.subtle (for the option `encryption`)": !encryption || globalThis.crypto?.subtle,
@@ -48,7 +53,10 @@ function uploadsOfBytes(send: Platform["fetch"]): Partial<Platform> {
       if (content) Object.defineProperty(this, "size", { value: content.byteLength });
     }
   }
-  return { Blob: Part, fetch: (url, init) => send(url, init.body instanceof Part && init.body.content ? { ...init, body: init.body.content } : init) };
+  return {
+    Blob: Part,
+    fetch: (url, init) => send(url, init.body instanceof Part && init.body.content ? { ...init, body: init.body.content } : init),
+  };
 }
 
 /** The parts of the platform that differ from those that the client detects. `overrides`: those of the app. */

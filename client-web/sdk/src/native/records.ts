@@ -17,7 +17,9 @@ export const locks: LocalLocks = new LocalLocks();
 export class Records {
   /** `report` receives every failure. */
   constructor(
-    private readonly storage: KeyValueStorage, private readonly server: string, private readonly clock: Clock,
+    private readonly storage: KeyValueStorage,
+    private readonly server: string,
+    private readonly clock: Clock,
     private readonly report: (error: unknown) => void,
   ) {}
 

@@ -46,7 +46,8 @@ const originalTime = (body: Body | undefined): unknown => (body?.["imported"] as
 export const isImported = ({ body }: Pick<Entry, "body">): boolean => typeof originalTime(body) === "number";
 
 /** The time to show. For an imported entry, that may be before its `at`, which never decreases in a room. */
-export const writtenAt = (entry: Pick<Entry, "at" | "body">): number => (isImported(entry) ? (originalTime(entry.body) as number) : entry.at);
+export const writtenAt = (entry: Pick<Entry, "at" | "body">): number =>
+  isImported(entry) ? (originalTime(entry.body) as number) : entry.at;
 
 /** Whether a message leaves its author's read mark in place, as an automatic reply or a scheduled message does. */
 export const keepsReadMark = ({ body }: Pick<Entry, "body">): boolean => body?.["mark_read"] === false;
@@ -65,7 +66,13 @@ export function textOf({ body }: Pick<Entry, "body">): string {
 
 /** The texts that a body of each kind must have. */
 const REQUIRED: Record<keyof Bodies, string[]> = {
-  message: ["text"], reply: ["text"], edit: ["text"], deletion: [], reaction: ["emoji"], membership: ["user", "change"], room: [],
+  message: ["text"],
+  reply: ["text"],
+  edit: ["text"],
+  deletion: [],
+  reaction: ["emoji"],
+  membership: ["user", "change"],
+  room: [],
 };
 
 /** The body of an entry, if it is of this kind and has what such a body must have. Deleted entries have none. */

@@ -20,40 +20,72 @@ export const isCount = (value: unknown, most = Infinity): value is number =>
   Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= most;
 export const isId = (value: unknown): boolean => typeof value === "string" && /^[0-9a-f]{32}$/.test(value);
 
-const text: Check = (value, path) => { if (typeof value !== "string") fail(path, "text"); };
-const flag: Check = (value, path) => { if (typeof value !== "boolean") fail(path, "true or false"); };
-const count: Check = (value, path) => { if (!isCount(value)) fail(path, "a whole number below 2^53"); };
-const id: Check = (value, path) => { if (!isId(value)) fail(path, "32 hexadecimal digits"); };
+const text: Check = (value, path) => {
+  if (typeof value !== "string") fail(path, "text");
+};
+const flag: Check = (value, path) => {
+  if (typeof value !== "boolean") fail(path, "true or false");
+};
+const count: Check = (value, path) => {
+  if (!isCount(value)) fail(path, "a whole number below 2^53");
+};
+const id: Check = (value, path) => {
+  if (!isId(value)) fail(path, "32 hexadecimal digits");
+};
 const object = (value: unknown, path: string): Record<string, unknown> => (isObject(value) ? value : fail(path, "an object"));
-const oneOf = (...names: string[]): Check => (value, path) => {
-  if (!names.includes(value as string)) fail(path, names.join(" or "));
-};
-const maybe = (check: Check): Check => (value, path) => { if (value !== undefined) check(value, path); };
-const listOf = (check: Check): Check => (value, path) => {
-  if (!Array.isArray(value)) return fail(path, "a list");
-  value.forEach((item, index) => check(item, `${path}[${index}]`));
-};
-const fields = (shape: Shape): Check => (value, path) => {
-  const given = object(value, path);
-  for (const [name, check] of Object.entries(shape)) check(given[name], `${path}.${name}`);
-};
-const mapOf = (key: Check, check: Check): Check => (value, path) => {
-  for (const [name, item] of Object.entries(object(value, path))) {
-    key(name, `${path} key`);
-    check(item, `${path}.${name}`);
-  }
-};
+const oneOf =
+  (...names: string[]): Check =>
+  (value, path) => {
+    if (!names.includes(value as string)) fail(path, names.join(" or "));
+  };
+const maybe =
+  (check: Check): Check =>
+  (value, path) => {
+    if (value !== undefined) check(value, path);
+  };
+const listOf =
+  (check: Check): Check =>
+  (value, path) => {
+    if (!Array.isArray(value)) return fail(path, "a list");
+    value.forEach((item, index) => check(item, `${path}[${index}]`));
+  };
+const fields =
+  (shape: Shape): Check =>
+  (value, path) => {
+    const given = object(value, path);
+    for (const [name, check] of Object.entries(shape)) check(given[name], `${path}.${name}`);
+  };
+const mapOf =
+  (key: Check, check: Check): Check =>
+  (value, path) => {
+    for (const [name, item] of Object.entries(object(value, path))) {
+      key(name, `${path} key`);
+      check(item, `${path}.${name}`);
+    }
+  };
 
 const role = oneOf("member", "admin", "owner");
 const status = oneOf("online", "away", "dnd", "invisible", "offline");
 const entry = fields({
-  seq: count, at: count, from: id, kind: text, target: maybe(count), body: maybe(object),
-  masked: maybe(oneOf("deleted", "erased")), writer: maybe(id), n: maybe(count),
+  seq: count,
+  at: count,
+  from: id,
+  kind: text,
+  target: maybe(count),
+  body: maybe(object),
+  masked: maybe(oneOf("deleted", "erased")),
+  writer: maybe(id),
+  n: maybe(count),
 });
 const page = { room: id, incarnation: count, head: count, first: count, entries: listOf(entry) };
 const limits = fields({
-  frame_bytes: count, body_bytes: count, open_rooms: count, window_sends: count, window_bytes: count,
-  page_entries: count, watched_users: count,
+  frame_bytes: count,
+  body_bytes: count,
+  open_rooms: count,
+  window_sends: count,
+  window_bytes: count,
+  page_entries: count,
+  watched_users: count,
 });
 const rate = fields({ per_second: count, burst: count });
 const rates = fields({ frames: rate, sends: rate, opens: rate, history: rate, pings: rate });
@@ -66,14 +98,27 @@ const historyFrom: Check = (value, path) => {
 /** Frames of the client, by type. */
 export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
   identify: {
-    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag), totals: maybe(flag), previews: maybe(flag),
+    id: maybe(count),
+    token: maybe(text),
+    ticket: maybe(text),
+    client: maybe(text),
+    changes: maybe(flag),
+    latest: maybe(flag),
+    totals: maybe(flag),
+    previews: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count), check: maybe(count) }))),
   },
   open: { id: count, room: id, after: maybe(count), incarnation: maybe(count), check: maybe(count) },
   close: { id: count, room: id },
   send: {
     // Both may be missing: then the server numbers the message. The SDK always gives them.
-    room: id, writer: maybe(id), n: maybe(count), kind: text, target: maybe(count), body: object, traceparent: maybe(text),
+    room: id,
+    writer: maybe(id),
+    n: maybe(count),
+    kind: text,
+    target: maybe(count),
+    body: object,
+    traceparent: maybe(text),
   },
   history: { id: count, room: id, from: maybe(historyFrom), limit: maybe(count) },
   read: { room: id, seq: count },
@@ -89,12 +134,25 @@ export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
 /** Frames of the server, by type. */
 export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   welcome: {
-    id: maybe(count), version: count, user: id, device: id, session: id, server_time: count, expires_at: count,
-    heartbeat_ms: count, limits, rates,
+    id: maybe(count),
+    version: count,
+    user: id,
+    device: id,
+    session: id,
+    server_time: count,
+    expires_at: count,
+    heartbeat_ms: count,
+    limits,
+    rates,
   },
   opened: {
-    id: maybe(count), room: id, incarnation: count, durability: oneOf("durable", "ephemeral"), head: count,
-    after: count, role,
+    id: maybe(count),
+    room: id,
+    incarnation: count,
+    durability: oneOf("durable", "ephemeral"),
+    head: count,
+    after: count,
+    role,
   },
   closed: { id: maybe(count), room: id, code: maybe(text) },
   entries: { room: id, incarnation: count, entries: listOf(entry) },
@@ -109,8 +167,15 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   profiles: { id: count, users: listOf(fields({ id, name: text, display_name: text, colour: text })) },
   ack: { room: id, writer: id, n: count, seq: count, at: count },
   refused: {
-    room: id, writer: id, n: count, code: text, message: text, definite: flag, expected: maybe(count),
-    seq: maybe(count), retry_after_ms: maybe(count),
+    room: id,
+    writer: id,
+    n: count,
+    code: text,
+    message: text,
+    definite: flag,
+    expected: maybe(count),
+    seq: maybe(count),
+    retry_after_ms: maybe(count),
   },
   page: { id: maybe(count), ...page },
   read_mark: { room: id, seq: count, unread: count, mentions: maybe(count) },
@@ -120,7 +185,17 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
   presence: { users: listOf(fields({ user: id, status, last_seen: maybe(count) })) },
   status: { status },
   changed: { profiles: maybe(listOf(id)), preferences: maybe(flag) },
-  streamed: { room: id, id, version: count, at: count, from: id, target: maybe(count), body: object, asked_by: maybe(id), status: maybe(text) },
+  streamed: {
+    room: id,
+    id,
+    version: count,
+    at: count,
+    from: id,
+    target: maybe(count),
+    body: object,
+    asked_by: maybe(id),
+    status: maybe(text),
+  },
   streamed_text: { room: id, id, text, status: maybe(text) },
   streamed_end: { room: id, id, seq: maybe(count) },
   refreshed: { id: count, expires_at: count },

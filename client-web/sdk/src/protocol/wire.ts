@@ -97,9 +97,32 @@ export interface RoomChange {
 
 /** Why a request or message was refused. */
 export const ERROR_CODES = [
-  "invalid", "unsupported", "unauthenticated", "expired", "forbidden", "not_found", "not_a_member", "banned", "muted",
-  "blocked", "disabled", "taken", "conflict", "out_of_order", "stored", "unknown", "rate_limited", "overloaded",
-  "too_large", "too_many", "invite_invalid", "unavailable", "internal", "encrypted", "stale_keys", "rejected",
+  "invalid",
+  "unsupported",
+  "unauthenticated",
+  "expired",
+  "forbidden",
+  "not_found",
+  "not_a_member",
+  "banned",
+  "muted",
+  "blocked",
+  "disabled",
+  "taken",
+  "conflict",
+  "out_of_order",
+  "stored",
+  "unknown",
+  "rate_limited",
+  "overloaded",
+  "too_large",
+  "too_many",
+  "invite_invalid",
+  "unavailable",
+  "internal",
+  "encrypted",
+  "stale_keys",
+  "rejected",
 ] as const;
 /** Later versions may add codes. */
 export type ErrorCode = (typeof ERROR_CODES)[number] | (string & {});
@@ -118,7 +141,10 @@ export interface Limits {
 }
 
 /** How often something may happen: on average, and at once. */
-export interface Rate { per_second: number; burst: number }
+export interface Rate {
+  per_second: number;
+  burst: number;
+}
 
 /** The rate limits of the server, from `welcome`. Beyond them, it answers `rate_limited` and says how long to wait. */
 export interface Rates {
@@ -230,25 +256,77 @@ export interface Opened {
   after: Seq;
   role: Role;
 }
-export interface Closed { type: "closed"; id?: number; room: Id; code?: ErrorCode }
-export interface Entries { type: "entries"; room: Id; incarnation: number; entries: Entry[] }
-export interface Gap { type: "gap"; room: Id; after: Seq; upto: Seq }
-export interface Reset { type: "reset"; room: Id; head: Seq; incarnation: number }
+export interface Closed {
+  type: "closed";
+  id?: number;
+  room: Id;
+  code?: ErrorCode;
+}
+export interface Entries {
+  type: "entries";
+  room: Id;
+  incarnation: number;
+  entries: Entry[];
+}
+export interface Gap {
+  type: "gap";
+  room: Id;
+  after: Seq;
+  upto: Seq;
+}
+export interface Reset {
+  type: "reset";
+  room: Id;
+  head: Seq;
+  incarnation: number;
+}
 /** `mentions`: how many of the unread messages mention the user; missing if none does. */
-export interface Head { room: Id; head: Seq; unread: number; mentions?: number }
+export interface Head {
+  room: Id;
+  head: Seq;
+  unread: number;
+  mentions?: number;
+}
 /** What is new in a thread that the user follows: the newest reply, or how far another device has read it. */
-export interface ThreadHead { room: Id; root: Seq; head?: Seq; read?: Seq }
+export interface ThreadHead {
+  room: Id;
+  root: Seq;
+  head?: Seq;
+  read?: Seq;
+}
 /** `rooms` is empty in a frame about threads. */
-export interface Heads { type: "heads"; rooms: Head[]; threads?: ThreadHead[] }
+export interface Heads {
+  type: "heads";
+  rooms: Head[];
+  threads?: ThreadHead[];
+}
 /**
  * The new entries of a room that is not open, before the `heads` frame that announces them. They are consecutive, and end at
  * or after that head. They may overlap earlier entries or leave a gap, and the server may omit the frame.
  */
-export interface Latest { type: "latest"; room: Id; entries: Entry[] }
+export interface Latest {
+  type: "latest";
+  room: Id;
+  entries: Entry[];
+}
 /** Sums over all rooms that the user has joined, including muted and archived ones. */
-export interface RoomTotals { rooms: number; unread_rooms: number; unread: number; mentions: number }
-export interface Totals extends RoomTotals { type: "totals" }
-export interface Ack { type: "ack"; room: Id; writer: Id; n: number; seq: Seq; at: Millis }
+export interface RoomTotals {
+  rooms: number;
+  unread_rooms: number;
+  unread: number;
+  mentions: number;
+}
+export interface Totals extends RoomTotals {
+  type: "totals";
+}
+export interface Ack {
+  type: "ack";
+  room: Id;
+  writer: Id;
+  n: number;
+  seq: Seq;
+  at: Millis;
+}
 export interface Refused {
   type: "refused";
   room: Id;
@@ -270,13 +348,33 @@ export interface PageOfLog {
   first: Seq;
   entries: Entry[];
 }
-export interface Page extends PageOfLog { type: "page"; id?: number }
-export interface ReadMark { type: "read_mark"; room: Id; seq: Seq; unread: number; mentions?: number }
+export interface Page extends PageOfLog {
+  type: "page";
+  id?: number;
+}
+export interface ReadMark {
+  type: "read_mark";
+  room: Id;
+  seq: Seq;
+  unread: number;
+  mentions?: number;
+}
 /** Another member has read a room up to `seq`. */
-export interface Receipt { user: Id; seq: Seq }
-export interface UserPresence { user: Id; status: PresenceStatus; last_seen?: Millis }
+export interface Receipt {
+  user: Id;
+  seq: Seq;
+}
+export interface UserPresence {
+  user: Id;
+  status: PresenceStatus;
+  last_seen?: Millis;
+}
 /** What has to be loaded again: the profiles of watched users or the user's own, and the user's preferences. */
-export interface Changed { type: "changed"; profiles?: Id[]; preferences?: boolean }
+export interface Changed {
+  type: "changed";
+  profiles?: Id[];
+  preferences?: boolean;
+}
 /** An unfinished message with its text so far. Only clients that use `@rookery/sdk/streamed` receive this frame and the next two. */
 export interface StreamedWhole {
   type: "streamed";
@@ -293,10 +391,27 @@ export interface StreamedWhole {
   status?: string;
 }
 /** Appends `text`, and replaces or removes the status. */
-export interface StreamedText { type: "streamed_text"; room: Id; id: Id; text: string; status?: string }
+export interface StreamedText {
+  type: "streamed_text";
+  room: Id;
+  id: Id;
+  text: string;
+  status?: string;
+}
 /** `seq`: its entry; missing if the message was discarded. */
-export interface StreamedEnd { type: "streamed_end"; room: Id; id: Id; seq?: Seq }
-export interface Goodbye { type: "goodbye"; code: number; reason: string; reconnect: boolean; after_ms: number }
+export interface StreamedEnd {
+  type: "streamed_end";
+  room: Id;
+  id: Id;
+  seq?: Seq;
+}
+export interface Goodbye {
+  type: "goodbye";
+  code: number;
+  reason: string;
+  reconnect: boolean;
+  after_ms: number;
+}
 export interface ErrorFrame {
   type: "error";
   id?: number;
@@ -308,8 +423,23 @@ export interface ErrorFrame {
 
 /** Frames of the server. */
 export type ServerFrame =
-  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed | Latest | Totals
-  | StreamedWhole | StreamedText | StreamedEnd
+  | Welcome
+  | Opened
+  | Closed
+  | Entries
+  | Gap
+  | Reset
+  | Heads
+  | Ack
+  | Refused
+  | Page
+  | ReadMark
+  | Changed
+  | Latest
+  | Totals
+  | StreamedWhole
+  | StreamedText
+  | StreamedEnd
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
   | { type: "typing"; room: Id; user: Id }
@@ -320,4 +450,5 @@ export type ServerFrame =
   | { type: "status"; status: PresenceStatus }
   | { type: "refreshed"; id: number; expires_at: Millis }
   | { type: "pong"; id?: number; server_time: Millis }
-  | Goodbye | ErrorFrame;
+  | Goodbye
+  | ErrorFrame;

@@ -33,7 +33,10 @@ export function pushOf(client: Rookery): PushDevice {
   if (!attached.has(client)) {
     // Pages of one origin may use several servers.
     const key = `rookery-push ${client.auth["options"].server}`;
-    const device = new Registrations(client, { get: async () => localStorage.getItem(key), set: async (text) => localStorage.setItem(key, text) });
+    const device = new Registrations(client, {
+      get: async () => localStorage.getItem(key),
+      set: async (text) => localStorage.setItem(key, text),
+    });
     followVisibility((isVisible) => device.setVisible(isVisible));
     attached.set(client, device);
   }

@@ -68,7 +68,10 @@ export class Registrations implements PushDevice {
   #isPaused = false;
   #setVisible: (isVisible: boolean) => void;
 
-  constructor(private readonly client: Rookery, private readonly slot: Slot) {
+  constructor(
+    private readonly client: Rookery,
+    private readonly slot: Slot,
+  ) {
     const leave = (staying?: Id): void => void this.#end(staying).catch(() => {});
     client.auth.on("session", ({ user }) => leave(user.id));
     client.auth.on("signed_out", () => leave());
@@ -82,7 +85,8 @@ export class Registrations implements PushDevice {
   async register(target: string | BrowserSubscription): Promise<void> {
     const { auth } = this.client;
     if (!auth.isExternal) throw new Refusal("unsupported", "only the users of a backend register devices: use `rest.subscribePush`", 0);
-    if (typeof target !== "string" && typeof target?.toJSON !== "function") throw new TypeError("expected an FCM token or a PushSubscription");
+    if (typeof target !== "string" && typeof target?.toJSON !== "function")
+      throw new TypeError("expected an FCM token or a PushSubscription");
     const [subscription, call] = [typeof target === "string" ? undefined : target.toJSON(), ++this.#calls];
     await auth.token();
     if (call !== this.#calls) return;
@@ -129,12 +133,14 @@ export class Registrations implements PushDevice {
     return this.#sending(async () => {
       this.#cancelRetry();
       for (const ended of (await this.#change((all) => all)).filter(({ isOver }) => isOver)) {
-        await this.client.auth.askAnonymously("POST", "/v1/push-removals", { user: ended.user, address: ended.address }).catch((error: unknown) => {
-          // A permanent refusal would be the same next time.
-          if (!isTemporary(error)) return;
-          this.#retryLater(error);
-          throw error;
-        });
+        await this.client.auth
+          .askAnonymously("POST", "/v1/push-removals", { user: ended.user, address: ended.address })
+          .catch((error: unknown) => {
+            // A permanent refusal would be the same next time.
+            if (!isTemporary(error)) return;
+            this.#retryLater(error);
+            throw error;
+          });
         await this.#change((all) => all.filter((one) => !(one.isOver && isSame(one, ended))));
       }
       this.#failures = 0;
@@ -156,10 +162,19 @@ export class Registrations implements PushDevice {
   /** Never rejects. Reads storage each time, because other tabs share it. */
   #change(change: (all: Registration[]) => Registration[]): Promise<Registration[]> {
     return this.#storing(async () => {
-      const stored: unknown = this.#isUnsaved ? null : await this.slot.get().then((text) => JSON.parse(text ?? "null")).catch(() => null);
+      const stored: unknown = this.#isUnsaved
+        ? null
+        : await this.slot
+            .get()
+            .then((text) => JSON.parse(text ?? "null"))
+            .catch(() => null);
       const before = Array.isArray(stored) ? (stored as Registration[]) : this.#known;
       const text = JSON.stringify((this.#known = change(before)));
-      if (this.#isUnsaved || text !== JSON.stringify(before)) this.#isUnsaved = await this.slot.set(text).then(() => false, () => true);
+      if (this.#isUnsaved || text !== JSON.stringify(before))
+        this.#isUnsaved = await this.slot.set(text).then(
+          () => false,
+          () => true,
+        );
       return this.#known;
     });
   }

@@ -17,6 +17,10 @@ export interface BlockedUsers {
 export function useBlocks(): BlockedUsers {
   const blocks = blocksOf(useRookery());
   const subscribe = useMemo(() => (changed: () => void) => blocks.on("blocks", changed), [blocks]);
-  const blocked = useSyncExternalStore(subscribe, () => blocks.users, (): readonly Profile[] => NONE);
+  const blocked = useSyncExternalStore(
+    subscribe,
+    () => blocks.users,
+    (): readonly Profile[] => NONE,
+  );
   return useMemo(() => ({ blocked, block: (user) => blocks.block(user), unblock: (user) => blocks.unblock(user) }), [blocks, blocked]);
 }

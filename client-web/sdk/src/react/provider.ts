@@ -1,5 +1,16 @@
 /** Gives the hooks a client. */
-import { createContext, createElement, useContext, useEffect, useInsertionEffect, useMemo, useRef, useState, type ReactElement, type ReactNode } from "react";
+import {
+  createContext,
+  createElement,
+  useContext,
+  useEffect,
+  useInsertionEffect,
+  useMemo,
+  useRef,
+  useState,
+  type ReactElement,
+  type ReactNode,
+} from "react";
 import { blocksOf } from "../blocks/index.js";
 import type { ConnectionState } from "../connection/connection.js";
 import type { Platform } from "../runtime/platform.js";

@@ -10,10 +10,17 @@ import { NONE } from "./snapshot.js";
 export function useReceipts(room: string): readonly Receipt[] {
   const rookery = useRookery();
   const { id } = useMembership(rookery, room);
-  const subscribe = useMemo(() => (changed: () => void) => {
-    const receipts = receiptsOf(rookery);
-    const offs = id ? [receipts.on("receipts", changed), receipts.watch(id)] : [];
-    return () => offs.forEach((off) => off());
-  }, [rookery, id]);
-  return useSyncExternalStore(subscribe, () => (id ? receiptsOf(rookery).of(id) : NONE), () => NONE);
+  const subscribe = useMemo(
+    () => (changed: () => void) => {
+      const receipts = receiptsOf(rookery);
+      const offs = id ? [receipts.on("receipts", changed), receipts.watch(id)] : [];
+      return () => offs.forEach((off) => off());
+    },
+    [rookery, id],
+  );
+  return useSyncExternalStore(
+    subscribe,
+    () => (id ? receiptsOf(rookery).of(id) : NONE),
+    () => NONE,
+  );
 }

@@ -79,13 +79,21 @@ export function useRoom(room: string): ListedRoom | undefined {
 export function useMessages(room: string): RoomMessages {
   const rookery = useRookery();
   const id = useOpenRoom(rookery, room);
-  const actions = useMemo(() => ({
-    loadOlder: async () => !!id && rookery.loadOlderMessages(id).catch(() => false),
-    markRead: () => void (id && rookery.markRead(id, rookery.timeline(id).entries.at(-1)?.seq ?? 0)),
-  }), [rookery, id]);
+  const actions = useMemo(
+    () => ({
+      loadOlder: async () => !!id && rookery.loadOlderMessages(id).catch(() => false),
+      markRead: () => void (id && rookery.markRead(id, rookery.timeline(id).entries.at(-1)?.seq ?? 0)),
+    }),
+    [rookery, id],
+  );
   return {
     messages: useSnapshot(rookery, ["messages"], () => (id ? rookery.messages(id) : NONE), NONE),
-    isLive: useSnapshot(rookery, ["timeline"], () => !!id && (rookery.timeline(id).live || (rookery.timelines.isParked(id) && rookery.connection.state === "ready")), false),
+    isLive: useSnapshot(
+      rookery,
+      ["timeline"],
+      () => !!id && (rookery.timeline(id).live || (rookery.timelines.isParked(id) && rookery.connection.state === "ready")),
+      false,
+    ),
     hasOlder: useSnapshot(rookery, ["messages"], () => !!id && rookery.hasOlderMessages(id), false),
     ...actions,
   };
@@ -94,13 +102,16 @@ export function useMessages(room: string): RoomMessages {
 export function useSend(room: string): RoomSender {
   const rookery = useRookery();
   const { id, me } = useMembership(rookery, room);
-  return useMemo((): RoomSender => ({
-    canSend: !!id,
-    send(text, { data, replyTo } = {}) {
-      if (me !== rookery.me) throw new Error("the user has changed");
-      if (!id) throw new Error(`the room ${room} is not in the user's list: check canSend`);
-      return rookery.send(id, text, { data, ...defined({ target: replyTo }) });
-    },
-    typing: () => void (id && rookery.typing(id)),
-  }), [rookery, room, id, me]);
+  return useMemo(
+    (): RoomSender => ({
+      canSend: !!id,
+      send(text, { data, replyTo } = {}) {
+        if (me !== rookery.me) throw new Error("the user has changed");
+        if (!id) throw new Error(`the room ${room} is not in the user's list: check canSend`);
+        return rookery.send(id, text, { data, ...defined({ target: replyTo }) });
+      },
+      typing: () => void (id && rookery.typing(id)),
+    }),
+    [rookery, room, id, me],
+  );
 }

@@ -14,12 +14,15 @@ export const NONE: readonly never[] = [];
 
 /** `read` must return the same value until it changes. A server renders `initial`, because reading may start requests. */
 export function useSnapshot<T>(rookery: Rookery, sources: Source[], read: () => T, initial: T): T {
-  const subscribe = useMemo(() => (changed: () => void) => {
-    const offs = [...ALWAYS, ...sources].map((source) => {
-      const [name, ofPeople] = source.split(".");
-      return ofPeople ? rookery.people.on(ofPeople as keyof PeopleEvents, changed) : rookery.on(name as keyof RookeryEvents, changed);
-    });
-    return () => offs.forEach((off) => off());
-  }, [rookery, ...sources]);
+  const subscribe = useMemo(
+    () => (changed: () => void) => {
+      const offs = [...ALWAYS, ...sources].map((source) => {
+        const [name, ofPeople] = source.split(".");
+        return ofPeople ? rookery.people.on(ofPeople as keyof PeopleEvents, changed) : rookery.on(name as keyof RookeryEvents, changed);
+      });
+      return () => offs.forEach((off) => off());
+    },
+    [rookery, ...sources],
+  );
   return useSyncExternalStore(subscribe, read, () => initial);
 }

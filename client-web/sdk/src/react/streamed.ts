@@ -17,12 +17,27 @@ export interface StreamedRoomMessages extends Omit<RoomMessages, "messages"> {
 export function useStreamedMessages(room: string): StreamedRoomMessages {
   const rookery = useRookery();
   const id = useOpenRoom(rookery, room);
-  const subscribe = useMemo(() => (changed: () => void) => {
-    const offs = [streamsOf(rookery).on("unfinished", changed), rookery.on("messages", changed)];
-    return () => offs.forEach((off) => off());
-  }, [rookery]);
-  const stop = useMemo(() => async ({ unfinished }: StreamedMessage) => {
-    if (id && unfinished) await streamsOf(rookery).stop(id, unfinished.id);
-  }, [rookery, id]);
-  return { ...useMessages(room), messages: useSyncExternalStore(subscribe, () => (id ? streamedMessages(rookery, id) : NONE), () => NONE), stop };
+  const subscribe = useMemo(
+    () => (changed: () => void) => {
+      const offs = [streamsOf(rookery).on("unfinished", changed), rookery.on("messages", changed)];
+      return () => offs.forEach((off) => off());
+    },
+    [rookery],
+  );
+  const stop = useMemo(
+    () =>
+      async ({ unfinished }: StreamedMessage) => {
+        if (id && unfinished) await streamsOf(rookery).stop(id, unfinished.id);
+      },
+    [rookery, id],
+  );
+  return {
+    ...useMessages(room),
+    messages: useSyncExternalStore(
+      subscribe,
+      () => (id ? streamedMessages(rookery, id) : NONE),
+      () => NONE,
+    ),
+    stop,
+  };
 }

@@ -44,7 +44,8 @@ class Receipts extends Emitter<ReceiptsEvents> {
     client.on("preferences", () => this.#rooms.forEach((_, room) => client.room(room)?.external_id || this.#request(room)));
     client.people.on("filter", (what) => what === "users" && this.#rooms.forEach((_, room) => this.#request(room)));
     // A change of the user empties the list of rooms, too.
-    for (const event of ["rooms", "signed_out"] as const) client.on(event, () => this.#rooms.forEach((_, room) => client.room(room) || this.#show(room, NONE)));
+    for (const event of ["rooms", "signed_out"] as const)
+      client.on(event, () => this.#rooms.forEach((_, room) => client.room(room) || this.#show(room, NONE)));
   }
 
   /** Loads a room's receipts, and follows them until the returned function is called. The room need not be open. */

@@ -28,4 +28,5 @@ export const draftRequests = (ask: Ask) => ({
 });
 
 /** The room for which a request saves a draft. The server could read it, so it must not be sent for an encrypted room. */
-export const roomOfDraft = (method: string, path: string): Id | undefined => (method === "PUT" ? /^\/v1\/rooms\/(\w+)\/draft$/.exec(path)?.[1] : undefined);
+export const roomOfDraft = (method: string, path: string): Id | undefined =>
+  method === "PUT" ? /^\/v1\/rooms\/(\w+)\/draft$/.exec(path)?.[1] : undefined;

@@ -170,5 +170,6 @@ export const commandRequests = (ask: Ask) => ({
   run: (room: Id, name: string, text = "", options: { thread?: Seq } = {}) =>
     ask<CommandRun>("POST", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, { text, ...options }),
   /** Reads a run again, for later replies. */
-  getRun: (room: Id, name: string, run: string) => ask<CommandRun>("GET", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs/${run}`),
+  getRun: (room: Id, name: string, run: string) =>
+    ask<CommandRun>("GET", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs/${run}`),
 });

@@ -6,13 +6,55 @@ import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, o
 import type { TimelinePage, TimelineQuery } from "../messages/pages.js";
 import type { DataOf } from "../protocol/owndata.js";
 import type {
-  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxChange, InboxItem, InboxState, Invite, InvitePreview, List, Member, MessageReport,
-  MyRoom, NewInvite, NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietDays, QuietHours, Room, RoomNotifications,
-  StatusText, ThreadPage, ThreadSummary, RoomFilter, RoomPage,
+  Ask,
+  Device,
+  DigestChoice,
+  EmailState,
+  FollowedThread,
+  FoundMessages,
+  InboxChange,
+  InboxItem,
+  InboxState,
+  Invite,
+  InvitePreview,
+  List,
+  Member,
+  MessageReport,
+  MyRoom,
+  NewInvite,
+  NewServerInvite,
+  NotificationSettings,
+  OwnProfile,
+  Preferences,
+  Profile,
+  PushTarget,
+  QuietDays,
+  QuietHours,
+  Room,
+  RoomNotifications,
+  StatusText,
+  ThreadPage,
+  ThreadSummary,
+  RoomFilter,
+  RoomPage,
 } from "./resources.js";
 import { draftRequests } from "./drafts.js";
 import { scheduledRequests } from "./scheduled.js";
-import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Receipt, Role, RoomPermissions, Seq } from "../protocol/wire.js";
+import type {
+  Body,
+  Durability,
+  Entry,
+  HistoryAccess,
+  HistoryFrom,
+  Id,
+  Kind,
+  Millis,
+  PageOfLog,
+  Receipt,
+  Role,
+  RoomPermissions,
+  Seq,
+} from "../protocol/wire.js";
 
 type Query = Record<string, string | number | boolean | readonly string[] | undefined | null>;
 
@@ -50,8 +92,7 @@ export class Rest {
     this.ask<OwnProfile>("PATCH", "/v1/me", change);
   /** Replaces the own data of a backend's user. */
   setMyData = (data: DataOf<"user">) => this.ask<void>("PUT", "/v1/me/data", { data });
-  changePassword = (old_password: string, new_password: string) =>
-    this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
+  changePassword = (old_password: string, new_password: string) => this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
   /** An empty text clears the status. */
   setStatusText = (status: StatusText) => this.ask<void>("PUT", "/v1/me/status", status);
   /** Refused with `not_found` by servers that send no mail. */
@@ -80,9 +121,9 @@ export class Rest {
     this.ask<void>("PUT", "/v1/me/notifications", settings);
   roomNotifications = (room: Id) => this.ask<RoomNotifications>("GET", `/v1/rooms/${room}/notifications`);
   /** `paused_until: 0` ends the pause, and empty `days` remove the quiet days. Causes the event `preferences`. */
-  changeNotifications = (change: { paused_until?: Millis; quiet_days?: QuietDays }) => this.ask<void>("PATCH", "/v1/me/notifications", change);
-  setRoomNotifications = (room: Id, settings: RoomNotifications) =>
-    this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
+  changeNotifications = (change: { paused_until?: Millis; quiet_days?: QuietDays }) =>
+    this.ask<void>("PATCH", "/v1/me/notifications", change);
+  setRoomNotifications = (room: Id, settings: RoomNotifications) => this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
   /** The key with which a browser subscribes, null if the server sends no notifications; and the subscriptions of this device. */
   push = () => this.ask<{ public_key: string | null; items: PushTarget[] }>("GET", "/v1/me/push");
   /** Accepts the result of `PushSubscription.toJSON()`. */
@@ -115,16 +156,27 @@ export class Rest {
   /** The read marks of the other members. `@rookery/sdk/receipts` keeps them current. */
   receipts = (room: Id) => this.ask<{ enabled: boolean; items: Receipt[] }>("GET", `/v1/rooms/${room}/receipts`);
   createRoom = (room: {
-    name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
+    name: string;
+    topic?: string;
+    visibility: "public" | "private";
+    durability?: Durability;
+    history?: HistoryAccess;
   }) => this.ask<Room>("POST", "/v1/rooms", room);
   direct = (user: Id) => this.ask<MyRoom>("PUT", `/v1/direct/${user}`);
   /** The group conversation with 2 to 19 others. The same users always get the same conversation. */
   group = (users: Id[]) => this.ask<MyRoom>("PUT", "/v1/groups", { users });
   publicRooms = (q = "", cursor?: string | null, limit = 30) =>
     this.ask<List<Room>>("GET", `/v1/rooms/public${query({ q: q || undefined, limit, cursor })}`);
-  changeRoom = (room: Id, change: {
-    name?: string; topic?: string; visibility?: "public" | "private"; history?: HistoryAccess; slow_mode_s?: number;
-  }) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
+  changeRoom = (
+    room: Id,
+    change: {
+      name?: string;
+      topic?: string;
+      visibility?: "public" | "private";
+      history?: HistoryAccess;
+      slow_mode_s?: number;
+    },
+  ) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
   /** Changes the given permissions, for the room's administrators. Conversations have none. */
   changeRoomPermissions = (room: Id, change: RoomPermissions) => this.ask<Room>("PATCH", `/v1/rooms/${room}/permissions`, change);
   /** Replaces the own data of a backend's room, for its administrators. */
@@ -140,8 +192,7 @@ export class Rest {
   /** Adds a colleague to a backend's room. Its messages are unread for them. */
   addStaff = (room: Id, user: Id) => this.ask<void>("PUT", `/v1/rooms/${room}/staff/${user}`);
   deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);
-  join = (room: Id, invite_secret?: string) =>
-    this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});
+  join = (room: Id, invite_secret?: string) => this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});
   leave = (room: Id) => this.ask<void>("POST", `/v1/rooms/${room}/leave`, {});
 
   members = (room: Id, cursor?: string | null, state?: "invited" | "banned", limit = 100) =>
@@ -150,8 +201,10 @@ export class Rest {
    * Members by the beginning of a name (`q`), or by the `names` that mention them, with commas between them. A page may be empty although it
    * has a `next`.
    */
-  findMembers = (room: Id, which: { q?: string; names?: string; state?: "joined" | "invited" | "banned"; cursor?: string | null; limit?: number }) =>
-    this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query(which)}`);
+  findMembers = (
+    room: Id,
+    which: { q?: string; names?: string; state?: "joined" | "invited" | "banned"; cursor?: string | null; limit?: number },
+  ) => this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query(which)}`);
   invite = (room: Id, user: Id) => this.#member(room, user, "invite");
   kick = (room: Id, user: Id) => this.#member(room, user, "kick");
   ban = (room: Id, user: Id) => this.#member(room, user, "ban");
@@ -232,7 +285,10 @@ export class Rest {
    * `mentions:me`; `-word` excludes. Days are those of this device's time zone. A page may have fewer messages than `limit`, and still not be the last.
    */
   searchMessages = (q: string, options: { sort?: "newest" | "best"; cursor?: string | null; limit?: number; public?: true } = {}) =>
-    this.ask<FoundMessages>("GET", `/v1/search${query({ q, utc_offset: -new Date().getTimezoneOffset(), day_offsets: dayOffsets(q), ...options })}`);
+    this.ask<FoundMessages>(
+      "GET",
+      `/v1/search${query({ q, utc_offset: -new Date().getTimezoneOffset(), day_offsets: dayOffsets(q), ...options })}`,
+    );
 
   /** The pinned messages, the latest pin first. */
   pins = (room: Id) => this.ask<List<Entry>>("GET", `/v1/rooms/${room}/pins`);

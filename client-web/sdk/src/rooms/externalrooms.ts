@@ -8,7 +8,10 @@ export class ExternalRooms {
   /** By the product's id: the room, while it is in the list. */
   #wanted = new Map<string, Id | undefined>();
 
-  constructor(private readonly client: Client, private readonly openRoom: (room: Id) => void) {
+  constructor(
+    private readonly client: Client,
+    private readonly openRoom: (room: Id) => void,
+  ) {
     client.on("rooms", () => this.#openListed());
   }
 

@@ -17,7 +17,10 @@ const isPermanent = (error: unknown): boolean => hasStatus(error, 400, 403, 404,
 export class Refreshes {
   #running = new Map<string, Refresh>();
 
-  constructor(private readonly platform: Platform, private readonly connection: Connection) {
+  constructor(
+    private readonly platform: Platform,
+    private readonly connection: Connection,
+  ) {
     connection.on("down", () => {
       for (const { timer } of this.#running.values()) platform.clock.clearTimeout(timer);
       this.#running.clear();
@@ -34,7 +37,10 @@ export class Refreshes {
   async #attempt(key: string, request: () => Promise<void>, failures: number): Promise<void> {
     const refresh: Refresh = {};
     this.#running.set(key, refresh);
-    const wait = await request().then(() => null, (error: unknown) => this.#waitAfter(error, failures));
+    const wait = await request().then(
+      () => null,
+      (error: unknown) => this.#waitAfter(error, failures),
+    );
     if (this.#running.get(key) !== refresh) return;
     if (wait !== null) {
       refresh.timer = this.platform.clock.setTimeout(() => void this.#attempt(key, refresh.next ?? request, failures + 1), wait);

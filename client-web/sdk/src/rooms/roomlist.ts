@@ -23,7 +23,8 @@ export type RoomMap = ReadonlyMap<Id, ListedRoom>;
 export const isSaid = (entry: Pick<Entry, "kind" | "target" | "body">): boolean => isMessage(entry) && !isOnlyInThread(entry);
 
 /** Joined rooms with entries whose last message is not loaded. */
-export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => room.role && !room.last && room.head > 0).map((room) => room.id);
+export const withoutLine = (rooms: RoomMap): Id[] =>
+  [...rooms.values()].filter((room) => room.role && !room.last && room.head > 0).map((room) => room.id);
 
 /** Whether a response says that a room has no message. The server also omits one that it can't read now, which unread messages reveal. */
 export const hasNoMessage = ({ role, head, last, unread }: MyRoom): boolean => !!role && !!head && !last && !unread;
@@ -42,7 +43,8 @@ export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog
 }
 
 /** Whether `heads` hints at a new log: the head or the read mark has gone back. The frame may also just be late. */
-export const mayHaveRestarted = (before: ListedRoom, after: ListedRoom): boolean => after.head < before.head || after.read_seq < before.read_seq;
+export const mayHaveRestarted = (before: ListedRoom, after: ListedRoom): boolean =>
+  after.head < before.head || after.read_seq < before.read_seq;
 
 /** Merges a room from REST into the list. Positions never move back. */
 export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
@@ -56,7 +58,16 @@ export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
   const { unread = 0, mentions = 0 } = isCurrent ? room : known;
   // A missing field means that the value is empty, not that it is unchanged.
   const bare = { name: null, topic: null, peer: known?.peer ?? null, ...(known?.people && { people: known.people }) };
-  return new Map(rooms).set(room.id, { ...bare, ...room, ...(known?.encrypted && { encrypted: true }), head, read_seq, last, unread, mentions });
+  return new Map(rooms).set(room.id, {
+    ...bare,
+    ...room,
+    ...(known?.encrypted && { encrypted: true }),
+    head,
+    read_seq,
+    last,
+    unread,
+    mentions,
+  });
 }
 
 /** Adds the user's role to an answer that is about the room alone, such as the one to its creation. */
@@ -85,15 +96,23 @@ export function dropRoom(rooms: RoomMap, room: Id): RoomMap {
 
 /** Applies `heads`. Ignores rooms that are not in the list. */
 export function applyHeads(rooms: RoomMap, heads: Head[]): RoomMap {
-  return heads.reduce((all, { room, head, unread, mentions = 0 }) => change(all, room, ({ durability, read_seq }) => (
-    // An ephemeral room loses its read marks when it restarts. All its entries count, so the count says where the mark is.
-    { head, unread, mentions, read_seq: durability === "ephemeral" ? head - unread : read_seq }
-  )), rooms);
+  return heads.reduce(
+    (all, { room, head, unread, mentions = 0 }) =>
+      change(all, room, ({ durability, read_seq }) =>
+        // An ephemeral room loses its read marks when it restarts. All its entries count, so the count says where the mark is.
+        ({ head, unread, mentions, read_seq: durability === "ephemeral" ? head - unread : read_seq }),
+      ),
+    rooms,
+  );
 }
 
 /** The log of a room has begun anew, and has reached `head`. */
 export function applyReset(rooms: RoomMap, id: Id, head: Seq): RoomMap {
-  return applyRead(change(rooms, id, (room) => ({ head, last: null, read_seq: Math.min(room.read_seq, head) })), id, 0);
+  return applyRead(
+    change(rooms, id, (room) => ({ head, last: null, read_seq: Math.min(room.read_seq, head) })),
+    id,
+    0,
+  );
 }
 
 /** How many messages are unread, and how many of them mention the user. */
@@ -162,7 +181,8 @@ export function applySettings(rooms: RoomMap, id: Id, entries: readonly Entry[],
 }
 
 /** Whether entries may have changed a room's own data, which they don't contain. */
-export const mayChangeData = ({ external_id }: Room, entries: readonly Entry[]): boolean => !!external_id && entries.some(({ kind }) => kind === "room");
+export const mayChangeData = ({ external_id }: Room, entries: readonly Entry[]): boolean =>
+  !!external_id && entries.some(({ kind }) => kind === "room");
 
 /** Whether another user has joined, left, or was invited or removed. */
 export function changesMembers(entry: Entry, me: Id): boolean {
@@ -209,7 +229,12 @@ function change(rooms: RoomMap, id: Id, make: (room: ListedRoom) => Partial<List
 
 export function totalsOf(rooms: readonly ListedRoom[]): RoomTotals {
   const sum = (count: (room: ListedRoom) => number) => rooms.reduce((sum, room) => sum + (room.role ? count(room) : 0), 0);
-  return { rooms: sum(() => 1), unread_rooms: sum(({ unread }) => Math.sign(unread)), unread: sum(({ unread }) => unread), mentions: sum(({ mentions }) => mentions) };
+  return {
+    rooms: sum(() => 1),
+    unread_rooms: sum(({ unread }) => Math.sign(unread)),
+    unread: sum(({ unread }) => unread),
+    mentions: sum(({ mentions }) => mentions),
+  };
 }
 
 /** Newest first: by the last message, or else by the creation of the room. */

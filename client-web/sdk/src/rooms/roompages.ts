@@ -31,7 +31,10 @@ export class RoomPages {
   totals: RoomTotals | undefined;
   #batch: { ids: Id[]; rooms: Promise<MyRoom[]> } | undefined;
 
-  constructor(private readonly rest: Rest, readonly scope: RoomScope) {
+  constructor(
+    private readonly rest: Rest,
+    readonly scope: RoomScope,
+  ) {
     this.clear();
   }
 
@@ -75,10 +78,13 @@ export class RoomPages {
   /** One room. Calls that are made together share their requests. */
   async byId(id: Id): Promise<MyRoom | undefined> {
     const ids: Id[] = [];
-    const batch = (this.#batch ??= { ids, rooms: Promise.resolve().then(() => {
-      this.#batch = undefined;
-      return this.byIds(ids);
-    }) });
+    const batch = (this.#batch ??= {
+      ids,
+      rooms: Promise.resolve().then(() => {
+        this.#batch = undefined;
+        return this.byIds(ids);
+      }),
+    });
     batch.ids.push(id);
     return (await batch.rooms).find((room) => room.id === id);
   }

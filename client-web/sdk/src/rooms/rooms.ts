@@ -13,14 +13,50 @@ import type { List, MyRoom, Profile, Room, RoomFilter } from "../rest/resources.
 import { withStatus } from "../rest/rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
-  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayChangeData, mayHaveRestarted, mayUndoEdit, settingsIn, totalsOf, unreadIn, unseenIn,
-  withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
+  applyEntries,
+  applyHeads,
+  applyOpened,
+  applyProfiles,
+  applyRead,
+  applyReadMark,
+  applyReset,
+  applySettings,
+  changesMembers,
+  deletesUnread,
+  dropRoom,
+  hasNoMessage,
+  inOrder,
+  isLineBefore,
+  isSaid,
+  listRoom,
+  mayChangeData,
+  mayHaveRestarted,
+  mayUndoEdit,
+  settingsIn,
+  totalsOf,
+  unreadIn,
+  unseenIn,
+  withoutLine,
+  withRole,
+  type ListedRoom,
+  type RoomMap,
+  type Unread,
 } from "./roomlist.js";
 import type { RoomPages } from "./roompages.js";
 import { isEqual, snapshots } from "../runtime/snapshots.js";
 import type { TimelinesEvents } from "../messages/timelines.js";
-import { DEFAULT_LIMITS, RESUME_ROOMS, type Entry, type Head, type Id, type Resume, type RoomTotals, type Seq, type ServerFrame, type Totals } from "../protocol/wire.js";
+import {
+  DEFAULT_LIMITS,
+  RESUME_ROOMS,
+  type Entry,
+  type Head,
+  type Id,
+  type Resume,
+  type RoomTotals,
+  type Seq,
+  type ServerFrame,
+  type Totals,
+} from "../protocol/wire.js";
 
 /** A `read` frame waits so long for further messages. */
 const READ_DELAY_MS = 300;
@@ -92,7 +128,10 @@ export class Rooms {
   private readonly clock: Clock;
 
   constructor(
-    platform: Platform, private readonly client: Client, private readonly requests: Requests, private readonly pages: RoomPages,
+    platform: Platform,
+    private readonly client: Client,
+    private readonly requests: Requests,
+    private readonly pages: RoomPages,
     private readonly emit: Events["emit"],
   ) {
     const { connection, timelines, people } = client;
@@ -178,18 +217,23 @@ export class Rooms {
     const [list, filtered] = [this.pages.list([...this.#rooms.keys()]), this.client.people.filter?.load()];
     const loaded = this.#load(filtered ? Promise.all([list, filtered]).then(() => list) : list, true);
     // Only the other user of a direct room comes with a complete profile.
-    const peers = loaded.then((items) => items.flatMap(({ peer }) => peer?.id ?? []), () => []);
+    const peers = loaded.then(
+      (items) => items.flatMap(({ peer }) => peer?.id ?? []),
+      () => [],
+    );
     this.client.people.expect((this.#loading = peers));
     await loaded.finally(() => this.#loading === peers && (this.#loading = null));
   }
 
   /** Skips pages whose rooms are all in the list. */
   async loadMore(): Promise<void> {
-    for (const { size } = this.#rooms; this.hasMore && size === this.#rooms.size; ) {
-      await this.#load(this.pages.page({ cursor: this.pages.next }).then(({ items, next = null }) => {
-        this.pages.next = next;
-        return items;
-      }));
+    for (const { size } = this.#rooms; this.hasMore && size === this.#rooms.size;) {
+      await this.#load(
+        this.pages.page({ cursor: this.pages.next }).then(({ items, next = null }) => {
+          this.pages.next = next;
+          return items;
+        }),
+      );
     }
   }
 
@@ -248,7 +292,8 @@ export class Rooms {
     if (seq <= Math.max(this.#reads.get(room) ?? 0, this.#rooms.get(room)?.read_seq ?? 0)) return;
     this.#set(applyRead(this.#rooms, room, seq, this.#unread(room, seq)));
     if (seq <= (this.#written.get(room) ?? 0)) return;
-    if (this.#reads.size === 0) this.clock.setTimeout(() => this.#tellReads(), Math.max(READ_DELAY_MS, this.#nextReadAt - this.clock.now()));
+    if (this.#reads.size === 0)
+      this.clock.setTimeout(() => this.#tellReads(), Math.max(READ_DELAY_MS, this.#nextReadAt - this.clock.now()));
     this.#reads.set(room, seq);
   }
 
@@ -304,10 +349,13 @@ export class Rooms {
     for (const { id: user, disabled } of profiles) {
       if (!disabled || this.client.connection.state !== "ready" || !this.#showing(user).length) continue;
       this.clock.clearTimeout(this.#erasures.get(user));
-      this.#erasures.set(user, this.clock.setTimeout(() => {
-        this.#erasures.delete(user);
-        for (const { id } of this.#showing(user)) this.#learnAgain(id);
-      }, ERASURE_MS));
+      this.#erasures.set(
+        user,
+        this.clock.setTimeout(() => {
+          this.#erasures.delete(user);
+          for (const { id } of this.#showing(user)) this.#learnAgain(id);
+        }, ERASURE_MS),
+      );
     }
   }
 
@@ -324,10 +372,14 @@ export class Rooms {
         if (!this.#rooms.has(frame.room)) this.#learnOf(frame.room);
         else if (this.#uncounted.has(frame.room)) this.#learnAgain(frame.room);
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
-      case "latest": return this.#latest.add(frame.room, frame.entries);
-      case "heads": return this.#heads(frame.rooms);
-      case "totals": return this.#counted(frame);
-      case "reset": return this.#reset(frame.room, frame.head);
+      case "latest":
+        return this.#latest.add(frame.room, frame.entries);
+      case "heads":
+        return this.#heads(frame.rooms);
+      case "totals":
+        return this.#counted(frame);
+      case "reset":
+        return this.#reset(frame.room, frame.head);
       case "read_mark":
         if (frame.seq >= (this.#unconfirmed.get(frame.room) ?? 0)) this.#unconfirmed.delete(frame.room);
         return this.#set(applyReadMark(this.#rooms, frame, this.#unread(frame.room, frame.seq)));
@@ -548,7 +600,9 @@ export class Rooms {
     // Twice the known entries: a busy room gets more while the request is in flight.
     const wanted = 2 * ((this.#rooms.get(room)?.head ?? 0) - position);
     this.#paging.add(room);
-    const page = await this.requests.history(room, undefined, Math.min(Math.max(wanted, LAST_LINE_ENTRIES), MOST_NEW_ENTRIES)).catch(() => null);
+    const page = await this.requests
+      .history(room, undefined, Math.min(Math.max(wanted, LAST_LINE_ENTRIES), MOST_NEW_ENTRIES))
+      .catch(() => null);
     this.#paging.delete(room);
     if (!page) return this.#learnAgain(room);
     const now = this.#rooms.get(room);

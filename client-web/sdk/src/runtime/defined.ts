@@ -1,7 +1,8 @@
 /** Optional fields are missing, never `undefined`. */
 
-type Defined<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } &
-  { [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined> };
+type Defined<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
+  [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined>;
+};
 
 /** A copy without the fields that are `undefined`. */
 export const defined = <const T extends object>(fields: T): Defined<T> =>

@@ -51,7 +51,9 @@ export class Emitter<Events extends object> {
         (listener as (event: Events[Name]) => void)(event);
       } catch (error) {
         // An error in a listener must reach the console, but not interrupt the connection.
-        queueMicrotask(() => { throw error; });
+        queueMicrotask(() => {
+          throw error;
+        });
       }
     }
   }

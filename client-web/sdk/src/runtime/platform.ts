@@ -181,7 +181,10 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
   const shared = locks instanceof BrowserLocks && typeof indexedDB !== "undefined";
   return {
     clock: {
-      now: steadyClock(() => Date.now(), () => performance.now()),
+      now: steadyClock(
+        () => Date.now(),
+        () => performance.now(),
+      ),
       wall: () => Date.now(),
       setTimeout: (run, ms) => setTimeout(run, ms),
       clearTimeout: (timer) => clearTimeout(timer as ReturnType<typeof setTimeout>),

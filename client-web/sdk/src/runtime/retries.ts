@@ -8,12 +8,15 @@ import type { Clock, Platform } from "./platform.js";
 const MAX_DOUBLINGS = 3;
 
 export const systemClock: Clock = {
-  now: () => performance.now(), setTimeout: (run, ms) => setTimeout(run, ms), clearTimeout: (timer) => clearTimeout(timer as number),
+  now: () => performance.now(),
+  setTimeout: (run, ms) => setTimeout(run, ms),
+  clearTimeout: (timer) => clearTimeout(timer as number),
 };
 
 /** Whether the same request may succeed later. */
 export const isTemporary = (error: unknown): error is Refusal =>
-  error instanceof Refusal && (error.code === "unreachable" || [408, 429].includes(error.status) || (error.status >= 500 && error.status !== 501));
+  error instanceof Refusal &&
+  (error.code === "unreachable" || [408, 429].includes(error.status) || (error.status >= 500 && error.status !== 501));
 
 /** Waits for `ms`, or throws as soon as `signal` is aborted. */
 export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
@@ -24,7 +27,10 @@ export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Pro
 
 /** Repeats a request after temporary failures. Throws the last {@link Refusal} if the next attempt would begin after `timeoutMs`. */
 export async function retry<T>(
-  { clock, random }: Pick<Platform, "clock" | "random">, timeoutMs: number, request: () => Promise<T>, signal?: AbortSignal,
+  { clock, random }: Pick<Platform, "clock" | "random">,
+  timeoutMs: number,
+  request: () => Promise<T>,
+  signal?: AbortSignal,
 ): Promise<T> {
   const deadline = clock.now() + timeoutMs;
   for (let attempt = 0; ; attempt++) {

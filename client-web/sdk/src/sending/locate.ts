@@ -11,7 +11,8 @@ const PAGE_ENTRIES = 200;
 export async function locate(requests: Requests, pending: Pending, seq: Seq | undefined): Promise<Entry | "absent" | null> {
   const { room, writer, n, after } = pending;
   const isOwn = (entry: Entry) => entry.writer === writer && entry.n === n;
-  if (seq !== undefined) return seq <= (after ?? 0) ? "absent" : ((await requests.history(room, { around: seq }, 1)).entries.find(isOwn) ?? null);
+  if (seq !== undefined)
+    return seq <= (after ?? 0) ? "absent" : ((await requests.history(room, { around: seq }, 1)).entries.find(isOwn) ?? null);
   let before: Seq | undefined;
   for (let pages = 0; pages < PAGES; pages++) {
     const { entries } = await requests.history(room, before === undefined ? undefined : { before }, PAGE_ENTRIES);

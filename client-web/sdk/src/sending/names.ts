@@ -39,7 +39,9 @@ export async function findMentioned(client: Asking, room: Id, names: readonly st
   const isSecret = await client.isEncrypted(room);
   const { items } = await rest.findMembers(room, { limit: 100, names: isSecret ? "" : names.join() });
   const forms = new Set(names.flatMap((name) => [name, name.replace(/[._-]+$/, "")]).map((name) => name.toLowerCase()));
-  return new Map(items.filter(({ user, matched }) => matched || forms.has(user.name)).map(({ user, matched = user.name }) => [matched, user]));
+  return new Map(
+    items.filter(({ user, matched }) => matched || forms.has(user.name)).map(({ user, matched = user.name }) => [matched, user]),
+  );
 }
 
 /** As `withNames`, but looks the names up now: for a body that does not pass through the outbox. */

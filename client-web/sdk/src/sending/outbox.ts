@@ -12,10 +12,35 @@ import type { Upload } from "../files/fileinfo.js";
 import { Buckets } from "../connection/pacer.js";
 import { unresolvedIn } from "./names.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setBody, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
+import {
+  fromDraft,
+  isEntryOf,
+  isFailed,
+  isNumberUsed,
+  isUploaded,
+  setBody,
+  setUploads,
+  toFrame,
+  type Draft,
+  type Pending,
+} from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "../storage/store.js";
-import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type SendFrame, type Seq, type Welcome } from "../protocol/wire.js";
+import {
+  DEFAULT_LIMITS,
+  TRANSIENT_CODES,
+  type Ack,
+  type Body,
+  type Entry,
+  type Id,
+  type Limits,
+  type Millis,
+  type Rates,
+  type Refused,
+  type SendFrame,
+  type Seq,
+  type Welcome,
+} from "../protocol/wire.js";
 
 /** An unanswered message is sent again after this time; the server's own retries take five seconds each. */
 export const ANSWER_MS = 30_000;
@@ -117,7 +142,8 @@ export class Outbox {
   addWriter(writer: Id, isInherited: boolean, queues: StoredSendQueue[], items: Pending[], now: number): OutboxOutput[] {
     this.#writers.push(writer);
     if (isInherited) this.#inherited.add(writer);
-    for (const stored of queues) Object.assign(this.#queue(writer, stored.room), { next: stored.next, acked: stored.acked, retired: stored.retired });
+    for (const stored of queues)
+      Object.assign(this.#queue(writer, stored.room), { next: stored.next, acked: stored.acked, retired: stored.retired });
     for (const item of [...items].sort((a, b) => a.n! - b.n!)) {
       const queue = this.#queue(writer, item.room);
       queue.items.push(item);
@@ -261,7 +287,10 @@ export class Outbox {
   uploading(local: string, id: string, change: Partial<Upload>): OutboxOutput[] {
     const item = this.get(local);
     if (item?.state !== "waiting" || !item.uploads) return [];
-    setUploads(item, item.uploads.map((one) => (one.id === id ? { ...one, ...change } : one)));
+    setUploads(
+      item,
+      item.uploads.map((one) => (one.id === id ? { ...one, ...change } : one)),
+    );
     if (change.code !== undefined) this.#fail(item, change.code);
     else if (change.serverId !== undefined || change.encrypted || change.file) this.#commit({ sends: [item] });
     this.#changed(item.room);
@@ -411,7 +440,11 @@ export class Outbox {
   /** Gives the message a number, unless every server would refuse it, or files are missing. */
   #submit(item: Pending): void {
     // Files that were uploaded before the room became encrypted are uploaded again.
-    if (item.uploads && this.rooms.isEncrypted(item.room)) setUploads(item, item.uploads.map(({ file, ...one }) => (file?.encrypted ? { ...one, file } : one)));
+    if (item.uploads && this.rooms.isEncrypted(item.room))
+      setUploads(
+        item,
+        item.uploads.map(({ file, ...one }) => (file?.encrypted ? { ...one, file } : one)),
+      );
     const code = refusalOf(item, this.#limits);
     if (code !== undefined) this.#fail(item, code);
     else if (this.#mayGo(item)) this.#assign(item);
@@ -420,7 +453,8 @@ export class Outbox {
 
   /** Whether the server has the files of a message, and of those before it. Reactions, edits and deletions pass. */
   #mayGo(item: Pending): boolean {
-    const isBefore = (other: Pending) => other !== item && other.room === item.room && other.state === "waiting" && other.createdAt <= item.createdAt;
+    const isBefore = (other: Pending) =>
+      other !== item && other.room === item.room && other.state === "waiting" && other.createdAt <= item.createdAt;
     const isShort = ({ uploads = [] }: Pending) => uploads.reduce((sum, one) => sum + one.size, 0) <= IN_ORDER_BYTES;
     return isUploaded(item) && !(isMessage(item) && this.#loose.some((other) => isBefore(other) && !isUploaded(other) && isShort(other)));
   }
@@ -446,7 +480,13 @@ export class Outbox {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
       // That saves a second write. A message that has to wait is sealed later, with the keys of that time.
-      const sealed = this.#rates && !item.sealed && !isIncomplete(item) && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
+      const sealed =
+        this.#rates &&
+        !item.sealed &&
+        !isIncomplete(item) &&
+        !queue.live[1] &&
+        this.rooms.isEncrypted(item.room) &&
+        this.rooms.trySeal(item);
       if (sealed) item.sealed = sealed;
       this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
@@ -478,7 +518,8 @@ export class Outbox {
       // Only as the first of its queue, because an earlier edit may change the same message.
       if (isIncomplete(item) && item === queue.live[0]) this.#out.push({ type: "read_target", pending: item });
       if (isIncomplete(item)) return;
-      if (!item.sealed && (item.code === "encrypted" || this.rooms.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
+      if (!item.sealed && (item.code === "encrypted" || this.rooms.isEncrypted(item.room) !== false))
+        return void this.#out.push({ type: "seal", pending: item });
       const wait = this.#buckets.take("send", this.#rates!, now);
       if (wait) return void this.#out.push({ type: "wake", at: now + wait });
       if (queue.isProven) delete item.after;

@@ -34,7 +34,11 @@ export class Outgoing {
   /** Settles when the sender has loaded the unsent messages. */
   #started: Promise<void> = Promise.resolve();
 
-  constructor(private readonly platform: Platform, private readonly client: Client, private readonly parts: Parts) {}
+  constructor(
+    private readonly platform: Platform,
+    private readonly client: Client,
+    private readonly parts: Parts,
+  ) {}
 
   /** Loads the unsent messages of a user, unless that has been done. */
   start(user: Id): Promise<void> {
@@ -63,10 +67,19 @@ export class Outgoing {
     if (!this.sender) throw new Error("start() comes before send()");
     const local = this.platform.randomId();
     const { target, partial, traceparent, uploads, kind = target === undefined ? "message" : "reply" } = options;
-    this.sender.enqueue(defined({
-      local, room, kind, body: typeof body === "string" ? { text: body } : body, partial, target, traceparent,
-      uploads: uploads?.length ? uploads : undefined,
-    }), files);
+    this.sender.enqueue(
+      defined({
+        local,
+        room,
+        kind,
+        body: typeof body === "string" ? { text: body } : body,
+        partial,
+        target,
+        traceparent,
+        uploads: uploads?.length ? uploads : undefined,
+      }),
+      files,
+    );
     return local;
   }
 
@@ -101,7 +114,10 @@ export class Outgoing {
   }
 
   #senderFor(user: Id): Sender {
-    const { client, parts: { requests, plainRooms, encryption, resolveGroups } } = this;
+    const {
+      client,
+      parts: { requests, plainRooms, encryption, resolveGroups },
+    } = this;
     const checkUser = async () => {
       await client.auth.token();
       if (client.me !== user) throw otherUser();
@@ -125,7 +141,9 @@ export class Outgoing {
 
   async #seal(pending: Pending): Promise<Body | string | null> {
     try {
-      return pending.code === "encrypted" || (await this.client.isEncrypted(pending.room)) ? await (await this.parts.encryption.needed()).seal(pending) : null;
+      return pending.code === "encrypted" || (await this.client.isEncrypted(pending.room))
+        ? await (await this.parts.encryption.needed()).seal(pending)
+        : null;
     } catch (error) {
       const { code } = error as Refusal;
       // To the outbox, a `conflict` would be about the message's number.

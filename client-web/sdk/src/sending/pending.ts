@@ -72,8 +72,15 @@ const TRACEPARENT_CHARS = 256;
 export function fromDraft(draft: Draft, createdAt: Millis): Pending {
   const { traceparent, ...rest } = draft;
   const pending: Pending = {
-    ...rest, ...(traceparent !== undefined && traceparent.length <= TRACEPARENT_CHARS && { traceparent }),
-    createdAt, bytes: 0, state: "saving", wires: 0, attempts: 0, notBefore: 0, sentAt: 0,
+    ...rest,
+    ...(traceparent !== undefined && traceparent.length <= TRACEPARENT_CHARS && { traceparent }),
+    createdAt,
+    bytes: 0,
+    state: "saving",
+    wires: 0,
+    attempts: 0,
+    notBefore: 0,
+    sentAt: 0,
   };
   setUploads(pending, draft.uploads);
   return pending;
@@ -109,7 +116,10 @@ export const isFailed = <T extends { state: string }>(message: T): message is T 
 
 /** Whether an entry with the writer and number of a message is that message, and not an older one. Unreadable or replaced content counts as equal. */
 export const isEntryOf = (pending: Pending, { seq, kind, body, sealed }: Entry): boolean =>
-  pending.wires > 0 && seq > (pending.after ?? 0) && kind === pending.kind && (!body || !!sealed || !!replacementOf(body) || isEqual(body, pending.body));
+  pending.wires > 0 &&
+  seq > (pending.after ?? 0) &&
+  kind === pending.kind &&
+  (!body || !!sealed || !!replacementOf(body) || isEqual(body, pending.body));
 
 /** Whether the server has responded that it has an entry with this message's writer and number. */
 export const isNumberUsed = ({ code }: Pending): boolean => code === "stored" || code === "conflict";
@@ -133,7 +143,21 @@ export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSe
   const { local, room, kind, body, partial, sealed, createdAt, target, writer, n, uploads, code, reason } = pending;
   const state = isFailed(pending) ? pending.state : "queued";
   return defined({
-    local, user, room, kind, body, partial, sealed, createdAt, state, target, writer, n, uploads, code, reason,
+    local,
+    user,
+    room,
+    kind,
+    body,
+    partial,
+    sealed,
+    createdAt,
+    state,
+    target,
+    writer,
+    n,
+    uploads,
+    code,
+    reason,
     owner: (pending.state === "waiting" && owner) || undefined,
   });
 }

@@ -9,7 +9,10 @@ export class PlainRooms {
   #confirmed: Set<Id> | null = null;
 
   /** A client that can't encrypt leaves messages for rooms outside its list to the server. */
-  constructor(private readonly client: Client, private readonly canEncrypt: boolean) {
+  constructor(
+    private readonly client: Client,
+    private readonly canEncrypt: boolean,
+  ) {
     client.connection.on("state", ({ state }) => (this.#confirmed = state === "ready" ? new Set() : null));
   }
 

@@ -32,13 +32,19 @@ function repaired(value: unknown): unknown {
 }
 
 /** The code with which every server refuses the message; undefined if it may be accepted. */
-export function refusalOf(message: Pick<SendFrame, "room" | "kind" | "target" | "body"> & { bytes: number }, limits: Limits): ErrorCode | undefined {
+export function refusalOf(
+  message: Pick<SendFrame, "room" | "kind" | "target" | "body"> & { bytes: number },
+  limits: Limits,
+): ErrorCode | undefined {
   const { room, kind, target, body, bytes } = message;
   if (bytes > limits.body_bytes) return "too_large";
   const isValid =
-    isId(room) && kind !== "" && byteLength(kind) <= KIND_BYTES &&
+    isId(room) &&
+    kind !== "" &&
+    byteLength(kind) <= KIND_BYTES &&
     (target === undefined || isCount(target)) &&
-    isObject(body) && isAllowed(body, BODY_DEPTH);
+    isObject(body) &&
+    isAllowed(body, BODY_DEPTH);
   return isValid ? undefined : "invalid";
 }
 

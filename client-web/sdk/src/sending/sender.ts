@@ -58,7 +58,11 @@ export class Sender extends Emitter<SenderEvents> {
   /** Messages whose files could not be stored. */
   #withUnsavedFiles = new WeakSet<Pending>();
 
-  constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
+  constructor(
+    platform: Platform,
+    private readonly user: Id,
+    private readonly link: SenderLink,
+  ) {
     super();
     this.outbox = new Outbox(link);
     // A copy, because `start` may replace its storage.
@@ -155,22 +159,37 @@ export class Sender extends Emitter<SenderEvents> {
 
   #perform(output: OutboxOutput): void {
     switch (output.type) {
-      case "commit": return this.#commit(output);
-      case "send": return this.link.send(output.frame);
-      case "seal": return void this.#seal(output.pending);
-      case "read_target": return void this.#readTarget(output.pending);
-      case "upload": return void this.#upload(output.pending);
-      case "drop_files": return this.#uploader().drop(output.uploads, output.isSent);
-      case "acked": return this.#acked(output);
-      case "locate": return void this.#locate(output.pending, output.seq);
-      case "changed": return this.emit("changed", { room: output.room });
-      case "writer_needed": return void this.#freshWriter();
-      case "wake": return this.#wake(output.at);
+      case "commit":
+        return this.#commit(output);
+      case "send":
+        return this.link.send(output.frame);
+      case "seal":
+        return void this.#seal(output.pending);
+      case "read_target":
+        return void this.#readTarget(output.pending);
+      case "upload":
+        return void this.#upload(output.pending);
+      case "drop_files":
+        return this.#uploader().drop(output.uploads, output.isSent);
+      case "acked":
+        return this.#acked(output);
+      case "locate":
+        return void this.#locate(output.pending, output.seq);
+      case "changed":
+        return this.emit("changed", { room: output.room });
+      case "writer_needed":
+        return void this.#freshWriter();
+      case "wake":
+        return this.#wake(output.at);
     }
   }
 
   #commit({ queues = [], sends = [], forget = [], saved = [] }: Commit): void {
-    const whole = { lanes: queues.map((queue) => queue.toStored(this.user)), sends: sends.map((item) => toStored(item, this.user, this.#main)), forget };
+    const whole = {
+      lanes: queues.map((queue) => queue.toStored(this.user)),
+      sends: sends.map((item) => toStored(item, this.user, this.#main)),
+      forget,
+    };
     void this.#storage.write(whole).then(() => {
       if (this.#stopped) return;
       const { clock } = this.#platform;
@@ -183,7 +202,9 @@ export class Sender extends Emitter<SenderEvents> {
   }
 
   #markUnsaved(): void {
-    this.#do(this.outbox.markUnsaved((item) => this.#storage.isUnsaved(item.local) || (this.#withUnsavedFiles.has(item) && !isUploaded(item))));
+    this.#do(
+      this.outbox.markUnsaved((item) => this.#storage.isUnsaved(item.local) || (this.#withUnsavedFiles.has(item) && !isUploaded(item))),
+    );
   }
 
   #acked(event: SenderEvents["acked"]): void {
@@ -251,7 +272,15 @@ export class Sender extends Emitter<SenderEvents> {
   async #add(writer: Id, sends: StoredSend[]): Promise<void> {
     const queues = await this.#platform.store.lanes(writer);
     const queued = sends.filter((send) => send.state === "queued");
-    this.#do(this.outbox.addWriter(writer, !this.#pool.created.has(writer), queues, queued.filter((send) => send.writer === writer).map(fromStored), this.#now()));
+    this.#do(
+      this.outbox.addWriter(
+        writer,
+        !this.#pool.created.has(writer),
+        queues,
+        queued.filter((send) => send.writer === writer).map(fromStored),
+        this.#now(),
+      ),
+    );
     // From now on, they belong to this tab.
     this.#do(this.outbox.addWaiting(queued.filter((send) => !send.writer && send.owner === writer).map(fromStored)));
   }

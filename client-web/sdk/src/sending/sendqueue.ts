@@ -18,7 +18,11 @@ export class SendQueue {
    * `isProven`: the counter is known to be current. That of an earlier page may be behind, if its storage failed, until a new message
    * is acknowledged. Until then, messages are sent one at a time.
    */
-  constructor(readonly room: Id, readonly writer: Id, public isProven = true) {}
+  constructor(
+    readonly room: Id,
+    readonly writer: Id,
+    public isProven = true,
+  ) {}
 
   /** Gives `pending` the next number. */
   push(pending: Pending): void {

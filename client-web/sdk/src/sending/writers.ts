@@ -11,7 +11,10 @@ export class WriterPool {
   /** The writers that this tab has created. */
   readonly created = new Set<Id>();
 
-  constructor(private readonly platform: Platform, private readonly user: Id) {}
+  constructor(
+    private readonly platform: Platform,
+    private readonly user: Id,
+  ) {}
 
   /** Takes a writer that no running tab uses, or a new one. */
   async take(): Promise<Id> {

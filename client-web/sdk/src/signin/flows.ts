@@ -25,7 +25,9 @@ export class SignInFlows {
 
   /** For a `signIn` that was refused with `secondFactor`. `code`: from the authenticator app, or a recovery code. */
   withCode(name: string, password: string, code: string): Promise<LiveSession> {
-    return this.auth.signInWith((device, device_proof) => this.ask<Session>("POST", "/v1/sessions", { name, password, code, device_proof, ...device }));
+    return this.auth.signInWith((device, device_proof) =>
+      this.ask<Session>("POST", "/v1/sessions", { name, password, code, device_proof, ...device }),
+    );
   }
 
   /** Needs neither name nor password, but a page that `canUsePasskeys`. Rejects with the browser's `DOMException` if the user cancels. */
@@ -69,6 +71,8 @@ export class SignInFlows {
       return standard(response);
     };
     const options = { read, ...(signal && { interrupt: signal }) };
-    return this.auth.signInWith((device) => poll(() => this.ask<Session>("POST", "/v1/sessions/device", { device_code, ...device }, options), interval_ms, signal));
+    return this.auth.signInWith((device) =>
+      poll(() => this.ask<Session>("POST", "/v1/sessions/device", { device_code, ...device }, options), interval_ms, signal),
+    );
   }
 }

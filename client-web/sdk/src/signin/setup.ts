@@ -10,7 +10,10 @@ import type { AddedFactor, TotpSecret } from "./types.js";
 export class FactorSetup {
   private readonly ask: Auth["askAnonymously"];
 
-  constructor({ auth }: { auth: Auth }, private readonly token: string) {
+  constructor(
+    { auth }: { auth: Auth },
+    private readonly token: string,
+  ) {
     this.ask = auth.askAnonymously.bind(auth);
   }
 

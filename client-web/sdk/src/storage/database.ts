@@ -17,7 +17,11 @@ export function openDatabase(name: string, create: (database: IDBDatabase) => vo
 
 /** Runs `work` for each table in one transaction, and resolves when that is committed. */
 export function transact<Table extends string>(
-  database: IDBDatabase, tables: readonly Table[], mode: IDBTransactionMode, work: (store: IDBObjectStore, table: Table) => void, options?: IDBTransactionOptions,
+  database: IDBDatabase,
+  tables: readonly Table[],
+  mode: IDBTransactionMode,
+  work: (store: IDBObjectStore, table: Table) => void,
+  options?: IDBTransactionOptions,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const transaction = database.transaction(tables, mode, options);

@@ -32,7 +32,10 @@ export class IndexedDbStore implements Store {
     const used = (this.#database ??= this.#open());
     return used.then(work).catch(() => {
       if (this.#database === used) this.#database = this.#open();
-      used.then((database) => database.close(), () => {});
+      used.then(
+        (database) => database.close(),
+        () => {},
+      );
       return this.#database!.then(work);
     });
   }
@@ -59,13 +62,16 @@ export class IndexedDbStore implements Store {
   }
 
   commit(change: Change): Promise<void> {
-    return this.#write((store, table) => {
-      for (const row of change[table] ?? []) store.put(row);
-      if (table !== "sends") return;
-      for (const local of change.forget ?? []) store.delete(local);
-      // This is the last table. An automatic commit would wait for the main thread. Older browsers lack the method.
-      store.transaction.commit?.();
-    }, { durability: "strict" });
+    return this.#write(
+      (store, table) => {
+        for (const row of change[table] ?? []) store.put(row);
+        if (table !== "sends") return;
+        for (const local of change.forget ?? []) store.delete(local);
+        // This is the last table. An automatic commit would wait for the main thread. Older browsers lack the method.
+        store.transaction.commit?.();
+      },
+      { durability: "strict" },
+    );
   }
 
   clear(user: Id): Promise<void> {

@@ -62,7 +62,11 @@ export class OutboxWriter {
   async #flush(): Promise<void> {
     const { clock, store } = this.platform;
     const change = { lanes: [...this.#lanes.values()], sends: [...this.#sends.values()], forget: [...this.#forget] };
-    const commit = (part: Change) => within(clock, STORE_MS, () => store.commit(part)).then(() => true, () => false);
+    const commit = (part: Change) =>
+      within(clock, STORE_MS, () => store.commit(part)).then(
+        () => true,
+        () => false,
+      );
     const isWritten = await commit(change);
     for (const { local } of change.sends) this.#isStored.set(local, (isWritten && this.#isDurable) || !!this.#isStored.get(local));
     if (isWritten) for (const records of [this.#lanes, this.#sends, this.#forget]) records.clear();

@@ -5,11 +5,12 @@ import type { Connection } from "../connection/connection.js";
 export function askForStreams(connection: Connection): void {
   let hasAsked = false;
   connection.asksForStreams = () => (hasAsked = true);
-  const reconnectIfNeeded = () => queueMicrotask(() => {
-    if (hasAsked || connection.state !== "ready") return;
-    connection.stop();
-    connection.start();
-  });
+  const reconnectIfNeeded = () =>
+    queueMicrotask(() => {
+      if (hasAsked || connection.state !== "ready") return;
+      connection.stop();
+      connection.start();
+    });
   connection.on("ready", reconnectIfNeeded);
   reconnectIfNeeded();
 }

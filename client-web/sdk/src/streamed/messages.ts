@@ -23,7 +23,10 @@ export function streamedMessages(rookery: Rookery, room: Id): readonly StreamedM
   const messages = rookery.messages(room);
   const keys = new Set<string>();
   const marked = messages.map((message) => withMark(message, keys));
-  const unfinished = streamsOf(rookery).unfinished(room).filter(({ key }) => !keys.has(key)).map((one) => asMessage(rookery, room, one));
+  const unfinished = streamsOf(rookery)
+    .unfinished(room)
+    .filter(({ key }) => !keys.has(key))
+    .map((one) => asMessage(rookery, room, one));
   const list = keepSame(lists.get(messages) ?? [], [...marked, ...unfinished]);
   lists.set(messages, list);
   return list;
@@ -44,10 +47,18 @@ function asMessage(rookery: Rookery, room: Id, { id, key, status, canStop, ...en
   // As the only entry of a timeline that lies after everything that it can reply to.
   const base = entry.target ?? 0;
   const message = buildMessages({
-    me: rookery.me, system: systemOf(rookery.room(room)), person: (user) => personOf(rookery, user),
-    timeline: { base, entries: [{ ...entry, seq: base + 1 }] }, pages: [], pending: [], quoted: new Map(), keys: new Map(),
+    me: rookery.me,
+    system: systemOf(rookery.room(room)),
+    person: (user) => personOf(rookery, user),
+    timeline: { base, entries: [{ ...entry, seq: base + 1 }] },
+    pages: [],
+    pending: [],
+    quoted: new Map(),
+    keys: new Map(),
   }).messages[0]!;
   const quoted = rookery.messages(room).findLast(({ seq }) => seq === entry.target);
-  const replyTo = quoted ? { seq: base, from: quoted.from, text: quoted.text, files: quoted.files, masked: quoted.masked } : message.replyTo;
+  const replyTo = quoted
+    ? { seq: base, from: quoted.from, text: quoted.text, files: quoted.files, masked: quoted.masked }
+    : message.replyTo;
   return { ...message, key, seq: null, state: "unfinished", replyTo, unfinished: { id, status, canStop } };
 }

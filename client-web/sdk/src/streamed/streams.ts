@@ -55,7 +55,8 @@ export class Streams extends Emitter<StreamsEvents> {
     timelines.on("entries", ({ room, entries }) => this.#change(room, ({ streams }) => streams.entries(entries)));
     timelines.on("timeline", ({ room }) => this.#publish(room));
     timelines.on("reset", ({ room }) => this.#change(room, (open) => (open.streams = new RoomStreams())));
-    for (const event of ["rooms", "session", "signed_out", "state"] as const) client.on(event, () => this.#rooms.forEach((_, room) => this.#publish(room)));
+    for (const event of ["rooms", "session", "signed_out", "state"] as const)
+      client.on(event, () => this.#rooms.forEach((_, room) => this.#publish(room)));
     client.people.on("filter", () => this.#rooms.forEach((_, room) => this.#publish(room)));
   }
 
@@ -72,10 +73,14 @@ export class Streams extends Emitter<StreamsEvents> {
 
   #heard(frame: ServerFrame): void {
     switch (frame.type) {
-      case "streamed": return this.#change(frame.room, ({ streams }) => streams.whole(frame));
-      case "streamed_text": return this.#change(frame.room, ({ streams }) => streams.text(frame));
-      case "streamed_end": return this.#change(frame.room, ({ streams }) => streams.end(frame));
-      case "opened": return this.#change(frame.room, (open) => this.#awaitRepeats(frame.room, open));
+      case "streamed":
+        return this.#change(frame.room, ({ streams }) => streams.whole(frame));
+      case "streamed_text":
+        return this.#change(frame.room, ({ streams }) => streams.text(frame));
+      case "streamed_end":
+        return this.#change(frame.room, ({ streams }) => streams.end(frame));
+      case "opened":
+        return this.#change(frame.room, (open) => this.#awaitRepeats(frame.room, open));
     }
   }
 
@@ -101,8 +106,14 @@ export class Streams extends Emitter<StreamsEvents> {
   #publish(room: Id): void {
     const open = this.#rooms.get(room);
     if (!open) return;
-    const { connection: { state }, timelines, people, me } = this.client;
-    const isReceived = open.user === me && state !== "offline" && state !== "stopped" && timelines.isOpen(room) && !timelines.isParked(room);
+    const {
+      connection: { state },
+      timelines,
+      people,
+      me,
+    } = this.client;
+    const isReceived =
+      open.user === me && state !== "offline" && state !== "stopped" && timelines.isOpen(room) && !timelines.isParked(room);
     if (!isReceived) {
       this.#stopTimer(open);
       this.#rooms.delete(room);
@@ -116,10 +127,20 @@ export class Streams extends Emitter<StreamsEvents> {
   }
 }
 
-function unfinishedOf({ whole: { id, from, at, target, body, asked_by }, shown, status }: Growing, me: Id, isAdministrator: boolean): Unfinished {
+function unfinishedOf(
+  { whole: { id, from, at, target, body, asked_by }, shown, status }: Growing,
+  me: Id,
+  isAdministrator: boolean,
+): Unfinished {
   return {
-    id, key: streamedKey(from, id), from, at, ...(target ? { kind: "reply", target } : { kind: "message" }), body: { ...body, text: shown },
-    status, canStop: isAdministrator || asked_by === me,
+    id,
+    key: streamedKey(from, id),
+    from,
+    at,
+    ...(target ? { kind: "reply", target } : { kind: "message" }),
+    body: { ...body, text: shown },
+    status,
+    canStop: isAdministrator || asked_by === me,
   };
 }
 

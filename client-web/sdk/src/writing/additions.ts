@@ -54,7 +54,10 @@ class Lane {
   #isBusy = false;
   #timer: unknown;
 
-  constructor(private readonly link: Link, private readonly next: "nextText" | "nextEnd") {}
+  constructor(
+    private readonly link: Link,
+    private readonly next: "nextText" | "nextEnd",
+  ) {}
 
   add(draft: Draft): void {
     this.#drafts.add(draft);
@@ -104,7 +107,8 @@ class Lane {
       // An end may be due now.
       for (const draft of batch.keys()) draft.carrier?.wake();
     } catch (cause) {
-      const error = cause instanceof Refusal ? cause : Object.assign(new Refusal("unreachable", "the server has not responded", 0), { cause });
+      const error =
+        cause instanceof Refusal ? cause : Object.assign(new Refusal("unreachable", "the server has not responded", 0), { cause });
       for (const draft of batch.keys()) draft.fail(error, isTemporary(error), clock.now());
       await pause(clock, error.retryAfterMs ?? RETRY_MS);
     }

@@ -29,19 +29,30 @@ const shared = new WeakMap<Rookery, Additions>();
 
 /** All rooms of a client share their requests. */
 export function additionsOf(rookery: Rookery): Additions {
-  const additions = shared.get(rookery) ?? new Additions({
-    clock: systemClock, intervalMs: INTERVAL_MS, newLease: randomId, post: (body, interrupt) => rookery.auth.ask("POST", "/v1/streams", body, { interrupt }),
-  });
+  const additions =
+    shared.get(rookery) ??
+    new Additions({
+      clock: systemClock,
+      intervalMs: INTERVAL_MS,
+      newLease: randomId,
+      post: (body, interrupt) => rookery.auth.ask("POST", "/v1/streams", body, { interrupt }),
+    });
   shared.set(rookery, additions);
   return additions;
 }
 
 /** Only the first part has the body's mentions. */
-export function botDestination(rookery: Rookery, room: Id, id: string, fields: { reply_to?: Seq; question?: Seq; body: Body }): Destination {
+export function botDestination(
+  rookery: Rookery,
+  room: Id,
+  id: string,
+  fields: { reply_to?: Seq; question?: Seq; body: Body },
+): Destination {
   const bodyOf = (part: string) => wellFormed(part === id ? fields.body : { ...fields.body, mentions: undefined });
   const start: Destination["start"] = async (part, lease) => {
     // The server is not trusted to refuse plain text.
-    if (await rookery.isEncrypted(room)) throw new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
+    if (await rookery.isEncrypted(room))
+      throw new Refusal("encrypted", "an encrypted room takes no streamed messages: send the whole text", 409);
     return rookery.auth.request("PUT", `/v1/rooms/${room}/streams/${part}`, { ...fields, body: bodyOf(part), lease });
   };
   return { id, start };
@@ -52,7 +63,12 @@ export function botDestination(rookery: Rookery, room: Id, id: string, fields: {
  * null for an empty text. If `text` throws, the message ends as `interrupted`. Requests are repeated for 30 s, but the further
  * messages of a long text wait for as long as slow mode requires.
  */
-export function streamMessage(rookery: Rookery, room: Id, text: TextStream, { target, body = {}, signal }: StreamOptions = {}): Promise<Seq | null> {
+export function streamMessage(
+  rookery: Rookery,
+  room: Id,
+  text: TextStream,
+  { target, body = {}, signal }: StreamOptions = {},
+): Promise<Seq | null> {
   const id = randomId();
   const to = botDestination(rookery, room, id, defined({ reply_to: target, body }));
   const patient = repeating(to, (request) => retry({ clock: systemClock, random: Math.random }, TIMEOUT_MS, request, signal));

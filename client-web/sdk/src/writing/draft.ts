@@ -53,7 +53,13 @@ export class Draft {
   #retryAt = 0;
 
   /** `patienceMs`: for how long temporary failures are repeated. */
-  constructor(readonly stream: string, readonly lease: string, private readonly role: DraftRole, public patienceMs: number, now: number) {
+  constructor(
+    readonly stream: string,
+    readonly lease: string,
+    private readonly role: DraftRole,
+    public patienceMs: number,
+    now: number,
+  ) {
     this.#heardAt = now;
   }
 
@@ -93,7 +99,9 @@ export class Draft {
 
   /** The addition with `end`, as soon as the server has all the text. */
   nextEnd(now: number): Addition | undefined {
-    return this.end && this.#acknowledged === this.#length && now >= this.#retryAt ? { ...this.#addition(), ...this.#lastFields, end: this.end } : undefined;
+    return this.end && this.#acknowledged === this.#length && now >= this.#retryAt
+      ? { ...this.#addition(), ...this.#lastFields, end: this.end }
+      : undefined;
   }
 
   receive(sent: Addition, result: AdditionResult, now: number): void {

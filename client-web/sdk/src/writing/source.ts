@@ -33,7 +33,11 @@ export class SourceFailure extends Error {
 const wellFormed = (text: string): string => text.replace(/\p{Surrogate}/gu, "\ufffd");
 
 function shortened(status: string): string {
-  const characters = [...wellFormed(status).replace(/\p{Control}+/gu, " ").trim()];
+  const characters = [
+    ...wellFormed(status)
+      .replace(/\p{Control}+/gu, " ")
+      .trim(),
+  ];
   return characters.length > STATUS_CHARACTERS ? `${characters.slice(0, STATUS_CHARACTERS - 1).join("")}…` : characters.join("");
 }
 
@@ -54,7 +58,10 @@ export class Source {
   #splitter = new Splitter();
 
   /** `onCancel` is called if the source is closed before its end. */
-  constructor(items: TextStream, private readonly onCancel: () => void) {
+  constructor(
+    items: TextStream,
+    private readonly onCancel: () => void,
+  ) {
     this.#iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items;
   }
 
@@ -124,7 +131,9 @@ export class Source {
       const fields = defined({ data, trusted });
       const hasFields = Object.keys(fields).length > 0;
       if (!(hasFields || typeof status === "string") || !Object.values(fields).every(isObject)) {
-        throw new TypeError(`an item of a streamed text must be a string, { status: string } or { data: object }, but this is another ${typeof value}`);
+        throw new TypeError(
+          `an item of a streamed text must be a string, { status: string } or { data: object }, but this is another ${typeof value}`,
+        );
       }
       if (typeof status === "string") draft?.setStatus(shortened(status));
       if (hasFields) this.#addFields(fields);

@@ -23,10 +23,12 @@ export function openingLine(part = ""): string {
 
 /** The text that was split into these messages, without the repeated lines. */
 export function joinParts(parts: string[]): string {
-  return parts.map((part, at) => {
-    const opening = openingLine(parts[at - 1]);
-    return part.startsWith(opening) ? part.slice(opening.length) : part;
-  }).join("");
+  return parts
+    .map((part, at) => {
+      const opening = openingLine(parts[at - 1]);
+      return part.startsWith(opening) ? part.slice(opening.length) : part;
+    })
+    .join("");
 }
 
 export class Splitter {

@@ -41,14 +41,22 @@ export interface Destination {
 }
 
 /** The same destination, whose requests `repeat` makes. */
-export const repeating = ({ id, start }: Destination, repeat: <T>(request: () => Promise<T>) => Promise<T>): Destination =>
-  ({ id, start: (id, lease) => repeat(() => start(id, lease)) });
+export const repeating = ({ id, start }: Destination, repeat: <T>(request: () => Promise<T>) => Promise<T>): Destination => ({
+  id,
+  start: (id, lease) => repeat(() => start(id, lease)),
+});
 
 /** A start would open a discarded message again. */
 const isDiscarded = (outcome: Outcome): boolean => outcome.state === "ended" && outcome.seq == null;
 
 /** Writes a text that can't be produced again. Returns the position of its first message, or null if it is empty. */
-export async function writeOnce(additions: Additions, to: Destination, text: TextStream, timeoutMs: number, signal?: AbortSignal): Promise<Seq | null> {
+export async function writeOnce(
+  additions: Additions,
+  to: Destination,
+  text: TextStream,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<Seq | null> {
   const writer = new Writer(additions, signal, timeoutMs);
   try {
     await writer.write(to, text, false);
@@ -72,7 +80,11 @@ export class Writer {
   #call = new AbortController();
   #abort = (): void => this.#call.abort();
 
-  constructor(private readonly additions: Additions, private readonly signal?: AbortSignal, private readonly patienceMs = Infinity) {
+  constructor(
+    private readonly additions: Additions,
+    private readonly signal?: AbortSignal,
+    private readonly patienceMs = Infinity,
+  ) {
     signal?.addEventListener("abort", this.#abort);
   }
 
@@ -171,7 +183,8 @@ export class Writer {
     if (outcome.state !== "ended" || draft.end !== "continued") source.close();
     if (outcome.state !== "ended") return false;
     if (draft.end === "interrupted") throw new Refusal("too_large", `the text was cut off after ${MAX_PARTS} messages`, 0);
-    if (isDiscarded(outcome) && draft.text.trim()) throw new Refusal("not_found", "the message was discarded: its author can't send in this room", 0);
+    if (isDiscarded(outcome) && draft.text.trim())
+      throw new Refusal("not_found", "the message was discarded: its author can't send in this room", 0);
     this.seq ??= outcome.seq ?? null;
     return isDiscarded(outcome) || (draft.end !== "continued" && draft.isLeased(this.additions.link.clock.now()));
   }

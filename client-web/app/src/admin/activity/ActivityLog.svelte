@@ -22,7 +22,10 @@
   let day = $state("");
   let choosing = $state<"person" | "room" | null>(null);
 
-  const source = (filter: ActivityFilter): PageSource<ActivityEntry> => (cursor) => api.activity(filter, cursor);
+  const source =
+    (filter: ActivityFilter): PageSource<ActivityEntry> =>
+    (cursor) =>
+      api.activity(filter, cursor);
   $effect(() => list.show(source({ about: person?.id, room: room?.id, ...spanOf(day) })));
 
   const daysOf = (entries: ActivityEntry[]): number[] => [...new Set(entries.map(({ at }) => midnight(at)))];
@@ -43,7 +46,9 @@
         {#each entries.filter(({ at }) => midnight(at) === start) as entry (list.keyOf(entry))}
           <li>
             <time class="soft tiny" datetime={new Date(entry.at).toISOString()} title={wholeMoment(entry.at)}>{clockTime(entry.at)}</time>
-            <p>{#each sentenceOf(entry, texts) as { text, isName }}{#if isName}<bdi>{text}</bdi>{:else}{text}{/if}{/each}</p>
+            <p>
+              {#each sentenceOf(entry, texts) as { text, isName }}{#if isName}<bdi>{text}</bdi>{:else}{text}{/if}{/each}
+            </p>
             {#if entry.address}<span class="address soft tiny">{entry.address}</span>{/if}
           </li>
         {/each}
@@ -53,16 +58,41 @@
 </PagedList>
 
 {#if choosing === "person"}
-  <ChoosePerson title={words.choosePerson} onchoose={(user) => (admin.activity.person = { id: user.id, name: nameOf(user) })} onclose={() => (choosing = null)} />
+  <ChoosePerson
+    title={words.choosePerson}
+    onchoose={(user) => (admin.activity.person = { id: user.id, name: nameOf(user) })}
+    onclose={() => (choosing = null)}
+  />
 {:else if choosing === "room"}
   <ChooseRoom title={words.chooseRoom} onchoose={(chosen) => (admin.activity.room = chosen)} onclose={() => (choosing = null)} />
 {/if}
 
 <style>
-  h2 { font-size: var(--text-m); font-weight: 600; }
-  li { display: grid; grid-template-columns: 3.75rem minmax(0, 1fr) auto; align-items: baseline; gap: 0 var(--s3); padding: var(--s2) var(--s4); font-size: 0.875rem; }
-  li + li { border-top: 1px solid var(--line); }
-  time { font-variant-numeric: tabular-nums; white-space: nowrap; }
-  bdi { font-weight: 600; }
-  @media (max-width: 45em) { .address { grid-column: 2; } }
+  h2 {
+    font-size: var(--text-m);
+    font-weight: 600;
+  }
+  li {
+    display: grid;
+    grid-template-columns: 3.75rem minmax(0, 1fr) auto;
+    align-items: baseline;
+    gap: 0 var(--s3);
+    padding: var(--s2) var(--s4);
+    font-size: 0.875rem;
+  }
+  li + li {
+    border-top: 1px solid var(--line);
+  }
+  time {
+    font-variant-numeric: tabular-nums;
+    white-space: nowrap;
+  }
+  bdi {
+    font-weight: 600;
+  }
+  @media (max-width: 45em) {
+    .address {
+      grid-column: 2;
+    }
+  }
 </style>

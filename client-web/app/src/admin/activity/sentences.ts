@@ -30,24 +30,43 @@ function variantOf({ action, actor, subject, detail, user_name, room_name }: Act
 function partOf(placeholder: string, entry: ActivityEntry, texts: ActionTexts): Part {
   const { action, actor, actor_name, address, subject, detail, user_name, room_name } = entry;
   switch (placeholder) {
-    case "actor": return actor_name ? name(actor_name) : plain(actor ? texts.unknownActor : address ? texts.visitor : texts.operator);
-    case "user": return user_name ? name(user_name) : plain(texts.unknownUser);
-    case "bot": return user_name ? name(user_name) : plain(texts.unnamed);
-    case "room": return room_name ? name(room_name) : plain(room_name === "" ? texts.conversation : texts.unknownRoom);
-    case "role": return plain(texts.roles[detail.split(" ")[0]!] ?? detail);
-    case "factor": return plain(texts.factors[detail] ?? detail);
-    case "host": return name(detail.replace(ID, "").trim());
-    case "settings": return plain(subject.split(" ").map((setting) => texts.settings[setting] ?? setting).join(", "));
-    case "action": return name(action);
-    case "subject": return name(subject);
-    default: return name(detail || texts.unnamed);
+    case "actor":
+      return actor_name ? name(actor_name) : plain(actor ? texts.unknownActor : address ? texts.visitor : texts.operator);
+    case "user":
+      return user_name ? name(user_name) : plain(texts.unknownUser);
+    case "bot":
+      return user_name ? name(user_name) : plain(texts.unnamed);
+    case "room":
+      return room_name ? name(room_name) : plain(room_name === "" ? texts.conversation : texts.unknownRoom);
+    case "role":
+      return plain(texts.roles[detail.split(" ")[0]!] ?? detail);
+    case "factor":
+      return plain(texts.factors[detail] ?? detail);
+    case "host":
+      return name(detail.replace(ID, "").trim());
+    case "settings":
+      return plain(
+        subject
+          .split(" ")
+          .map((setting) => texts.settings[setting] ?? setting)
+          .join(", "),
+      );
+    case "action":
+      return name(action);
+    case "subject":
+      return name(subject);
+    default:
+      return name(detail || texts.unnamed);
   }
 }
 
 export function sentenceOf(logged: ActivityEntry, texts: ActionTexts): Part[] {
   const entry = logged.detail === BY_OPERATOR ? { ...logged, detail: "" } : logged;
   const template = texts.actions[`${entry.action}:${variantOf(entry)}`] ?? texts.actions[entry.action] ?? texts.unknownAction;
-  return template.split(/\{(\w+)\}/).map((piece, at) => (at % 2 ? partOf(piece, entry, texts) : plain(piece))).filter(({ text }) => text);
+  return template
+    .split(/\{(\w+)\}/)
+    .map((piece, at) => (at % 2 ? partOf(piece, entry, texts) : plain(piece)))
+    .filter(({ text }) => text);
 }
 
 /** The times of a day such as `2026-12-24` in this time zone. No limits for an empty text. */

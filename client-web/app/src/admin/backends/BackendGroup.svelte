@@ -13,18 +13,38 @@
   /** One backend, with its keys, its staff, and the state of its hooks. */
   let { backend, onnewkey, reload }: { backend: Backend; onnewkey: (replaced?: ApiKey) => void; reload: () => Promise<void> } = $props();
   const { name, display_name, keys, webhook, message_hook: hook } = $derived(backend);
-  const facts = $derived([name, webhook ? words.webhookWorks(webhook.host) : words.noWebhook, ...(hook ? [words.messageHook(hook.host)] : [])]);
+  const facts = $derived([
+    name,
+    webhook ? words.webhookWorks(webhook.host) : words.noWebhook,
+    ...(hook ? [words.messageHook(hook.host)] : []),
+  ]);
   const hasHooks = $derived(Boolean(webhook ?? hook));
   const id = $props.id();
 
-  const askRevoke = (key: ApiKey) => admin.ask({
-    title: words.askRevoke(isolated(display_name)), effects: [...words.revokeEffects, ...(hasHooks ? [words.hooksStay] : [])], act: t.revoke, isDangerous: true,
-    run: () => api.revokeKey(name, key.id).then(reload).then(() => words.revoked),
-  });
-  const askDeleteHooks = () => admin.ask({
-    title: words.askDeleteHooks(isolated(display_name)), effects: words.deleteHooksEffects, act: words.deleteHooks, isDangerous: true,
-    run: () => api.deleteBackendHooks(name).then(reload).then(() => words.hooksDeleted),
-  });
+  const askRevoke = (key: ApiKey) =>
+    admin.ask({
+      title: words.askRevoke(isolated(display_name)),
+      effects: [...words.revokeEffects, ...(hasHooks ? [words.hooksStay] : [])],
+      act: t.revoke,
+      isDangerous: true,
+      run: () =>
+        api
+          .revokeKey(name, key.id)
+          .then(reload)
+          .then(() => words.revoked),
+    });
+  const askDeleteHooks = () =>
+    admin.ask({
+      title: words.askDeleteHooks(isolated(display_name)),
+      effects: words.deleteHooksEffects,
+      act: words.deleteHooks,
+      isDangerous: true,
+      run: () =>
+        api
+          .deleteBackendHooks(name)
+          .then(reload)
+          .then(() => words.hooksDeleted),
+    });
 </script>
 
 <Group title={display_name} help={facts.join(" · ")}>
@@ -37,7 +57,11 @@
   {#if backend.ignored_fields?.length}
     <div class="note warn ignored">
       <p>{words.ignoredFields}</p>
-      <ul>{#each backend.ignored_fields as { request, field, at }}<li><code><bdi>{field}</bdi></code> · <code>{request}</code> · {date(at)}</li>{/each}</ul>
+      <ul>
+        {#each backend.ignored_fields as { request, field, at }}<li>
+            <code><bdi>{field}</bdi></code> · <code>{request}</code> · {date(at)}
+          </li>{/each}
+      </ul>
     </div>
   {/if}
   {#if keys.length}
@@ -46,12 +70,18 @@
         <li>
           <span class="emblem"><AdminIcon name="key" /></span>
           <div class="grow" id="{id}-{key.id}">
-            <p class="line wrap"><code>{key.id}</code>{#if key.expires_at}<span class="tag warn">{words.expires(moment(key.expires_at))}</span>{/if}</p>
+            <p class="line wrap">
+              <code>{key.id}</code>{#if key.expires_at}<span class="tag warn">{words.expires(moment(key.expires_at))}</span>{/if}
+            </p>
             <p class="help">{words.created(date(key.created_at))} · {key.scopes.join(", ")}</p>
           </div>
           <div class="line buttons">
-            {#if !key.expires_at}<button class="button small" type="button" aria-describedby="{id}-{key.id}" onclick={() => onnewkey(key)}>{words.replace}</button>{/if}
-            <button class="button small danger" type="button" aria-describedby="{id}-{key.id}" onclick={() => askRevoke(key)}>{t.revoke}</button>
+            {#if !key.expires_at}<button class="button small" type="button" aria-describedby="{id}-{key.id}" onclick={() => onnewkey(key)}>
+                {words.replace}
+              </button>{/if}
+            <button class="button small danger" type="button" aria-describedby="{id}-{key.id}" onclick={() => askRevoke(key)}>
+              {t.revoke}
+            </button>
           </div>
         </li>
       {/each}
@@ -61,7 +91,14 @@
 </Group>
 
 <style>
-  .ignored { overflow-wrap: anywhere; }
-  .buttons { grid-column: 2; }
-  .wrap .tag { flex: initial; white-space: normal; }
+  .ignored {
+    overflow-wrap: anywhere;
+  }
+  .buttons {
+    grid-column: 2;
+  }
+  .wrap .tag {
+    flex: initial;
+    white-space: normal;
+  }
 </style>

@@ -17,18 +17,28 @@
   let isChoosing = $state(false);
 
   const accepts = (user: Profile): boolean => isActive(user) && !user.bot && !user.external && !staff.some((one) => one.id === user.id);
-  const askAdd = (user: Profile) => admin.ask({
-    title: words.askAddStaff(fullNameOf(user), isolated(display_name)), effects: words.addStaffEffects, act: words.addStaff,
-    run: () => api.addStaff(name, user.id).then(reload),
-  });
-  const askRemove = (user: Profile) => admin.ask({
-    title: words.askRemoveStaff(fullNameOf(user), isolated(display_name)), effects: words.removeStaffEffects, act: words.removeStaff, isDangerous: true,
-    run: () => api.removeStaff(name, user.id).then(reload),
-  });
+  const askAdd = (user: Profile) =>
+    admin.ask({
+      title: words.askAddStaff(fullNameOf(user), isolated(display_name)),
+      effects: words.addStaffEffects,
+      act: words.addStaff,
+      run: () => api.addStaff(name, user.id).then(reload),
+    });
+  const askRemove = (user: Profile) =>
+    admin.ask({
+      title: words.askRemoveStaff(fullNameOf(user), isolated(display_name)),
+      effects: words.removeStaffEffects,
+      act: words.removeStaff,
+      isDangerous: true,
+      run: () => api.removeStaff(name, user.id).then(reload),
+    });
 </script>
 
 <div class="line">
-  <div class="grow"><h3>{words.staff}</h3><p class="help">{words.staffHelp}</p></div>
+  <div class="grow">
+    <h3>{words.staff}</h3>
+    <p class="help">{words.staffHelp}</p>
+  </div>
   <button class="button small" type="button" onclick={() => (isChoosing = true)}>{words.addStaff}</button>
 </div>
 {#if staff.length}
@@ -36,7 +46,9 @@
     {#each staff as user (user.id)}
       <li>
         <div class="grow" id="{id}-{user.id}"><PersonLabel {user} isLink /></div>
-        <button class="button small danger" type="button" aria-describedby="{id}-{user.id}" onclick={() => askRemove(user)}>{words.removeStaff}</button>
+        <button class="button small danger" type="button" aria-describedby="{id}-{user.id}" onclick={() => askRemove(user)}>
+          {words.removeStaff}
+        </button>
       </li>
     {/each}
   </ul>

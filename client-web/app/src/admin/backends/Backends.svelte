@@ -23,7 +23,9 @@
 
 <Page title={common.sections.backends} help={words.help}>
   {#snippet actions()}
-    <button class="button primary" type="button" disabled={!backends.value} onclick={() => (creating = {})}><Icon name="plus" size={16} />{words.newBackend}</button>
+    <button class="button primary" type="button" disabled={!backends.value} onclick={() => (creating = {})}>
+      <Icon name="plus" size={16} />{words.newBackend}
+    </button>
   {/snippet}
   <WhenLoaded loaded={backends}>
     {#snippet children({ items })}
@@ -34,5 +36,10 @@
   </WhenLoaded>
 </Page>
 
-{#if creating}<NewKeyDialog {...creating} taken={backends.value?.items.map(({ name }) => name) ?? []} {oncreate} onclose={() => (creating = null)} />
+{#if creating}<NewKeyDialog
+    {...creating}
+    taken={backends.value?.items.map(({ name }) => name) ?? []}
+    {oncreate}
+    onclose={() => (creating = null)}
+  />
 {:else if created}<ShownKeyDialog {...created} onclose={() => (created = null)} />{/if}

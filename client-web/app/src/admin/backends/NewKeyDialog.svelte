@@ -10,8 +10,18 @@
   import { words } from "../texts/backends.js";
 
   /** Creates a key; without `backend`, also its backend. `taken`: the names of all backends. */
-  let { backend, replaced, taken, oncreate, onclose }: {
-    backend?: Backend; replaced?: ApiKey | undefined; taken: string[]; oncreate: (backend: string, key: string) => void; onclose: () => void;
+  let {
+    backend,
+    replaced,
+    taken,
+    oncreate,
+    onclose,
+  }: {
+    backend?: Backend;
+    replaced?: ApiKey | undefined;
+    taken: string[];
+    oncreate: (backend: string, key: string) => void;
+    onclose: () => void;
   } = $props();
   let name = $state("");
   let displayName = $state("");
@@ -33,14 +43,30 @@
 
 <ActionDialog {title} effects={replaced ? [words.replaceEffect] : []} act={words.createKey} needsPassword {run} {onclose}>
   {#if !backend}
-    <Field label={words.name} help={words.nameHelp} error={nameError} required maxlength={32} autocapitalize="none" spellcheck="false" autofocus bind:value={name} {@attach invalid(nameError)} />
+    <Field
+      label={words.name}
+      help={words.nameHelp}
+      error={nameError}
+      required
+      maxlength={32}
+      autocapitalize="none"
+      spellcheck="false"
+      autofocus
+      bind:value={name}
+      {@attach invalid(nameError)}
+    />
     <Field label={words.displayName} help={words.displayNameHelp} maxlength={64} bind:value={displayName} />
   {/if}
   <fieldset class="choices">
     <legend>{words.scopes}</legend>
     {#each KEY_SCOPES as scope (scope)}
       <label class="choice">
-        <input type="checkbox" value={scope} bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(KEY_SCOPES, scopes, scope, isOn))} {@attach invalid(scopes.length ? "" : words.noScopes)} /><span>{words.scopeHelp[scope]} <code>{scope}</code></span>
+        <input
+          type="checkbox"
+          value={scope}
+          bind:checked={() => scopes.includes(scope), (isOn) => (scopes = withChoice(KEY_SCOPES, scopes, scope, isOn))}
+          {@attach invalid(scopes.length ? "" : words.noScopes)}
+        /><span>{words.scopeHelp[scope]} <code>{scope}</code></span>
       </label>
     {/each}
   </fieldset>

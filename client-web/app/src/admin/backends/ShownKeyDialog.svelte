@@ -20,7 +20,13 @@ const token = await chat.token(user.id, { name: user.name });`;
 
 <Dialog title={words.keyOf(name)} {onclose} wide>
   <Secret values={[{ label: words.key, value: key, help: words.keyHelp }]} />
-  <div><p class="help">{words.inBackend}</p><Code text={inBackend} language="" stop={0} /></div>
-  <div><p class="help">{words.inPage}</p><Code text={inPage} language="" stop={0} /></div>
+  <div>
+    <p class="help">{words.inBackend}</p>
+    <Code text={inBackend} language="" stop={0} />
+  </div>
+  <div>
+    <p class="help">{words.inPage}</p>
+    <Code text={inPage} language="" stop={0} />
+  </div>
   <div class="line end"><button class="button primary" type="button" onclick={onclose}>{t.goOn}</button></div>
 </Dialog>

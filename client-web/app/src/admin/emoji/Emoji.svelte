@@ -17,14 +17,20 @@
   let isAdding = $state(false);
   const id = $props.id();
 
-  const askDelete = (name: string) => admin.ask({
-    title: words.askDeleteEmoji(name), effects: words.deleteEmojiEffects, act: words.delete, isDangerous: true,
-    run: () => api.deleteEmoji(name).then(() => loaded.load()),
-  });
+  const askDelete = (name: string) =>
+    admin.ask({
+      title: words.askDeleteEmoji(name),
+      effects: words.deleteEmojiEffects,
+      act: words.delete,
+      isDangerous: true,
+      run: () => api.deleteEmoji(name).then(() => loaded.load()),
+    });
 </script>
 
 <Page title={common.sections.emoji} help={words.emojiHelp}>
-  {#snippet actions()}<button class="button primary" type="button" onclick={() => (isAdding = true)}><Icon name="plus" size={16} />{words.addEmoji}</button>{/snippet}
+  {#snippet actions()}<button class="button primary" type="button" onclick={() => (isAdding = true)}>
+      <Icon name="plus" size={16} />{words.addEmoji}
+    </button>{/snippet}
   <WhenLoaded {loaded}>
     {#snippet children({ items })}
       {@const shown = items.filter(({ name }) => `:${name}:`.includes(query.toLowerCase()))}
@@ -35,7 +41,14 @@
             <li>
               <img src={pictureUrl(emoji)} alt="" width="36" height="36" loading="lazy" />
               <p class="grow title" id="{id}-{emoji.picture}">:{emoji.name}:</p>
-              <button class="button small danger" type="button" aria-describedby="{id}-{emoji.picture}" onclick={() => askDelete(emoji.name)}>{words.delete}</button>
+              <button
+                class="button small danger"
+                type="button"
+                aria-describedby="{id}-{emoji.picture}"
+                onclick={() => askDelete(emoji.name)}
+              >
+                {words.delete}
+              </button>
             </li>
           {/each}
         </ul>
@@ -46,5 +59,8 @@
 {#if isAdding}<NewEmojiDialog onadded={() => loaded.load()} onclose={() => (isAdding = false)} />{/if}
 
 <style>
-  img { flex: none; object-fit: contain; }
+  img {
+    flex: none;
+    object-fit: contain;
+  }
 </style>

@@ -20,7 +20,12 @@
 
   function choose(file: File | undefined) {
     picture = file;
-    name ||= file?.name.replace(/\.\w+$/, "").toLowerCase().replace(/[^\w+-]+/g, "_").slice(0, 64) ?? "";
+    name ||=
+      file?.name
+        .replace(/\.\w+$/, "")
+        .toLowerCase()
+        .replace(/[^\w+-]+/g, "_")
+        .slice(0, 64) ?? "";
   }
 
   /** This client knows more names of standard emoji than the server, and replaces them before it sends a message. */
@@ -31,18 +36,34 @@
     onclose();
   }
 
-  const isAboutPicture = (error: unknown): boolean => error instanceof Refusal && ["too_large", "invalid"].includes(error.code) && !error.fields.length;
+  const isAboutPicture = (error: unknown): boolean =>
+    error instanceof Refusal && ["too_large", "invalid"].includes(error.code) && !error.fields.length;
 </script>
 
 <Dialog title={words.addEmoji} {onclose}>
   <form class="form" onsubmit={attempt.submit(add)}>
     <div class="field">
       <label for={id}>{words.picture}</label>
-      <input {id} type="file" required accept="image/jpeg,image/png,image/gif,image/webp" aria-describedby="{id}-help" onchange={(event) => choose(event.currentTarget.files?.[0])} />
+      <input
+        {id}
+        type="file"
+        required
+        accept="image/jpeg,image/png,image/gif,image/webp"
+        aria-describedby="{id}-help"
+        onchange={(event) => choose(event.currentTarget.files?.[0])}
+      />
       <small id="{id}-help">{words.pictureHelp}</small>
     </div>
-    <Field label={words.name} help={words.emojiNameHelp} error={standardName === code ? words.standardName : ""} required autocapitalize="off" maxlength={66}
-      pattern=":?[a-zA-Z0-9_+\-]+:?" bind:value={name} />
+    <Field
+      label={words.name}
+      help={words.emojiNameHelp}
+      error={standardName === code ? words.standardName : ""}
+      required
+      autocapitalize="off"
+      maxlength={66}
+      pattern=":?[a-zA-Z0-9_+\-]+:?"
+      bind:value={name}
+    />
     <Failure error={attempt.failure} why={(error) => (isAboutPicture(error) ? words.pictureRefused : whyRefused(error))} />
     <div class="line end wrap">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
@@ -52,6 +73,11 @@
 </Dialog>
 
 <style>
-  form, .field { grid-template-columns: minmax(0, 1fr); }
-  input { max-width: 100%; }
+  form,
+  .field {
+    grid-template-columns: minmax(0, 1fr);
+  }
+  input {
+    max-width: 100%;
+  }
 </style>

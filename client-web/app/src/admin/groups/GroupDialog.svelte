@@ -63,15 +63,32 @@
 
 <Dialog title={before.name ? words.editGroup(before.name) : words.newGroup} {onclose}>
   <form class="form" onsubmit={attempt.submit(save)}>
-    <Field label={words.name} help={words.groupNameHelp} error={takenName === newName ? words.groupExists : ""} required autofocus autocapitalize="off" maxlength={33}
-      pattern="@?[a-zA-Z0-9][a-zA-Z0-9_.\-]+[a-zA-Z0-9]" bind:value={name} />
+    <Field
+      label={words.name}
+      help={words.groupNameHelp}
+      error={takenName === newName ? words.groupExists : ""}
+      required
+      autofocus
+      autocapitalize="off"
+      maxlength={33}
+      pattern="@?[a-zA-Z0-9][a-zA-Z0-9_.\-]+[a-zA-Z0-9]"
+      bind:value={name}
+    />
     {#if namesakes.value?.some((user) => user.name === newName)}<p class="note warn">{words.namesake(newName)}</p>{/if}
     <Field label={words.description} maxlength={100} dir="auto" bind:value={description} />
     <div class="field" role="group" aria-labelledby={id}>
       <span class="label" {id}>{words.members}</span>
       <div class="line wrap">
         {#each members as member (member)}<Chip name={labelOf(member)} onremove={() => remove(member)} />{/each}
-        <button class="button" type="button" bind:this={addButton} disabled={members.length >= MOST_MEMBERS} onclick={() => (isChoosing = true)}><Icon name="plus" size={16} />{words.addMember}</button>
+        <button
+          class="button"
+          type="button"
+          bind:this={addButton}
+          disabled={members.length >= MOST_MEMBERS}
+          onclick={() => (isChoosing = true)}
+        >
+          <Icon name="plus" size={16} />{words.addMember}
+        </button>
       </div>
       {#if members.length >= MOST_MEMBERS}<small>{words.mostMembers(MOST_MEMBERS)}</small>{/if}
     </div>
@@ -83,10 +100,22 @@
   </form>
 </Dialog>
 {#if isChoosing}
-  <ChoosePerson title={words.addMember} accepts={(user) => isActive(user) && !user.bot && hasUserName(user) && !members.includes(user.id)}
-    onchoose={(user) => ([members, added] = [[...members, user.id], [...added, user]])} onclose={() => (isChoosing = false)} />
+  <ChoosePerson
+    title={words.addMember}
+    accepts={(user) => isActive(user) && !user.bot && hasUserName(user) && !members.includes(user.id)}
+    onchoose={(user) =>
+      ([members, added] = [
+        [...members, user.id],
+        [...added, user],
+      ])}
+    onclose={() => (isChoosing = false)}
+  />
 {/if}
 
 <style>
-  form, .field { grid-template-columns: minmax(0, 1fr); overflow-wrap: anywhere; }
+  form,
+  .field {
+    grid-template-columns: minmax(0, 1fr);
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -16,15 +16,21 @@
   let edited = $state.raw<UserGroup | null>(null);
   const id = $props.id();
 
-  const askDelete = ({ name }: UserGroup) => admin.ask({
-    title: words.askDeleteGroup(name), effects: words.deleteGroupEffects, act: words.delete, isDangerous: true,
-    run: () => api.deleteUserGroup(name).then(() => loaded.load()),
-  });
+  const askDelete = ({ name }: UserGroup) =>
+    admin.ask({
+      title: words.askDeleteGroup(name),
+      effects: words.deleteGroupEffects,
+      act: words.delete,
+      isDangerous: true,
+      run: () => api.deleteUserGroup(name).then(() => loaded.load()),
+    });
 </script>
 
 <Page title={common.sections.groups} help={words.groupsHelp}>
   {#snippet actions()}
-    <button class="button primary" type="button" onclick={() => (edited = { name: "", description: "", members: [] })}><Icon name="plus" size={16} />{words.newGroup}</button>
+    <button class="button primary" type="button" onclick={() => (edited = { name: "", description: "", members: [] })}>
+      <Icon name="plus" size={16} />{words.newGroup}
+    </button>
   {/snippet}
   <WhenLoaded {loaded}>
     {#snippet children({ items })}
@@ -34,10 +40,14 @@
             <li class="wrap">
               <div class="grow">
                 <p class="title" id="{id}-{at}">@{group.name}</p>
-                <p class="help">{words.memberCount(group.members.length)}{#if group.description}{" · "}<bdi>{group.description}</bdi>{/if}</p>
+                <p class="help">
+                  {words.memberCount(group.members.length)}{#if group.description}{" · "}<bdi>{group.description}</bdi>{/if}
+                </p>
               </div>
               <button class="button small" type="button" aria-describedby="{id}-{at}" onclick={() => (edited = group)}>{t.edit}</button>
-              <button class="button small danger" type="button" aria-describedby="{id}-{at}" onclick={() => askDelete(group)}>{words.delete}</button>
+              <button class="button small danger" type="button" aria-describedby="{id}-{at}" onclick={() => askDelete(group)}>
+                {words.delete}
+              </button>
             </li>
           {/each}
         </ul>
@@ -48,5 +58,7 @@
 {#if edited}<GroupDialog group={edited} onsaved={() => loaded.load()} onclose={() => (edited = null)} />{/if}
 
 <style>
-  .grow { flex: 1 1 12rem; }
+  .grow {
+    flex: 1 1 12rem;
+  }
 </style>

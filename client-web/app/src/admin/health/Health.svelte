@@ -23,29 +23,62 @@
   const MAX_LISTED = 100;
 
   /** The settings show the requirement as off while it has no effect, so they can't remove it. */
-  const askDropSso = () => admin.ask({
-    title: words.askDropSso, effects: [words.dropSsoEffect], act: words.dropSso,
-    run: () => api.changeSettings({ require_sso: false }).then(() => health.load()),
-  });
+  const askDropSso = () =>
+    admin.ask({
+      title: words.askDropSso,
+      effects: [words.dropSsoEffect],
+      act: words.dropSso,
+      run: () => api.changeSettings({ require_sso: false }).then(() => health.load()),
+    });
 </script>
 
 <Page title={common.sections.health} help={words.help}>
-  {#snippet actions()}<button class="button" type="button" onclick={() => Promise.all([health.load(), usage.load()])}>{common.refresh}</button>{/snippet}
+  {#snippet actions()}<button class="button" type="button" onclick={() => Promise.all([health.load(), usage.load()])}>
+      {common.refresh}
+    </button>{/snippet}
   <WhenLoaded loaded={health}>
-    {#snippet children({ problems, providers_down, accounts_without_provider: stranded, working_secrets, version, database, last_backup, job_backlog, servers, failing_webhooks, mail })}
+    {#snippet children({
+      problems,
+      providers_down,
+      accounts_without_provider: stranded,
+      working_secrets,
+      version,
+      database,
+      last_backup,
+      job_backlog,
+      servers,
+      failing_webhooks,
+      mail,
+    })}
       <Problems {problems} providersDown={providers_down} />
-      {#if problems.some(({ code }) => code === "sso_unenforced")}<p><button class="button" type="button" onclick={askDropSso}>{words.dropSso}</button></p>{/if}
+      {#if problems.some(({ code }) => code === "sso_unenforced")}<p>
+          <button class="button" type="button" onclick={askDropSso}>{words.dropSso}</button>
+        </p>{/if}
       <WorkingSecrets secrets={working_secrets} onended={() => health.load()} />
       {#if stranded.length}
         <Group title={words.withoutProvider} help={stranded.length === MAX_LISTED ? words.firstOnly(MAX_LISTED) : ""}>
-          <ul class="card rows">{#each stranded as user (user.id)}<li><PersonLabel {user} isLink /></li>{/each}</ul>
+          <ul class="card rows">
+            {#each stranded as user (user.id)}<li><PersonLabel {user} isLink /></li>{/each}
+          </ul>
         </Group>
       {/if}
       <dl class="card padded facts">
-        <div><dt>{words.version}</dt><dd>{version}</dd></div>
-        <div><dt>{words.database}</dt><dd>{words.databases[database]}</dd></div>
-        <div><dt>{words.lastBackup}</dt><dd>{last_backup ? moment(last_backup) : words.noBackup[database]}</dd></div>
-        <div><dt>{words.jobs}</dt><dd>{number(job_backlog)}</dd></div>
+        <div>
+          <dt>{words.version}</dt>
+          <dd>{version}</dd>
+        </div>
+        <div>
+          <dt>{words.database}</dt>
+          <dd>{words.databases[database]}</dd>
+        </div>
+        <div>
+          <dt>{words.lastBackup}</dt>
+          <dd>{last_backup ? moment(last_backup) : words.noBackup[database]}</dd>
+        </div>
+        <div>
+          <dt>{words.jobs}</dt>
+          <dd>{number(job_backlog)}</dd>
+        </div>
       </dl>
       <Group title={words.usage} help={words.usageHelp}>
         <WhenLoaded loaded={usage}>
@@ -60,15 +93,24 @@
       <Group title={words.servers}><Servers {servers} /></Group>
       {#if failing_webhooks.length}
         <Group title={words.failingWebhooks}>
-          <ul class="card rows">{#each failing_webhooks as integration (integration.id)}<IntegrationRow {integration} onchange={() => health.load()} />{/each}</ul>
+          <ul class="card rows">
+            {#each failing_webhooks as integration (integration.id)}<IntegrationRow {integration} onchange={() => health.load()} />{/each}
+          </ul>
         </Group>
       {/if}
       <Storage />
-      <Group title={words.mail} help={mail ? words.mailHelp : words.noMail}>{#if mail}<TestMail />{/if}</Group>
+      <Group title={words.mail} help={mail ? words.mailHelp : words.noMail}>
+        {#if mail}<TestMail />{/if}
+      </Group>
     {/snippet}
   </WhenLoaded>
 </Page>
 
 <style>
-  .charts { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr)); align-items: start; gap: var(--s4); }
+  .charts {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr));
+    align-items: start;
+    gap: var(--s4);
+  }
 </style>

@@ -27,7 +27,15 @@
 {:else}<p class="note line"><Icon name="check" />{words.noProblems}</p>{/if}
 
 <style>
-  .note { gap: var(--s3); padding: var(--s3) var(--s4); border-radius: var(--radius-l); }
-  li { display: flex; }
-  li > :global(svg) { margin-top: 2px; }
+  .note {
+    gap: var(--s3);
+    padding: var(--s3) var(--s4);
+    border-radius: var(--radius-l);
+  }
+  li {
+    display: flex;
+  }
+  li > :global(svg) {
+    margin-top: 2px;
+  }
 </style>

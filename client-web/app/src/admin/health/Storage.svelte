@@ -18,17 +18,24 @@
 </script>
 
 <Group title={words.storage} help={loaded.value?.measured_at ? words.measuredAt(moment(loaded.value.measured_at)) : ""}>
-  {#snippet actions()}<button class="button" type="button" disabled={!loaded.value || attempt.busy} onclick={measure}>{attempt.busy ? words.measuring : words.measure}</button>{/snippet}
+  {#snippet actions()}<button class="button" type="button" disabled={!loaded.value || attempt.busy} onclick={measure}>
+      {attempt.busy ? words.measuring : words.measure}
+    </button>{/snippet}
   <Failure error={attempt.failure} why={whyRefused} />
   <WhenLoaded {loaded}>
     {#snippet children({ files, bytes, largest })}
       {#if files}
         <ul class="card rows">
-          <li><p class="grow title">{words.total}</p><p class="amount">{size(bytes)} <span class="soft">· {words.files(files)}</span></p></li>
+          <li>
+            <p class="grow title">{words.total}</p>
+            <p class="amount">{size(bytes)} <span class="soft">· {words.files(files)}</span></p>
+          </li>
           {#each largest as one (one.user.id)}
             <li>
               <PersonLabel user={one.user} isLink />
-              <p class="amount">{size(one.bytes)} <span class="soft">· {words.files(one.files)}</span><Meter share={one.bytes / bytes} /></p>
+              <p class="amount">
+                {size(one.bytes)} <span class="soft">· {words.files(one.files)}</span><Meter share={one.bytes / bytes} />
+              </p>
             </li>
           {/each}
         </ul>
@@ -38,5 +45,9 @@
 </Group>
 
 <style>
-  .amount { flex: 0 0 40%; font-size: var(--text-m); text-align: end; }
+  .amount {
+    flex: 0 0 40%;
+    font-size: var(--text-m);
+    text-align: end;
+  }
 </style>

@@ -26,5 +26,8 @@
 </form>
 
 <style>
-  input { flex: 1 1 14rem; width: auto; }
+  input {
+    flex: 1 1 14rem;
+    width: auto;
+  }
 </style>

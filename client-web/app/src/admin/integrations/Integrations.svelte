@@ -15,7 +15,12 @@
 <Page title={common.sections.integrations} help={words.help}>
   <PagedList {list} empty={words.none}>
     {#snippet children(integrations)}
-      <ul class="card rows">{#each integrations as integration (integration.id)}<IntegrationRow {integration} onchange={(changed) => list.replace(changed)} />{/each}</ul>
+      <ul class="card rows">
+        {#each integrations as integration (integration.id)}<IntegrationRow
+            {integration}
+            onchange={(changed) => list.replace(changed)}
+          />{/each}
+      </ul>
     {/snippet}
   </PagedList>
 </Page>

@@ -22,7 +22,10 @@
   function askRenew(hook: Integration) {
     const name = isolated(hook.name);
     admin.ask({
-      title: words.askRenew(name), effects: [words.renewEffect], act: words.renew, needsPassword: true,
+      title: words.askRenew(name),
+      effects: [words.renewEffect],
+      act: words.renew,
+      needsPassword: true,
       async run(password) {
         renewed = { name, url: (await api.renewWebhook(hook.id, password)).url };
         onended(hook);
@@ -33,8 +36,15 @@
   function askOff(integration: Integration) {
     const name = isolated(integration.name);
     admin.ask({
-      title: words.askOff(name), effects: [words.offEffects[integration.kind], words.onlyAdministrators], act: words.switchOff, isDangerous: true,
-      run: () => api.switchIntegration(integration.id, true).then(() => onended(integration)).then(() => words.isOff(name)),
+      title: words.askOff(name),
+      effects: [words.offEffects[integration.kind], words.onlyAdministrators],
+      act: words.switchOff,
+      isDangerous: true,
+      run: () =>
+        api
+          .switchIntegration(integration.id, true)
+          .then(() => onended(integration))
+          .then(() => words.isOff(name)),
     });
   }
 </script>
@@ -46,9 +56,21 @@
         {@const { integration } = secret}
         <li>
           <span class="emblem"><AdminIcon name={integration.kind} /></span>
-          <div class="grow" id="{id}-{at}"><p class="title"><bdi>{integration.name}</bdi></p><p class="help">{about(secret)}</p></div>
-          {#if integration.kind === "incoming_webhook"}<button class="button small" type="button" aria-describedby="{id}-{at}" onclick={() => askRenew(integration)}>{words.renew}</button>
-          {:else}<button class="button small danger" type="button" aria-describedby="{id}-{at}" onclick={() => askOff(integration)}>{words.switchOff}</button>{/if}
+          <div class="grow" id="{id}-{at}">
+            <p class="title"><bdi>{integration.name}</bdi></p>
+            <p class="help">{about(secret)}</p>
+          </div>
+          {#if integration.kind === "incoming_webhook"}<button
+              class="button small"
+              type="button"
+              aria-describedby="{id}-{at}"
+              onclick={() => askRenew(integration)}
+            >
+              {words.renew}
+            </button>
+          {:else}<button class="button small danger" type="button" aria-describedby="{id}-{at}" onclick={() => askOff(integration)}>
+              {words.switchOff}
+            </button>{/if}
         </li>
       {/each}
     </ul>

@@ -45,19 +45,30 @@
     toServer.reload();
   }
 
-  const askRevoke = <T,>(list: Paged<T>, item: T, effect: string, revoke: () => Promise<void>) => admin.ask({
-    title: t.askRevoke, effects: [effect], act: t.revoke, isDangerous: true,
-    async run() {
-      await revoke();
-      list.remove((one) => list.keyOf(one) === list.keyOf(item));
-      return words.revoked;
-    },
-  });
+  const askRevoke = <T,>(list: Paged<T>, item: T, effect: string, revoke: () => Promise<void>) =>
+    admin.ask({
+      title: t.askRevoke,
+      effects: [effect],
+      act: t.revoke,
+      isDangerous: true,
+      async run() {
+        await revoke();
+        list.remove((one) => list.keyOf(one) === list.keyOf(item));
+        return words.revoked;
+      },
+    });
 </script>
 
 <Page title={common.sections.invitations} help={words.help}>
   {#snippet actions()}
-    <button class="button primary" type="button" disabled={!settings.value || settings.value.registration === "closed"} onclick={() => (isInviting = true)}><Icon name="plus" size={16} />{t.invitePeople}</button>
+    <button
+      class="button primary"
+      type="button"
+      disabled={!settings.value || settings.value.registration === "closed"}
+      onclick={() => (isInviting = true)}
+    >
+      <Icon name="plus" size={16} />{t.invitePeople}
+    </button>
   {/snippet}
   <WhenLoaded loaded={settings}>
     {#snippet children({ registration, inviters })}
@@ -74,8 +85,12 @@
       {#snippet children(invitations)}
         <ul class="card rows">
           {#each invitations as invitation (invitation.id)}
-            <InvitationRow {invitation} title={invitation.email ?? t.invitationLink} rooms={invitation.rooms}
-              onrevoke={() => askRevoke(toServer, invitation, t.askRevokeWhy, () => api.revokeInvitation(invitation.id))} />
+            <InvitationRow
+              {invitation}
+              title={invitation.email ?? t.invitationLink}
+              rooms={invitation.rooms}
+              onrevoke={() => askRevoke(toServer, invitation, t.askRevokeWhy, () => api.revokeInvitation(invitation.id))}
+            />
           {/each}
         </ul>
       {/snippet}
@@ -87,8 +102,12 @@
         <ul class="card rows">
           {#each invitations as invitation (invitation.id)}
             {@const room = invitation.rooms[0]!}
-            <InvitationRow {invitation} title={roomNameOf(room)} rooms={[]}
-              onrevoke={() => askRevoke(toRooms, invitation, t.askRevokeWhy, () => api.revokeRoomInvitation(room, invitation.id))} />
+            <InvitationRow
+              {invitation}
+              title={roomNameOf(room)}
+              rooms={[]}
+              onrevoke={() => askRevoke(toRooms, invitation, t.askRevokeWhy, () => api.revokeRoomInvitation(room, invitation.id))}
+            />
           {/each}
         </ul>
       {/snippet}
@@ -105,8 +124,15 @@
                 <a class="title" href={adminHref("people", link.user.id)}>{fullNameOf(link.user)}</a>
                 <p class="help">{words.createdBy(link.created_by && nameOf(link.created_by))} · {t.validUntil(moment(link.expires_at))}</p>
               </div>
-              <button class="button small danger" type="button" aria-describedby="reset-{link.user.id}"
-                onclick={() => askRevoke(resets, link, words.revokeResetEffect(fullNameOf(link.user)), () => api.revokeResetLink(link.user.id))}>{t.revoke}</button>
+              <button
+                class="button small danger"
+                type="button"
+                aria-describedby="reset-{link.user.id}"
+                onclick={() =>
+                  askRevoke(resets, link, words.revokeResetEffect(fullNameOf(link.user)), () => api.revokeResetLink(link.user.id))}
+              >
+                {t.revoke}
+              </button>
             </li>
           {/each}
         </ul>
@@ -115,6 +141,17 @@
   </Group>
 </Page>
 
-{#if isInviting && settings.value}<NewInvitationDialog settings={settings.value} {oncreated} {onmailed} onclose={() => (isInviting = false)} />
+{#if isInviting && settings.value}<NewInvitationDialog
+    settings={settings.value}
+    {oncreated}
+    {onmailed}
+    onclose={() => (isInviting = false)}
+  />
 {:else if mailed}<OutcomesDialog recipients={mailed} onclose={() => (mailed = null)} />
-{:else if made}<LinkDialog title={t.invitePeople} label={t.invitationLink} url={made.url} help={t.validUntil(moment(made.expires_at))} onclose={() => (made = null)} />{/if}
+{:else if made}<LinkDialog
+    title={t.invitePeople}
+    label={t.invitationLink}
+    url={made.url}
+    help={t.validUntil(moment(made.expires_at))}
+    onclose={() => (made = null)}
+  />{/if}

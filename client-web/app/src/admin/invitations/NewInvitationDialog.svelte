@@ -7,8 +7,16 @@
   import type { Invitation, InvitedRecipient, RoomName, Settings } from "../resources.js";
   import { words } from "../texts/invitations.js";
 
-  let { settings, oncreated, onmailed, onclose }: {
-    settings: Settings; oncreated: (invitation: Invitation & { url: string }) => void; onmailed: (recipients: InvitedRecipient[]) => void; onclose: () => void;
+  let {
+    settings,
+    oncreated,
+    onmailed,
+    onclose,
+  }: {
+    settings: Settings;
+    oncreated: (invitation: Invitation & { url: string }) => void;
+    onmailed: (recipients: InvitedRecipient[]) => void;
+    onclose: () => void;
   } = $props();
   const DAY_S = 86_400;
   const DAYS = [1, 7, 30, 90, 365];
@@ -37,7 +45,15 @@
   {#if byMail}
     <div class="field">
       <label for="{id}-list">{words.recipients}</label>
-      <textarea class="input" id="{id}-list" rows="4" required autocapitalize="none" spellcheck="false" aria-describedby="{id}-help" bind:value={recipients}></textarea>
+      <textarea
+        class="input"
+        id="{id}-list"
+        rows="4"
+        required
+        autocapitalize="none"
+        spellcheck="false"
+        aria-describedby="{id}-help"
+        bind:value={recipients}></textarea>
       <small id="{id}-help">{words.mailHelp}</small>
     </div>
   {:else}
@@ -48,15 +64,25 @@
   {/if}
   <div class="field">
     <label for="{id}-days">{words.validFor}</label>
-    <select class="input" id="{id}-days" bind:value={days}>{#each DAYS as count (count)}<option value={count}>{t.duration(count * DAY_S)}</option>{/each}</select>
+    <select class="input" id="{id}-days" bind:value={days}>
+      {#each DAYS as count (count)}<option value={count}>{t.duration(count * DAY_S)}</option>{/each}
+    </select>
   </div>
   <label class="choice">
-    <input type="checkbox" bind:checked={guest} {@attach (box) => box.setCustomValidity(guest && !rooms.length ? words.guestsNeedRooms : "")} />
+    <input
+      type="checkbox"
+      bind:checked={guest}
+      {@attach (box) => box.setCustomValidity(guest && !rooms.length ? words.guestsNeedRooms : "")}
+    />
     <span>{words.asGuests}<small>{words.guestsHelp}</small></span>
   </label>
   <RoomsField label={t.rooms} help={words.roomsHelp(guest ? "" : settings.default_rooms.map(roomNameOf).join(", "))} bind:rooms />
 </ActionDialog>
 
 <style>
-  textarea { height: auto; padding-block: var(--s2); resize: vertical; }
+  textarea {
+    height: auto;
+    padding-block: var(--s2);
+    resize: vertical;
+  }
 </style>

@@ -24,5 +24,8 @@
 </Dialog>
 
 <style>
-  bdi { flex: auto; overflow-wrap: anywhere; }
+  bdi {
+    flex: auto;
+    overflow-wrap: anywhere;
+  }
 </style>

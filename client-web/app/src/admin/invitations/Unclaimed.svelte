@@ -20,17 +20,22 @@
   export const reload = () => list.reload();
 
   const stateOf = ({ email, mailed_at, link_expires_at }: UnclaimedAccount) =>
-    [email ?? words.noAddress, mailed_at ? words.mailedAt(moment(mailed_at)) : link_expires_at ? words.linkOfOperator : words.noLink].join(" · ");
+    [email ?? words.noAddress, mailed_at ? words.mailedAt(moment(mailed_at)) : link_expires_at ? words.linkOfOperator : words.noLink].join(
+      " · ",
+    );
 
-  const askMail = (effect: string, one?: UnclaimedAccount) => admin.ask({
-    title: one ? words.mailLink : words.mailLinks, effects: [effect, words.mailEffect], act: one ? words.mailLink : words.mailLinks,
-    async run() {
-      const { items } = await api.mailClaimLinks(one && [one.user.id]);
-      list.reload();
-      const count = (wanted: string) => items.filter(({ outcome }) => outcome === wanted).length;
-      return words.linksMailed(count("mailed"), count("rate_limited"), count("no_address"));
-    },
-  });
+  const askMail = (effect: string, one?: UnclaimedAccount) =>
+    admin.ask({
+      title: one ? words.mailLink : words.mailLinks,
+      effects: [effect, words.mailEffect],
+      act: one ? words.mailLink : words.mailLinks,
+      async run() {
+        const { items } = await api.mailClaimLinks(one && [one.user.id]);
+        list.reload();
+        const count = (wanted: string) => items.filter(({ outcome }) => outcome === wanted).length;
+        return words.linksMailed(count("mailed"), count("rate_limited"), count("no_address"));
+      },
+    });
 </script>
 
 {#if counts?.total || list.state.failure}
@@ -51,8 +56,14 @@
                 <p class="help">{stateOf(account)}</p>
               </div>
               {#if canMail && account.email}
-                <button class="button small" type="button" aria-describedby="unclaimed-{account.user.id}"
-                  onclick={() => askMail(words.mailOneEffect(fullNameOf(account.user), account.email!), account)}>{words.mailLink}</button>
+                <button
+                  class="button small"
+                  type="button"
+                  aria-describedby="unclaimed-{account.user.id}"
+                  onclick={() => askMail(words.mailOneEffect(fullNameOf(account.user), account.email!), account)}
+                >
+                  {words.mailLink}
+                </button>
               {/if}
             </li>
           {/each}
@@ -63,5 +74,7 @@
 {/if}
 
 <style>
-  .help { overflow-wrap: anywhere; }
+  .help {
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -12,7 +12,16 @@
   import { whyRefused } from "../format.js";
 
   /** Asks before an action, runs it, and stays open if it fails. `children`: the action's own fields. */
-  let { title, effects, act, isDangerous = false, needsPassword = false, run, onclose, children }: Question & { onclose: () => void; children?: Snippet } = $props();
+  let {
+    title,
+    effects,
+    act,
+    isDangerous = false,
+    needsPassword = false,
+    run,
+    onclose,
+    children,
+  }: Question & { onclose: () => void; children?: Snippet } = $props();
   const proof = new Proof("at once");
   let isOpen = true;
   const attempt = new Attempt();
@@ -34,14 +43,18 @@
   onDestroy(() => {
     isOpen = false;
     // The action may have removed the button that opened this dialog.
-    setTimeout(() => document.activeElement === document.body && document.querySelector<HTMLElement>(".admin h1")?.focus({ preventScroll: true }));
+    setTimeout(
+      () => document.activeElement === document.body && document.querySelector<HTMLElement>(".admin h1")?.focus({ preventScroll: true }),
+    );
   });
 </script>
 
 <Dialog {title} {onclose}>
   <form class="form" onsubmit={attempt.submit(submit)}>
     {@render children?.()}
-    {#if effects.length}<div class="effects soft">{#each effects as effect}<p>{effect}</p>{/each}</div>{/if}
+    {#if effects.length}<div class="effects soft">
+        {#each effects as effect}<p>{effect}</p>{/each}
+      </div>{/if}
     {#if needsPassword}<Confirmation {proof} takesFocus={!children} />{/if}
     <Failure error={attempt.failure} why={whyRefused} />
     <div class="line end wrap">
@@ -53,6 +66,12 @@
 </Dialog>
 
 <style>
-  form { grid-template-columns: minmax(0, 1fr); overflow-wrap: anywhere; }
-  .effects { display: grid; gap: var(--s2); }
+  form {
+    grid-template-columns: minmax(0, 1fr);
+    overflow-wrap: anywhere;
+  }
+  .effects {
+    display: grid;
+    gap: var(--s2);
+  }
 </style>

@@ -18,9 +18,24 @@
 
   /** Apart from those of `Icon`, which every user loads. */
   const ICONS = {
-    people: Users, invitations: UserPlus, reports: Flag, rooms: Hash, settings: Settings, health: HeartPulse, activity: ScrollText, integrations: Bot,
-    backends: Plug, sso: LogIn, bot: Bot, incoming_webhook: Webhook, outgoing_webhook: Webhook, command: SquareSlash, key: KeyRound, mail: Mail,
-    groups: AtSign, emoji: Smile,
+    people: Users,
+    invitations: UserPlus,
+    reports: Flag,
+    rooms: Hash,
+    settings: Settings,
+    health: HeartPulse,
+    activity: ScrollText,
+    integrations: Bot,
+    backends: Plug,
+    sso: LogIn,
+    bot: Bot,
+    incoming_webhook: Webhook,
+    outgoing_webhook: Webhook,
+    command: SquareSlash,
+    key: KeyRound,
+    mail: Mail,
+    groups: AtSign,
+    emoji: Smile,
   };
 </script>
 
@@ -28,10 +43,23 @@
   let { name, size = 18 }: { name: keyof typeof ICONS; size?: number } = $props();
 </script>
 
-<svg viewBox="0 0 24 24" width={size} height={size} fill="none" stroke="currentColor" stroke-width={size < 18 ? 2.1 : 1.8} stroke-linecap="round" stroke-linejoin="round" aria-hidden="true">
+<svg
+  viewBox="0 0 24 24"
+  width={size}
+  height={size}
+  fill="none"
+  stroke="currentColor"
+  stroke-width={size < 18 ? 2.1 : 1.8}
+  stroke-linecap="round"
+  stroke-linejoin="round"
+  aria-hidden="true"
+>
   {#each ICONS[name] as [tag, attributes]}<svelte:element this={tag} {...attributes} />{/each}
 </svg>
 
 <style>
-  svg { display: block; flex: none; }
+  svg {
+    display: block;
+    flex: none;
+  }
 </style>

@@ -8,9 +8,23 @@
 
 <span class="chip">
   <span class="cut" dir="auto">{name}</span>
-  <button class="icon-button small" type="button" aria-label={t.removeNamed(name)} onclick={onremove}><Icon name="close" size={14} /></button>
+  <button class="icon-button small" type="button" aria-label={t.removeNamed(name)} onclick={onremove}>
+    <Icon name="close" size={14} />
+  </button>
 </span>
 
 <style>
-  .chip { display: flex; align-items: center; gap: var(--s1); max-width: 100%; min-height: var(--tap); padding-inline: var(--s3) var(--s1); border: 1px solid transparent; border-radius: var(--radius); background: var(--accent-wash); font-size: var(--text-m); font-weight: 550; }
+  .chip {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+    max-width: 100%;
+    min-height: var(--tap);
+    padding-inline: var(--s3) var(--s1);
+    border: 1px solid transparent;
+    border-radius: var(--radius);
+    background: var(--accent-wash);
+    font-size: var(--text-m);
+    font-weight: 550;
+  }
 </style>

@@ -8,17 +8,30 @@
   import SearchField from "./SearchField.svelte";
 
   /** Searches a list, and closes when an item is chosen. `row` shows an item. */
-  let { title, search, accepts, onchoose, onclose, row }: {
-    title: string; search: (query: string, cursor: Cursor) => Promise<List<T>>; accepts: (item: T) => boolean;
-    onchoose: (item: T) => void; onclose: () => void; row: Snippet<[T]>;
+  let {
+    title,
+    search,
+    accepts,
+    onchoose,
+    onclose,
+    row,
+  }: {
+    title: string;
+    search: (query: string, cursor: Cursor) => Promise<List<T>>;
+    accepts: (item: T) => boolean;
+    onchoose: (item: T) => void;
+    onclose: () => void;
+    row: Snippet<[T]>;
   } = $props();
   let query = $state("");
   const list = new Paged<T>(({ id }) => id);
 
-  const source = (text: string): PageSource<T> => async (cursor) => {
-    const page = await search(text, cursor);
-    return { ...page, items: page.items.filter(accepts) };
-  };
+  const source =
+    (text: string): PageSource<T> =>
+    async (cursor) => {
+      const page = await search(text, cursor);
+      return { ...page, items: page.items.filter(accepts) };
+    };
   $effect(() => list.show(source(query)));
 
   function choose(item: T) {
@@ -32,7 +45,11 @@
   <div class="found">
     <PagedList {list} empty={t.nothingFound}>
       {#snippet children(items)}
-        <ul>{#each items as item (item.id)}<li><button class="item" type="button" onclick={() => choose(item)}>{@render row(item)}</button></li>{/each}</ul>
+        <ul>
+          {#each items as item (item.id)}<li>
+              <button class="item" type="button" onclick={() => choose(item)}>{@render row(item)}</button>
+            </li>{/each}
+        </ul>
       {/snippet}
     </PagedList>
   </div>
@@ -40,6 +57,12 @@
 
 <style>
   /* Of one height, so that the dialog does not move while the user types. */
-  .found { height: min(320px, 50dvh); overflow-y: auto; }
-  .item { min-height: 48px; outline-offset: -2px; }
+  .found {
+    height: min(320px, 50dvh);
+    overflow-y: auto;
+  }
+  .item {
+    min-height: 48px;
+    outline-offset: -2px;
+  }
 </style>

@@ -7,8 +7,16 @@
   import ChooseDialog from "./ChooseDialog.svelte";
   import PersonLabel from "./PersonLabel.svelte";
 
-  let { title, accepts = () => true, onchoose, onclose }: {
-    title: string; accepts?: (user: Profile) => boolean; onchoose: (user: Profile) => void; onclose: () => void;
+  let {
+    title,
+    accepts = () => true,
+    onchoose,
+    onclose,
+  }: {
+    title: string;
+    accepts?: (user: Profile) => boolean;
+    onchoose: (user: Profile) => void;
+    onclose: () => void;
   } = $props();
 
   async function search(query: string, cursor: Cursor): Promise<List<Profile>> {

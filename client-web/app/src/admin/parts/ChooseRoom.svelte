@@ -8,8 +8,16 @@
   import ChooseDialog from "./ChooseDialog.svelte";
   import RoomLabel from "./RoomLabel.svelte";
 
-  let { title, accepts = () => true, onchoose, onclose }: {
-    title: string; accepts?: (room: RestRoom) => boolean; onchoose: (room: Choice) => void; onclose: () => void;
+  let {
+    title,
+    accepts = () => true,
+    onchoose,
+    onclose,
+  }: {
+    title: string;
+    accepts?: (room: RestRoom) => boolean;
+    onchoose: (room: Choice) => void;
+    onclose: () => void;
   } = $props();
 
   async function search(query: string, cursor: Cursor): Promise<List<RestRoom>> {

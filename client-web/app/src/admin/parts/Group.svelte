@@ -8,7 +8,10 @@
 
 <section class="stack" aria-labelledby={id}>
   <div class="line">
-    <div class="grow"><h2 {id}>{title}</h2>{#if help}<p class="help">{help}</p>{/if}</div>
+    <div class="grow">
+      <h2 {id}>{title}</h2>
+      {#if help}<p class="help">{help}</p>{/if}
+    </div>
     {@render actions?.()}
   </div>
   {@render children()}

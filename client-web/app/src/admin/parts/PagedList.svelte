@@ -14,11 +14,18 @@
   {#if items?.length}{@render children(items)}{/if}
   <p class={status ? "card empty" : "unseen"} role="status">{status}</p>
   {#if failure}<Retry error={failure} onretry={() => list.more()} />
-  {:else if next && !status}<button class="button" type="button" aria-disabled={busy} onclick={() => busy || list.more()}>{busy ? t.moment : t.showMore}</button>{/if}
+  {:else if next && !status}<button class="button" type="button" aria-disabled={busy} onclick={() => busy || list.more()}>
+      {busy ? t.moment : t.showMore}
+    </button>{/if}
 </div>
 
 <style>
   /* While a slow search runs, the results of the search before are still there. */
-  [aria-busy="true"] { opacity: 0.6; transition: opacity 200ms 400ms; }
-  button { justify-self: center; }
+  [aria-busy="true"] {
+    opacity: 0.6;
+    transition: opacity 200ms 400ms;
+  }
+  button {
+    justify-self: center;
+  }
 </style>

@@ -9,7 +9,12 @@
   import { words } from "../texts/people.js";
 
   /** A user's picture and names. `isLink`: to their page, which bots don't have. `children`: tags after the name, in place of the account's state. */
-  let { user, isLink = false, more = "", children }: { user: Profile; isLink?: boolean; more?: string | undefined; children?: Snippet } = $props();
+  let {
+    user,
+    isLink = false,
+    more = "",
+    children,
+  }: { user: Profile; isLink?: boolean; more?: string | undefined; children?: Snippet } = $props();
 </script>
 
 <span class="person">
@@ -26,6 +31,14 @@
 </span>
 
 <style>
-  .person { display: flex; align-items: center; flex: 1; gap: var(--s3); min-width: 0; }
-  .line { row-gap: 0; }
+  .person {
+    display: flex;
+    align-items: center;
+    flex: 1;
+    gap: var(--s3);
+    min-width: 0;
+  }
+  .line {
+    row-gap: 0;
+  }
 </style>

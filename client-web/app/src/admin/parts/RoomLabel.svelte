@@ -10,7 +10,9 @@
 
   /** A room's sign, name and kind. `isLink`: to its page. */
   let { room, isLink = false }: { room: RestRoom; isLink?: boolean } = $props();
-  const about = $derived([room.visibility === "public" ? t.public : t.private, room.encrypted && words.encrypted, room.topic].filter(Boolean).join(" · "));
+  const about = $derived(
+    [room.visibility === "public" ? t.public : t.private, room.encrypted && words.encrypted, room.topic].filter(Boolean).join(" · "),
+  );
 </script>
 
 <span class="room">
@@ -26,5 +28,11 @@
 </span>
 
 <style>
-  .room { display: flex; align-items: center; flex: 1; gap: var(--s3); min-width: 0; }
+  .room {
+    display: flex;
+    align-items: center;
+    flex: 1;
+    gap: var(--s3);
+    min-width: 0;
+  }
 </style>

@@ -23,15 +23,25 @@
   <span class="label" {id}>{label}</span>
   <div class="line wrap">
     {#each rooms as room (room.id)}<Chip name={roomNameOf(room)} onremove={() => remove(room)} />{/each}
-    <button class="button" type="button" bind:this={add} disabled={rooms.length >= MOST} onclick={() => (isChoosing = true)}><Icon name="plus" size={16} />{words.addRoom}</button>
+    <button class="button" type="button" bind:this={add} disabled={rooms.length >= MOST} onclick={() => (isChoosing = true)}>
+      <Icon name="plus" size={16} />{words.addRoom}
+    </button>
   </div>
-  <small>{help}{#if rooms.length >= MOST}{` ${words.mostRooms(MOST)}`}{/if}</small>
+  <small>
+    {help}{#if rooms.length >= MOST}{` ${words.mostRooms(MOST)}`}{/if}
+  </small>
 </div>
 {#if isChoosing}
-  <ChooseRoom title={words.addRoom} accepts={(room) => !room.encrypted && !rooms.some((one) => one.id === room.id)}
-    onchoose={(room) => (rooms = [...rooms, room])} onclose={() => (isChoosing = false)} />
+  <ChooseRoom
+    title={words.addRoom}
+    accepts={(room) => !room.encrypted && !rooms.some((one) => one.id === room.id)}
+    onchoose={(room) => (rooms = [...rooms, room])}
+    onclose={() => (isChoosing = false)}
+  />
 {/if}
 
 <style>
-  .field { grid-template-columns: minmax(0, 1fr); }
+  .field {
+    grid-template-columns: minmax(0, 1fr);
+  }
 </style>

@@ -25,11 +25,34 @@
 <div class="search">
   <Icon name="search" size={16} />
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" type="search" aria-label={label} placeholder={label} bind:value={text} {onkeydown} {autofocus} autocomplete="off" autocapitalize="none" spellcheck="false" />
+  <input
+    class="input"
+    type="search"
+    aria-label={label}
+    placeholder={label}
+    bind:value={text}
+    {onkeydown}
+    {autofocus}
+    autocomplete="off"
+    autocapitalize="none"
+    spellcheck="false"
+  />
 </div>
 
 <style>
-  .search { position: relative; display: flex; align-items: center; flex: 1 1 14rem; color: var(--soft); }
-  .search :global(svg) { position: absolute; left: var(--s3); pointer-events: none; }
-  input { padding-left: 36px; }
+  .search {
+    position: relative;
+    display: flex;
+    align-items: center;
+    flex: 1 1 14rem;
+    color: var(--soft);
+  }
+  .search :global(svg) {
+    position: absolute;
+    left: var(--s3);
+    pointer-events: none;
+  }
+  input {
+    padding-left: 36px;
+  }
 </style>

@@ -37,46 +37,86 @@
   });
 
   /** Asks, and shows the account as the action has left it. */
-  const ask = (question: Question) => admin.ask({ ...question, run: (password) => question.run(password).then((notice) => reload().then(() => notice)) });
+  const ask = (question: Question) =>
+    admin.ask({ ...question, run: (password) => question.run(password).then((notice) => reload().then(() => notice)) });
 
-  const askResetLink = () => admin.ask({
-    title: words.askResetLink(name), effects: words.resetLinkEffects, act: t.createLink, needsPassword: true,
-    run: async (password) => void (link = await api.createResetLink(user.id, password)),
-  });
-  const askSignOut = () => ask({
-    title: words.askSignOut(name), effects: words.signOutEffects, act: t.signOut, isDangerous: true,
-    run: () => api.signOut(user.id).then(() => words.signedOut),
-  });
-  const askAppoint = () => ask({
-    title: words.askAppoint(name), effects: words.appointEffects, act: words.appoint, needsPassword: true,
-    run: (password) => api.setRole(user.id, true, password).then(() => words.appointed),
-  });
+  const askResetLink = () =>
+    admin.ask({
+      title: words.askResetLink(name),
+      effects: words.resetLinkEffects,
+      act: t.createLink,
+      needsPassword: true,
+      run: async (password) => void (link = await api.createResetLink(user.id, password)),
+    });
+  const askSignOut = () =>
+    ask({
+      title: words.askSignOut(name),
+      effects: words.signOutEffects,
+      act: t.signOut,
+      isDangerous: true,
+      run: () => api.signOut(user.id).then(() => words.signedOut),
+    });
+  const askAppoint = () =>
+    ask({
+      title: words.askAppoint(name),
+      effects: words.appointEffects,
+      act: words.appoint,
+      needsPassword: true,
+      run: (password) => api.setRole(user.id, true, password).then(() => words.appointed),
+    });
   // Without the role, the account can't be loaded again.
-  const askRemoveRole = () => (isSelf ? admin.ask : ask)({
-    title: words.askRemoveRole(name), effects: [isSelf ? words.removeOwnRoleEffect : words.removeRoleEffect], act: words.removeRole, isDangerous: true, needsPassword: true,
-    run: (password) => api.setRole(user.id, false, password).then(() => words.roleRemoved),
-  });
-  const askRestrict = () => ask({
-    title: words.askRestrict(name), effects: words.restrictEffects, act: words.restrict,
-    run: () => api.setGuest(user.id, true).then(() => words.restricted),
-  });
-  const askUnrestrict = () => ask({
-    title: words.askUnrestrict(name), effects: [words.unrestrictEffect], act: words.unrestrict,
-    run: () => api.setGuest(user.id, false).then(() => words.unrestricted),
-  });
+  const askRemoveRole = () =>
+    (isSelf ? admin.ask : ask)({
+      title: words.askRemoveRole(name),
+      effects: [isSelf ? words.removeOwnRoleEffect : words.removeRoleEffect],
+      act: words.removeRole,
+      isDangerous: true,
+      needsPassword: true,
+      run: (password) => api.setRole(user.id, false, password).then(() => words.roleRemoved),
+    });
+  const askRestrict = () =>
+    ask({
+      title: words.askRestrict(name),
+      effects: words.restrictEffects,
+      act: words.restrict,
+      run: () => api.setGuest(user.id, true).then(() => words.restricted),
+    });
+  const askUnrestrict = () =>
+    ask({
+      title: words.askUnrestrict(name),
+      effects: [words.unrestrictEffect],
+      act: words.unrestrict,
+      run: () => api.setGuest(user.id, false).then(() => words.unrestricted),
+    });
   const askHandOver = (to: Profile) => ([recipient, replacesSecrets] = [to, true]);
-  const askDisable = () => ask({
-    title: words.askDisable(name), effects: words.disableEffects, act: words.disable, isDangerous: true,
-    run: () => api.disable(user.id).then(loadSecrets).then(() => words.wasDisabled),
-  });
-  const askEnable = () => ask({
-    title: words.askEnable(name), effects: [user.suspended ? words.liftEffect : words.enableEffect], act: words.enable,
-    run: () => api.enable(user.id).then(() => words.wasEnabled),
-  });
-  const askErase = () => ask({
-    title: words.askErase(name), effects: words.eraseEffects, act: words.erase, isDangerous: true, needsPassword: true,
-    run: (password) => api.erase(user.id, password).then(() => words.wasErased),
-  });
+  const askDisable = () =>
+    ask({
+      title: words.askDisable(name),
+      effects: words.disableEffects,
+      act: words.disable,
+      isDangerous: true,
+      run: () =>
+        api
+          .disable(user.id)
+          .then(loadSecrets)
+          .then(() => words.wasDisabled),
+    });
+  const askEnable = () =>
+    ask({
+      title: words.askEnable(name),
+      effects: [user.suspended ? words.liftEffect : words.enableEffect],
+      act: words.enable,
+      run: () => api.enable(user.id).then(() => words.wasEnabled),
+    });
+  const askErase = () =>
+    ask({
+      title: words.askErase(name),
+      effects: words.eraseEffects,
+      act: words.erase,
+      isDangerous: true,
+      needsPassword: true,
+      run: (password) => api.erase(user.id, password).then(() => words.wasErased),
+    });
 
   /** The account is disabled even if this fails, and Health has the same list. */
   async function loadSecrets(): Promise<void> {
@@ -102,8 +142,16 @@
           <ActionRow {...words.rows.password} act={words.createResetLink} onclick={askResetLink} />
           <ActionRow {...words.rows.devices} act={t.signOutEverywhere} onclick={askSignOut} />
         {/if}
-        {#if !user.guest}<ActionRow {...words.rows.role} act={isAdministrator ? words.removeRole : words.appoint} onclick={isAdministrator ? askRemoveRole : askAppoint} />{/if}
-        {#if !account.administration}<ActionRow {...words.rows.guest} act={user.guest ? words.unrestrict : words.restrict} onclick={user.guest ? askUnrestrict : askRestrict} />{/if}
+        {#if !user.guest}<ActionRow
+            {...words.rows.role}
+            act={isAdministrator ? words.removeRole : words.appoint}
+            onclick={isAdministrator ? askRemoveRole : askAppoint}
+          />{/if}
+        {#if !account.administration}<ActionRow
+            {...words.rows.guest}
+            act={user.guest ? words.unrestrict : words.restrict}
+            onclick={user.guest ? askUnrestrict : askRestrict}
+          />{/if}
       {/if}
     </ul>
   </Group>
@@ -113,7 +161,12 @@
     {#if hasUserName(user)}<ActionRow {...words.rows.handOver} act={words.handOver} onclick={() => (dialog = "recipient")} />{/if}
     {#if !isSelf}
       {#if user.suspended}<ActionRow {...words.rows.suspension} act={words.enable} onclick={askEnable} />{/if}
-      <ActionRow {...words.rows.access} act={user.disabled ? words.enable : words.disable} isDangerous={!user.disabled} onclick={user.disabled ? askEnable : askDisable} />
+      <ActionRow
+        {...words.rows.access}
+        act={user.disabled ? words.enable : words.disable}
+        isDangerous={!user.disabled}
+        onclick={user.disabled ? askEnable : askDisable}
+      />
       <ActionRow {...words.rows.erase} act={words.erase} isDangerous onclick={askErase} />
     {/if}
   </ul>
@@ -125,10 +178,21 @@
 
 {#if dialog === "rename"}<RenameDialog {user} {reload} onclose={() => (dialog = null)} />{/if}
 {#if dialog === "recipient"}
-  <ChoosePerson title={words.chooseRecipient} accepts={(one) => one.id !== user.id && isActive(one)} onchoose={askHandOver} onclose={() => (dialog = null)} />
+  <ChoosePerson
+    title={words.chooseRecipient}
+    accepts={(one) => one.id !== user.id && isActive(one)}
+    onchoose={askHandOver}
+    onclose={() => (dialog = null)}
+  />
 {:else if recipient}
-  <ActionDialog title={words.askHandOver(name, fullNameOf(recipient))} effects={words.handOverEffects(nameOf(recipient))} act={words.handOver} needsPassword
-    run={handOver} onclose={() => (recipient = null)}>
+  <ActionDialog
+    title={words.askHandOver(name, fullNameOf(recipient))}
+    effects={words.handOverEffects(nameOf(recipient))}
+    act={words.handOver}
+    needsPassword
+    run={handOver}
+    onclose={() => (recipient = null)}
+  >
     <label class="choice">
       <input type="checkbox" bind:checked={replacesSecrets} />
       <span>{words.replaceSecrets}<small>{replacesSecrets ? words.secretsReplaced : words.secretsKept}</small></span>
@@ -137,5 +201,11 @@
 {/if}
 <!-- After the question has closed, which takes the keyboard back to its button. -->
 {#if link && !admin.question}
-  <LinkDialog title={words.resetLinkFor(name)} label={words.resetLink} url={link.url} help={words.resetLinkHelp(moment(link.expires_at))} onclose={() => (link = null)} />
+  <LinkDialog
+    title={words.resetLinkFor(name)}
+    label={words.resetLink}
+    url={link.url}
+    help={words.resetLinkHelp(moment(link.expires_at))}
+    onclose={() => (link = null)}
+  />
 {/if}

@@ -11,5 +11,13 @@
 {:else}<span class="soft">{words.noVisit}</span>{/if}
 
 <style>
-  .online::before { content: ""; display: inline-block; width: 8px; height: 8px; margin-inline-end: 6px; border-radius: 50%; background: var(--online); }
+  .online::before {
+    content: "";
+    display: inline-block;
+    width: 8px;
+    height: 8px;
+    margin-inline-end: 6px;
+    border-radius: 50%;
+    background: var(--online);
+  }
 </style>

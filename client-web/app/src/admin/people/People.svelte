@@ -26,7 +26,10 @@
   const counts = new Loaded(() => loadCounts(api.userCounts));
   const returning = new Returning();
 
-  const search = (text: string, only: AccountFilter): PageSource<Account> => (cursor) => api.users(text, cursor, only);
+  const search =
+    (text: string, only: AccountFilter): PageSource<Account> =>
+    (cursor) =>
+      api.users(text, cursor, only);
   $effect(() => list.show(onlyAdministrators ? api.administrators : search(query, { ...filter })));
   $effect(() => void (id && (returning.from = id)));
 
@@ -53,7 +56,9 @@
       <div class="line wrap">
         <div class="switcher">
           <button type="button" aria-pressed={!onlyAdministrators} onclick={() => (onlyAdministrators = false)}>{words.everybody}</button>
-          <button type="button" aria-pressed={onlyAdministrators} onclick={() => (onlyAdministrators = true)}>{words.administrators}</button>
+          <button type="button" aria-pressed={onlyAdministrators} onclick={() => (onlyAdministrators = true)}>
+            {words.administrators}
+          </button>
         </div>
         {#if !onlyAdministrators}<SearchField label={words.search} bind:query />{/if}
       </div>
@@ -84,6 +89,12 @@
 {/if}
 
 <style>
-  .name { width: 56%; }
-  @media (max-width: 960px) { .joined { display: none; } }
+  .name {
+    width: 56%;
+  }
+  @media (max-width: 960px) {
+    .joined {
+      display: none;
+    }
+  }
 </style>

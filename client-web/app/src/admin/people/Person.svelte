@@ -33,34 +33,69 @@
 <Page title={user ? nameOf(user) : words.person} help={user ? handleOf(user) || words.ofBackend : ""} parent="people">
   {#snippet sign()}{#if user}<Avatar size="large" name={user.display_name} colour={user.colour} avatar={user.avatar} />{/if}{/snippet}
   {#snippet actions()}
-    {#if user}<a class="button" href={adminHref("activity")} onclick={() => (admin.activity = { person: { id, name: nameOf(user) } })}>{common.showActivity}</a>{/if}
+    {#if user}<a class="button" href={adminHref("activity")} onclick={() => (admin.activity = { person: { id, name: nameOf(user) } })}>
+        {common.showActivity}
+      </a>{/if}
   {/snippet}
   <WhenLoaded {loaded}>
     {#snippet children(account)}
       <dl class="card padded facts">
-        <div><dt>{words.account}</dt><dd class="line wrap">{#if account.administration || !isActive(account.user)}<AccountTags {account} />{:else}{words.states.active}{/if}</dd></div>
-        <div><dt>{words.lastVisit}</dt><dd><LastVisit {account} /></dd></div>
-        <div><dt>{words.joined}</dt><dd>{date(account.created_at)}</dd></div>
-        <div><dt>{t.email}</dt><dd>{account.email ?? t.noEmail}</dd></div>
-        {#if account.full_name}<div><dt>{words.fullName}</dt><dd><bdi>{account.full_name}</bdi></dd></div>{/if}
+        <div>
+          <dt>{words.account}</dt>
+          <dd class="line wrap">
+            {#if account.administration || !isActive(account.user)}<AccountTags {account} />{:else}{words.states.active}{/if}
+          </dd>
+        </div>
+        <div>
+          <dt>{words.lastVisit}</dt>
+          <dd><LastVisit {account} /></dd>
+        </div>
+        <div>
+          <dt>{words.joined}</dt>
+          <dd>{date(account.created_at)}</dd>
+        </div>
+        <div>
+          <dt>{t.email}</dt>
+          <dd>{account.email ?? t.noEmail}</dd>
+        </div>
+        {#if account.full_name}<div>
+            <dt>{words.fullName}</dt>
+            <dd><bdi>{account.full_name}</bdi></dd>
+          </div>{/if}
       </dl>
       <div class="columns">
         <Group title={t.rooms}>
           <ul class="card rows rooms">
             {#each account.rooms as room (room.id)}
-              <li><span class="grow"><a class="title cut" dir="auto" href={adminHref("rooms", room.id)}>{roomNameOf(room)}</a></span><span class="soft tiny">{t.roles[room.role]}</span></li>
+              <li>
+                <span class="grow"><a class="title cut" dir="auto" href={adminHref("rooms", room.id)}>{roomNameOf(room)}</a></span><span
+                  class="soft tiny"
+                >
+                  {t.roles[room.role]}
+                </span>
+              </li>
             {:else}<li class="help">{words.noRooms}</li>{/each}
           </ul>
         </Group>
         <Group title={t.devices}>
           <ul class="card rows">
             {#each account.devices as { device, label, last_used_at } (device)}
-              <li><p class="grow"><span class="title cut" dir="auto">{label || t.aDevice}</span><span class="soft tiny">{t.lastUsed(moment(last_used_at))}</span></p></li>
+              <li>
+                <p class="grow">
+                  <span class="title cut" dir="auto">{label || t.aDevice}</span><span class="soft tiny">
+                    {t.lastUsed(moment(last_used_at))}
+                  </span>
+                </p>
+              </li>
             {:else}<li class="help">{words.noDevices}</li>{/each}
           </ul>
         </Group>
         {#if account.bots.length}
-          <Group title={t.bots}><ul class="card rows">{#each account.bots as bot (bot.id)}<li><PersonLabel user={bot} /></li>{/each}</ul></Group>
+          <Group title={t.bots}>
+            <ul class="card rows">
+              {#each account.bots as bot (bot.id)}<li><PersonLabel user={bot} /></li>{/each}
+            </ul>
+          </Group>
         {/if}
       </div>
       {#if !account.erased && !account.user.bot && hasUserName(account.user)}<WaysIn user={account.user} {reload} />{/if}
@@ -70,6 +105,13 @@
 </Page>
 
 <style>
-  .columns { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(17rem, 100%), 1fr)); gap: var(--s5) var(--s4); }
-  .rooms { max-height: 18rem; overflow-y: auto; }
+  .columns {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(17rem, 100%), 1fr));
+    gap: var(--s5) var(--s4);
+  }
+  .rooms {
+    max-height: 18rem;
+    overflow-y: auto;
+  }
 </style>

@@ -9,6 +9,7 @@ export async function loadCounts(source: PageSource<AccountCount>, cursor: Curso
 }
 
 /** The number of accounts that the server lists with this filter. */
-export const countOf = (counts: AccountCount[], { kind, state }: AccountFilter): number => counts
-  .filter((one) => (kind ? one.kind === kind : one.kind !== "backend_user") && (!state || one.state === state))
-  .reduce((sum, { count }) => sum + count, 0);
+export const countOf = (counts: AccountCount[], { kind, state }: AccountFilter): number =>
+  counts
+    .filter((one) => (kind ? one.kind === kind : one.kind !== "backend_user") && (!state || one.state === state))
+    .reduce((sum, { count }) => sum + count, 0);

@@ -37,21 +37,25 @@
     return decrypted.url;
   }
 
-  const toggle = () => attempt.run(async () => {
-    if (file.encrypted) await decrypt();
-    else if (!isShown) plainUrl = await presentUrl();
-    isShown = !isShown;
-  });
+  const toggle = () =>
+    attempt.run(async () => {
+      if (file.encrypted) await decrypt();
+      else if (!isShown) plainUrl = await presentUrl();
+      isShown = !isShown;
+    });
   // Browsers ignore the attribute `download` if files have a host name of their own.
-  const save = () => attempt.run(async () => {
-    const href = file.encrypted ? await decrypt() : `${await presentUrl()}?download`;
-    Object.assign(document.createElement("a"), { href, download: file.name }).click();
-  });
+  const save = () =>
+    attempt.run(async () => {
+      const href = file.encrypted ? await decrypt() : `${await presentUrl()}?download`;
+      Object.assign(document.createElement("a"), { href, download: file.name }).click();
+    });
 </script>
 
 <div class="line wrap" role="group" aria-label={file.name} aria-busy={attempt.busy}>
   <span class="name"><bdi>{file.name}</bdi> <span class="help">{sizeName(file.size, language.locale)}</span></span>
-  {#if kindOf(file) === "picture"}<button class="button small" type="button" onclick={() => attempt.busy || toggle()}>{isShown ? words.hidePicture : words.showPicture}</button>{/if}
+  {#if kindOf(file) === "picture"}<button class="button small" type="button" onclick={() => attempt.busy || toggle()}>
+      {isShown ? words.hidePicture : words.showPicture}
+    </button>{/if}
   <button class="button small" type="button" onclick={() => attempt.busy || save()}>{t.download}</button>
   {#if attempt.busy}<span class="help">{t.moment}</span>{/if}
 </div>
@@ -61,6 +65,12 @@
 <Failure error={attempt.failure} why={whyNotRead} />
 
 <style>
-  .name { overflow-wrap: anywhere; }
-  img { max-width: 100%; max-height: 24rem; border-radius: var(--radius); }
+  .name {
+    overflow-wrap: anywhere;
+  }
+  img {
+    max-width: 100%;
+    max-height: 24rem;
+    border-radius: var(--radius);
+  }
 </style>

@@ -33,6 +33,14 @@
 </details>
 
 <style>
-  summary { width: fit-content; padding-block: var(--s1); cursor: pointer; }
-  .files { display: grid; justify-items: start; gap: var(--s2); }
+  summary {
+    width: fit-content;
+    padding-block: var(--s1);
+    cursor: pointer;
+  }
+  .files {
+    display: grid;
+    justify-items: start;
+    gap: var(--s2);
+  }
 </style>

@@ -25,23 +25,35 @@
     return notice;
   }
 
-  const askDelete = () => admin.ask({
-    title: t.deleteThis, effects: [words.deleteEffect(fullNameOf(author))], act: t.delete, isDangerous: true,
-    run: () => close(api.deleteReported, words.deleted),
-  });
-  const askDismiss = () => admin.ask({
-    title: words.askDismiss, effects: [words.dismissEffect], act: words.dismiss,
-    run: () => close(api.dismissReports, words.dismissed),
-  });
-  const askDisable = () => admin.ask({
-    title: people.askDisable(fullNameOf(author)), effects: [...people.disableEffects, words.staysOpen], act: people.disable, isDangerous: true,
-    async run() {
-      const disabled = { ...author, disabled: true };
-      await api.disable(disabled.id);
-      for (const one of admin.reports.state.items ?? []) if (one.author.id === disabled.id) admin.reports.replace({ ...one, author: disabled });
-      return people.wasDisabled;
-    },
-  });
+  const askDelete = () =>
+    admin.ask({
+      title: t.deleteThis,
+      effects: [words.deleteEffect(fullNameOf(author))],
+      act: t.delete,
+      isDangerous: true,
+      run: () => close(api.deleteReported, words.deleted),
+    });
+  const askDismiss = () =>
+    admin.ask({
+      title: words.askDismiss,
+      effects: [words.dismissEffect],
+      act: words.dismiss,
+      run: () => close(api.dismissReports, words.dismissed),
+    });
+  const askDisable = () =>
+    admin.ask({
+      title: people.askDisable(fullNameOf(author)),
+      effects: [...people.disableEffects, words.staysOpen],
+      act: people.disable,
+      isDangerous: true,
+      async run() {
+        const disabled = { ...author, disabled: true };
+        await api.disable(disabled.id);
+        for (const one of admin.reports.state.items ?? [])
+          if (one.author.id === disabled.id) admin.reports.replace({ ...one, author: disabled });
+        return people.wasDisabled;
+      },
+    });
 </script>
 
 <li class="card padded stack">
@@ -50,18 +62,28 @@
   {#if admin.isFull && reports.some(({ text, verified }) => text || verified)}<ReportedFiles {report} />{/if}
   <ul>
     {#each reports as { reporter, at, reason } (reporter.id)}
-      <li class="help">{t.reportedBy(fullNameOf(reporter), moment(at))}{#if reason}: <bdi class="reason">{reason}</bdi>{/if}</li>
+      <li class="help">
+        {t.reportedBy(fullNameOf(reporter), moment(at))}{#if reason}: <bdi class="reason">{reason}</bdi>{/if}
+      </li>
     {/each}
   </ul>
   <div class="line wrap">
     {#if admin.isFull}
       <button class="button small danger" type="button" onclick={askDelete}>{words.deleteMessage}</button>
-      {#if !author.disabled && !author.bot && author.id !== chat.me?.id}<button class="button small danger" type="button" onclick={askDisable}>{words.disableAuthor}</button>{/if}
+      {#if !author.disabled && !author.bot && author.id !== chat.me?.id}<button
+          class="button small danger"
+          type="button"
+          onclick={askDisable}
+        >
+          {words.disableAuthor}
+        </button>{/if}
     {/if}
     <button class="button small" type="button" onclick={askDismiss}>{words.dismiss}</button>
   </div>
 </li>
 
 <style>
-  .reason { color: var(--ink); }
+  .reason {
+    color: var(--ink);
+  }
 </style>

@@ -12,7 +12,9 @@
   {#snippet actions()}<button class="button" type="button" onclick={() => admin.reports.reload()}>{common.refresh}</button>{/snippet}
   <PagedList list={admin.reports} empty={words.none}>
     {#snippet children(all)}
-      <ul class="stack">{#each byMessage(all) as reports (messageKey(reports[0]!))}<ReportedMessage {reports} />{/each}</ul>
+      <ul class="stack">
+        {#each byMessage(all) as reports (messageKey(reports[0]!))}<ReportedMessage {reports} />{/each}
+      </ul>
     {/snippet}
   </PagedList>
 </Page>

@@ -40,73 +40,135 @@
     return notice;
   }
 
-  const ownEntry = (user: Profile): string[] => (user.id === chat.me?.id && room?.visibility === "private" && !chat.room(id)?.role ? [words.addSelfEffect] : []);
+  const ownEntry = (user: Profile): string[] =>
+    user.id === chat.me?.id && room?.visibility === "private" && !chat.room(id)?.role ? [words.addSelfEffect] : [];
 
-  const askAdd = (user: Profile) => admin.ask({
-    title: words.askAdd(fullNameOf(user), name), effects: [...ownEntry(user), words.addEffect(room?.history === "all")], act: t.add,
-    run: () => api.addMember(id, user.id).then(() => members.reload()).then(() => changed(words.added(nameOf(user)))),
-  });
-  const askRemove = (user: Profile) => admin.ask({
-    title: words.askRemove(fullNameOf(user), name), effects: [words.removeEffect, ...(room?.visibility === "public" ? [words.mayReturn] : [])], act: words.remove, isDangerous: true,
-    async run() {
-      await api.removeMember(id, user.id);
-      // Their bots have left, too.
-      members.reload();
-      return changed(words.removed(nameOf(user)));
-    },
-  });
-  const askOwner = (user: Profile) => admin.ask({
-    title: words.askOwner(fullNameOf(user), name), effects: [...ownEntry(user), words.ownerEffect], act: t.makeOwner, needsPassword: true,
-    run: (password) => api.setOwner(id, user.id, password).then(() => members.reload()).then(() => changed(words.ownerSet(nameOf(user)))),
-  });
-  const askArchive = () => admin.ask({
-    title: words.askArchive(name), effects: [words.archiveEffect], act: words.archive,
-    run: () => api.setArchived(id, true).then(() => changed(words.wasArchived)),
-  });
-  const askUnarchive = () => admin.ask({
-    title: words.askUnarchive(name), effects: [words.unarchiveEffect], act: words.unarchive,
-    run: () => api.setArchived(id, false).then(() => changed(words.wasUnarchived)),
-  });
-  const askDelete = () => admin.ask({
-    title: words.askDelete(name), effects: words.deleteEffects, act: t.delete, isDangerous: true, needsPassword: true,
-    async run(password) {
-      const gone = id;
-      await api.deleteRoom(gone, password);
-      ondelete(gone);
-      router.replace(adminHref("rooms"));
-      return words.deleted;
-    },
-  });
+  const askAdd = (user: Profile) =>
+    admin.ask({
+      title: words.askAdd(fullNameOf(user), name),
+      effects: [...ownEntry(user), words.addEffect(room?.history === "all")],
+      act: t.add,
+      run: () =>
+        api
+          .addMember(id, user.id)
+          .then(() => members.reload())
+          .then(() => changed(words.added(nameOf(user)))),
+    });
+  const askRemove = (user: Profile) =>
+    admin.ask({
+      title: words.askRemove(fullNameOf(user), name),
+      effects: [words.removeEffect, ...(room?.visibility === "public" ? [words.mayReturn] : [])],
+      act: words.remove,
+      isDangerous: true,
+      async run() {
+        await api.removeMember(id, user.id);
+        // Their bots have left, too.
+        members.reload();
+        return changed(words.removed(nameOf(user)));
+      },
+    });
+  const askOwner = (user: Profile) =>
+    admin.ask({
+      title: words.askOwner(fullNameOf(user), name),
+      effects: [...ownEntry(user), words.ownerEffect],
+      act: t.makeOwner,
+      needsPassword: true,
+      run: (password) =>
+        api
+          .setOwner(id, user.id, password)
+          .then(() => members.reload())
+          .then(() => changed(words.ownerSet(nameOf(user)))),
+    });
+  const askArchive = () =>
+    admin.ask({
+      title: words.askArchive(name),
+      effects: [words.archiveEffect],
+      act: words.archive,
+      run: () => api.setArchived(id, true).then(() => changed(words.wasArchived)),
+    });
+  const askUnarchive = () =>
+    admin.ask({
+      title: words.askUnarchive(name),
+      effects: [words.unarchiveEffect],
+      act: words.unarchive,
+      run: () => api.setArchived(id, false).then(() => changed(words.wasUnarchived)),
+    });
+  const askDelete = () =>
+    admin.ask({
+      title: words.askDelete(name),
+      effects: words.deleteEffects,
+      act: t.delete,
+      isDangerous: true,
+      needsPassword: true,
+      async run(password) {
+        const gone = id;
+        await api.deleteRoom(gone, password);
+        ondelete(gone);
+        router.replace(adminHref("rooms"));
+        return words.deleted;
+      },
+    });
 </script>
 
 <Page title={name} help={room?.topic ?? ""} parent="rooms">
   {#snippet actions()}
-    {#if room}<a class="button" href={adminHref("activity")} onclick={() => (admin.activity = { room: { id, name } })}>{common.showActivity}</a>{/if}
+    {#if room}<a class="button" href={adminHref("activity")} onclick={() => (admin.activity = { room: { id, name } })}>
+        {common.showActivity}
+      </a>{/if}
   {/snippet}
   <WhenLoaded {loaded}>
     {#snippet children({ room, settings })}
       {#if room.archived}<p class="note warn">{words.isArchived}</p>{/if}
       <dl class="card padded facts">
-        <div><dt>{t.visibility}</dt><dd>{room.visibility === "public" ? t.public : t.private}{room.encrypted ? ` · ${common.encrypted}` : ""}</dd></div>
+        <div>
+          <dt>{t.visibility}</dt>
+          <dd>{room.visibility === "public" ? t.public : t.private}{room.encrypted ? ` · ${common.encrypted}` : ""}</dd>
+        </div>
         <div>
           <dt>{words.owner}</dt>
           {#each room.owners as owner (owner.id)}
-            <dd>{#if owner.bot}{nameOf(owner)}{:else}<a href={adminHref("people", owner.id)}>{nameOf(owner)}</a>{/if}</dd>
+            <dd>
+              {#if owner.bot}{nameOf(owner)}{:else}<a href={adminHref("people", owner.id)}>{nameOf(owner)}</a>{/if}
+            </dd>
           {:else}<dd>{words.noOwner}</dd>{/each}
         </div>
-        <div><dt>{t.memberList}</dt><dd>{number(room.member_count ?? 0)}</dd></div>
-        <div><dt>{words.lastActivity}</dt><dd>{room.last_activity ? moment(room.last_activity) : words.noActivity}</dd></div>
-        <div><dt>{words.created}</dt><dd>{date(room.created_at)}</dd></div>
+        <div>
+          <dt>{t.memberList}</dt>
+          <dd>{number(room.member_count ?? 0)}</dd>
+        </div>
+        <div>
+          <dt>{words.lastActivity}</dt>
+          <dd>{room.last_activity ? moment(room.last_activity) : words.noActivity}</dd>
+        </div>
+        <div>
+          <dt>{words.created}</dt>
+          <dd>{date(room.created_at)}</dd>
+        </div>
       </dl>
       <Group title={common.manage}>
         <ul class="card rows">
-          <ActionRow title={t.memberList} help={room.encrypted ? words.membersEncrypted : words.membersHelp} act={t.addSomebody} disabled={!!room.encrypted} onclick={() => (dialog = "member")} />
+          <ActionRow
+            title={t.memberList}
+            help={room.encrypted ? words.membersEncrypted : words.membersHelp}
+            act={t.addSomebody}
+            disabled={!!room.encrypted}
+            onclick={() => (dialog = "member")}
+          />
           <ActionRow title={words.owner} help={words.ownerHelp} act={words.changeOwner} onclick={() => (dialog = "owner")} />
           {#if room.durability === "durable"}
-            <ActionRow title={common.retention} help={room.retention ? retentionName(room.retention) : `${words.serverDefault}: ${retentionName(settings.retention)}`}
-              act={words.setRetention} onclick={() => (dialog = "retention")} />
+            <ActionRow
+              title={common.retention}
+              help={room.retention ? retentionName(room.retention) : `${words.serverDefault}: ${retentionName(settings.retention)}`}
+              act={words.setRetention}
+              onclick={() => (dialog = "retention")}
+            />
           {/if}
-          <ActionRow title={words.archiveTitle} help={words.archiveHelp} act={room.archived ? words.unarchive : words.archive} onclick={room.archived ? askUnarchive : askArchive} />
+          <ActionRow
+            title={words.archiveTitle}
+            help={words.archiveHelp}
+            act={room.archived ? words.unarchive : words.archive}
+            onclick={room.archived ? askUnarchive : askArchive}
+          />
           <ActionRow title={words.deleteTitle} help={words.deleteHelp} act={t.delete} isDangerous onclick={askDelete} />
         </ul>
       </Group>
@@ -118,7 +180,14 @@
                 <li>
                   <PersonLabel {user} more={t.roles[role]} isLink />
                   {#if role !== "owner" || room.owners.length > 1}
-                    <button class="button small danger" type="button" aria-label={t.removeNamed(nameOf(user))} onclick={() => askRemove(user)}>{words.remove}</button>
+                    <button
+                      class="button small danger"
+                      type="button"
+                      aria-label={t.removeNamed(nameOf(user))}
+                      onclick={() => askRemove(user)}
+                    >
+                      {words.remove}
+                    </button>
                   {/if}
                 </li>
               {/each}

@@ -28,7 +28,10 @@
   const list = new Paged<AdminRoom>((room) => room.id);
   const returning = new Returning();
 
-  const search = (text: string): PageSource<AdminRoom> => (cursor) => api.rooms(text, cursor);
+  const search =
+    (text: string): PageSource<AdminRoom> =>
+    (cursor) =>
+      api.rooms(text, cursor);
   $effect(() => list.show(search(query)));
   $effect(() => void (id && (returning.from = id)));
 </script>
@@ -48,12 +51,20 @@
       <PagedList {list} empty={query ? t.nothingFound : t.noRooms}>
         {#snippet children(rooms)}
           <table class="card folding" aria-label={common.sections.rooms}>
-            <thead><tr><th class="name">{words.room}</th><th>{words.owner}</th><th class="numeric count">{t.memberList}</th><th>{words.lastActivity}</th></tr></thead>
+            <thead>
+              <tr>
+                <th class="name">{words.room}</th><th>{words.owner}</th><th class="numeric count">{t.memberList}</th><th>
+                  {words.lastActivity}
+                </th>
+              </tr>
+            </thead>
             <tbody>
               {#each rooms.toSorted(ORDERS[order]) as room (room.id)}
                 <tr {@attach returning.row(room.id)}>
                   <th scope="row"><RoomLabel {room} isLink /></th>
-                  <td data-label={words.owner}>{#if room.owners.length}{room.owners.map(nameOf).join(", ")}{:else}<span class="tag warn">{words.noOwner}</span>{/if}</td>
+                  <td data-label={words.owner}>
+                    {#if room.owners.length}{room.owners.map(nameOf).join(", ")}{:else}<span class="tag warn">{words.noOwner}</span>{/if}
+                  </td>
                   <td class="numeric" data-label={t.memberList}>{number(room.member_count ?? 0)}</td>
                   <td data-label={words.lastActivity}>{room.last_activity ? moment(room.last_activity) : words.noActivity}</td>
                 </tr>
@@ -67,6 +78,10 @@
 {/if}
 
 <style>
-  .name { width: 42%; }
-  .count { width: 6.5rem; }
+  .name {
+    width: 42%;
+  }
+  .count {
+    width: 6.5rem;
+  }
 </style>

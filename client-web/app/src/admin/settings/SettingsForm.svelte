@@ -61,8 +61,15 @@
       <div class="field">
         <label for="{id}-colour">{t.colour}</label>
         <div class="line">
-          <input class="input colour" id="{id}-colour" type="color" bind:value={() => draft.colour || STANDARD_COLOUR, (colour) => (draft.colour = colour)} />
-          <button class="button small" type="button" disabled={!draft.colour} onclick={() => (draft.colour = "")}>{words.standardColour}</button>
+          <input
+            class="input colour"
+            id="{id}-colour"
+            type="color"
+            bind:value={() => draft.colour || STANDARD_COLOUR, (colour) => (draft.colour = colour)}
+          />
+          <button class="button small" type="button" disabled={!draft.colour} onclick={() => (draft.colour = "")}>
+            {words.standardColour}
+          </button>
         </div>
       </div>
       <div class="field" role="group" aria-labelledby="{id}-logo">
@@ -80,7 +87,9 @@
       <fieldset class="choices" disabled={settings.fixed.includes("registration")}>
         <legend>{words.registration}</legend>
         {#each Object.entries(words.registrations) as [value, { name, help }] (value)}
-          <label class="choice"><input type="radio" name="{id}-registration" {value} bind:group={draft.registration} /><span>{name}<small>{help}</small></span></label>
+          <label class="choice">
+            <input type="radio" name="{id}-registration" {value} bind:group={draft.registration} /><span>{name}<small>{help}</small></span>
+          </label>
         {/each}
         {#if settings.fixed.includes("registration")}{@render fixed("auth.registration")}{/if}
       </fieldset>
@@ -94,7 +103,9 @@
       {#each RIGHTS as right (right)}
         {@const isFixed = right === "bot_creators" && settings.fixed.includes(right)}
         <li class="wrap">
-          <div class="right"><label class="title" for="{id}-{right}">{words.who[right]}</label>{#if isFixed}{@render fixed("bots.creators")}{/if}</div>
+          <div class="right">
+            <label class="title" for="{id}-{right}">{words.who[right]}</label>{#if isFixed}{@render fixed("bots.creators")}{/if}
+          </div>
           <select class="input narrow" id="{id}-{right}" disabled={isFixed} bind:value={draft[right]}>
             <option value="everybody">{words.everybody}</option>
             <option value="administrators">{words.administrators}</option>
@@ -106,7 +117,14 @@
 
   <Group title={words.calls}>
     <div class="card padded form">
-      <Field label={words.callUrl} help={words.callUrlHelp} type="url" placeholder={"https://meet.example.org/{room}"} maxlength={256} bind:value={draft.call_url} />
+      <Field
+        label={words.callUrl}
+        help={words.callUrlHelp}
+        type="url"
+        placeholder={"https://meet.example.org/{room}"}
+        maxlength={256}
+        bind:value={draft.call_url}
+      />
     </div>
   </Group>
 
@@ -131,12 +149,28 @@
       <li>
         <div class="grow">
           <p class="title">{common.retention}</p>
-          <p class="help">{retentionName(settings.retention)}. {Object.values(settings.retention).some(Boolean) ? common.retentionStep(settings.retention_step) : ""}</p>
+          <p class="help">
+            {retentionName(settings.retention)}. {Object.values(settings.retention).some(Boolean)
+              ? common.retentionStep(settings.retention_step)
+              : ""}
+          </p>
         </div>
         <code>[retention]</code>
       </li>
-      <li><div class="grow"><p class="title">{t.email}</p><p class="help">{settings.mail ? words.mailOn : words.mailOff}</p></div><code>[mail]</code></li>
-      <li><div class="grow"><p class="title">{words.files}</p><p class="help">{settings.files ? words.filesOn : words.filesOff}</p></div><code>[files]</code></li>
+      <li>
+        <div class="grow">
+          <p class="title">{t.email}</p>
+          <p class="help">{settings.mail ? words.mailOn : words.mailOff}</p>
+        </div>
+        <code>[mail]</code>
+      </li>
+      <li>
+        <div class="grow">
+          <p class="title">{words.files}</p>
+          <p class="help">{settings.files ? words.filesOn : words.filesOff}</p>
+        </div>
+        <code>[files]</code>
+      </li>
     </ul>
   </Group>
 
@@ -144,21 +178,56 @@
     <Failure error={attempt.failure} why={whyRefused} />
     <div class="line">
       <p class="grow help" role="status">{isChanged ? words.unsaved : words.allSaved}</p>
-      <button class="button" type="button" disabled={!isChanged} onclick={() => ([draft, attempt.failure] = [draftOf(settings), null])}>{t.discard}</button>
+      <button class="button" type="button" disabled={!isChanged} onclick={() => ([draft, attempt.failure] = [draftOf(settings), null])}>
+        {t.discard}
+      </button>
       <button class="button primary" disabled={!isChanged || attempt.busy}>{t.save}</button>
     </div>
   </div>
 </form>
 
 <style>
-  form { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s5); }
-  .form { grid-template-columns: minmax(0, 1fr); gap: var(--s4); }
-  .appearance { display: flex; flex-wrap: wrap; align-items: start; gap: var(--s4) var(--s6); }
-  .appearance > :global(:first-child) { flex: 1 1 100%; }
-  .colour { width: 56px; height: var(--tap); padding: 3px; }
-  .right { flex: 1 1 12rem; }
-  .fixed { display: flex; align-items: center; gap: var(--s2); }
-  select:disabled { opacity: 0.6; }
-  .bar { padding: var(--s3) var(--s4); background: var(--raised); }
-  .changed { position: sticky; bottom: var(--s4); box-shadow: var(--shadow); }
+  form {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s5);
+  }
+  .form {
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s4);
+  }
+  .appearance {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: start;
+    gap: var(--s4) var(--s6);
+  }
+  .appearance > :global(:first-child) {
+    flex: 1 1 100%;
+  }
+  .colour {
+    width: 56px;
+    height: var(--tap);
+    padding: 3px;
+  }
+  .right {
+    flex: 1 1 12rem;
+  }
+  .fixed {
+    display: flex;
+    align-items: center;
+    gap: var(--s2);
+  }
+  select:disabled {
+    opacity: 0.6;
+  }
+  .bar {
+    padding: var(--s3) var(--s4);
+    background: var(--raised);
+  }
+  .changed {
+    position: sticky;
+    bottom: var(--s4);
+    box-shadow: var(--shadow);
+  }
 </style>

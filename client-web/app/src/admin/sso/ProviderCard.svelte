@@ -16,15 +16,20 @@
   /** A provider with the URIs that have to be registered there, and the tests of its configuration. */
   let { provider }: { provider: ConfiguredProvider } = $props();
   const TAGS = { ok: "accent", warning: "warn", error: "danger" };
-  const uris = $derived([[words.issuer, provider.issuer], [words.redirectUri, provider.redirect_uri], [words.logoutUri, provider.logout_uri]] as const);
+  const uris = $derived([
+    [words.issuer, provider.issuer],
+    [words.redirectUri, provider.redirect_uri],
+    [words.logoutUri, provider.logout_uri],
+  ] as const);
   const attempt = new Attempt();
   const visit = new ProviderVisit();
   let checks = $state.raw<ProviderCheck[]>([]);
 
-  const show = (request: () => Promise<ProviderCheck[] | null>) => attempt.run(async () => {
-    checks = [];
-    checks = (await request()) ?? [];
-  });
+  const show = (request: () => Promise<ProviderCheck[] | null>) =>
+    attempt.run(async () => {
+      checks = [];
+      checks = (await request()) ?? [];
+    });
 </script>
 
 <Group title={provider.label}>
@@ -32,14 +37,28 @@
   <ul class="card rows">
     {#each uris as [name, uri] (name)}
       <li>
-        <div class="grow"><p class="title">{name}</p><p class="help" dir="ltr">{uri}</p></div>
-        <button class="icon-button" type="button" aria-label={words.copyNamed(name)} onclick={() => chat.copy(uri)}><Icon name="copy" size={16} /></button>
+        <div class="grow">
+          <p class="title">{name}</p>
+          <p class="help" dir="ltr">{uri}</p>
+        </div>
+        <button class="icon-button" type="button" aria-label={words.copyNamed(name)} onclick={() => chat.copy(uri)}>
+          <Icon name="copy" size={16} />
+        </button>
       </li>
     {/each}
     <li class="wrap">
       <p class="help about">{words.testHelp}</p>
-      <button class="button" type="button" disabled={attempt.busy} onclick={() => show(async () => (await api.testProvider(provider.name)).checks)}>{words.test}</button>
-      <button class="button" type="button" disabled={attempt.busy} onclick={() => show(() => visit.run(provider.name, "test"))}>{words.trial}</button>
+      <button
+        class="button"
+        type="button"
+        disabled={attempt.busy}
+        onclick={() => show(async () => (await api.testProvider(provider.name)).checks)}
+      >
+        {words.test}
+      </button>
+      <button class="button" type="button" disabled={attempt.busy} onclick={() => show(() => visit.run(provider.name, "test"))}>
+        {words.trial}
+      </button>
     </li>
   </ul>
   <VisitNote {visit} />
@@ -48,7 +67,13 @@
     {#if checks.length}
       <ul class="card rows" aria-label={words.results}>
         {#each checks as { name, outcome, detail }}
-          <li><div class="grow"><p class="title">{words.checks[name] ?? name}</p><p class="help" lang="en">{detail}</p></div><span class="tag {TAGS[outcome]}">{words.outcomes[outcome]}</span></li>
+          <li>
+            <div class="grow">
+              <p class="title">{words.checks[name] ?? name}</p>
+              <p class="help" lang="en">{detail}</p>
+            </div>
+            <span class="tag {TAGS[outcome]}">{words.outcomes[outcome]}</span>
+          </li>
         {/each}
       </ul>
     {:else if attempt.busy && !visit.url}<p class="card empty">{t.moment}</p>{/if}
@@ -56,5 +81,7 @@
 </Group>
 
 <style>
-  .about { flex: 1 1 16rem; }
+  .about {
+    flex: 1 1 16rem;
+  }
 </style>

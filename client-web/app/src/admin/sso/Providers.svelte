@@ -15,11 +15,21 @@
   <WhenLoaded loaded={providers}>
     {#snippet children({ items })}
       {#each items as provider (provider.name)}<ProviderCard {provider} />
-      {:else}<div class="card padded stack"><p class="help">{words.none}</p><pre dir="ltr">{EXAMPLE}</pre></div>{/each}
+      {:else}<div class="card padded stack">
+          <p class="help">{words.none}</p>
+          <pre dir="ltr">{EXAMPLE}</pre>
+        </div>{/each}
     {/snippet}
   </WhenLoaded>
 </Page>
 
 <style>
-  pre { margin: 0; padding: var(--s3); border-radius: var(--radius); background: var(--code); font: var(--text-m) / 1.5 var(--mono); white-space: pre-wrap; }
+  pre {
+    margin: 0;
+    padding: var(--s3);
+    border-radius: var(--radius);
+    background: var(--code);
+    font: var(--text-m) / 1.5 var(--mono);
+    white-space: pre-wrap;
+  }
 </style>

@@ -7,10 +7,12 @@ const en = {
   noKeys: "This backend has no key, so neither it nor its users can sign in.",
   noWebhook: "No webhook",
   webhookWorks: (host: string) => `Webhook to ${host}`,
-  webhookFails: (host: string, failures: number) => `The webhook to ${host} has failed ${failures === 1 ? "once" : `${failures} times in a row`}.`,
+  webhookFails: (host: string, failures: number) =>
+    `The webhook to ${host} has failed ${failures === 1 ? "once" : `${failures} times in a row`}.`,
   messageHook: (host: string) => `Messages are checked by ${host}`,
   messageHookFailed: (host: string) => `The last failure of the message hook at ${host}:`,
-  ignoredFields: "Requests of the last 7 days had fields that this server does not know and has ignored. Check their spelling. At most 20 are listed.",
+  ignoredFields:
+    "Requests of the last 7 days had fields that this server does not know and has ignored. Check their spelling. At most 20 are listed.",
   created: (day: string) => `Created ${day}`,
   expires: (moment: string) => `Replaced, works until ${moment}`,
 
@@ -23,8 +25,12 @@ const en = {
   scopes: "What the key may do",
   noScopes: "Choose at least one.",
   scopeHelp: {
-    tokens: "Sign in users", users: "Create, change and disable users", erase: "Erase users", rooms: "Manage rooms, members and bans",
-    write: "Write messages", read: "Read messages, and set the webhook",
+    tokens: "Sign in users",
+    users: "Create, change and disable users",
+    erase: "Erase users",
+    rooms: "Manage rooms, members and bans",
+    write: "Write messages",
+    read: "Read messages, and set the webhook",
   },
   addKey: "Add a key",
   addKeyTo: (name: string) => `Add a key to ${name}`,
@@ -40,9 +46,12 @@ const en = {
   inPage: "In your page, whose origin has to be in this server's listen.origins:",
 
   askRevoke: (name: string) => `Revoke this key of ${name}?`,
-  revokeEffects: ["Requests with this key, and the users' tokens that it has signed, are refused. This can't be undone.", "The backend's users, rooms and messages stay."],
+  revokeEffects: [
+    "Requests with this key, and the users' tokens that it has signed, are refused. This can't be undone.",
+    "The backend's users, rooms and messages stay.",
+  ],
   revoked: "The key was revoked.",
-  hooksStay: "Its webhook and message hook stay. If the key has leaked, choose \"Delete hooks\" afterwards: the key could change their URLs.",
+  hooksStay: 'Its webhook and message hook stay. If the key has leaked, choose "Delete hooks" afterwards: the key could change their URLs.',
   deleteHooks: "Delete hooks",
   askDeleteHooks: (name: string) => `Delete the webhook and the message hook of ${name}?`,
   deleteHooksEffects: [
@@ -70,10 +79,12 @@ const de: typeof en = {
   noKeys: "Dieses Backend hat keinen Schlüssel, daher können sich weder das Backend noch seine Benutzer anmelden.",
   noWebhook: "Kein Webhook",
   webhookWorks: (host) => `Webhook an ${host}`,
-  webhookFails: (host, failures) => `Der Webhook an ${host} ist ${failures === 1 ? "einmal" : `${failures}-mal nacheinander`} fehlgeschlagen.`,
+  webhookFails: (host, failures) =>
+    `Der Webhook an ${host} ist ${failures === 1 ? "einmal" : `${failures}-mal nacheinander`} fehlgeschlagen.`,
   messageHook: (host) => `Nachrichten werden von ${host} geprüft`,
   messageHookFailed: (host) => `Der letzte Fehler der Nachrichtenprüfung bei ${host}:`,
-  ignoredFields: "Anfragen der letzten 7 Tage hatten Felder, die dieser Server nicht kennt und ignoriert hat. Prüfe ihre Schreibweise. Höchstens 20 werden aufgeführt.",
+  ignoredFields:
+    "Anfragen der letzten 7 Tage hatten Felder, die dieser Server nicht kennt und ignoriert hat. Prüfe ihre Schreibweise. Höchstens 20 werden aufgeführt.",
   created: (day) => `Erzeugt am ${day}`,
   expires: (moment) => `Ersetzt, gilt bis ${moment}`,
 
@@ -86,8 +97,12 @@ const de: typeof en = {
   scopes: "Was der Schlüssel darf",
   noScopes: "Wähle mindestens eines.",
   scopeHelp: {
-    tokens: "Benutzer anmelden", users: "Benutzer anlegen, ändern und sperren", erase: "Benutzer löschen", rooms: "Räume, Mitglieder und Verbannungen verwalten",
-    write: "Nachrichten schreiben", read: "Nachrichten lesen und den Webhook festlegen",
+    tokens: "Benutzer anmelden",
+    users: "Benutzer anlegen, ändern und sperren",
+    erase: "Benutzer löschen",
+    rooms: "Räume, Mitglieder und Verbannungen verwalten",
+    write: "Nachrichten schreiben",
+    read: "Nachrichten lesen und den Webhook festlegen",
   },
   addKey: "Schlüssel hinzufügen",
   addKeyTo: (name) => `Schlüssel zu ${name} hinzufügen`,
@@ -108,7 +123,8 @@ const de: typeof en = {
     "Benutzer, Räume und Nachrichten des Backends bleiben.",
   ],
   revoked: "Der Schlüssel wurde widerrufen.",
-  hooksStay: "Webhook und Nachrichten-Hook bleiben. Wenn jemand anderes den Schlüssel kennt, wähle danach „Hooks löschen“: Der Schlüssel konnte ihre URLs ändern.",
+  hooksStay:
+    "Webhook und Nachrichten-Hook bleiben. Wenn jemand anderes den Schlüssel kennt, wähle danach „Hooks löschen“: Der Schlüssel konnte ihre URLs ändern.",
   deleteHooks: "Hooks löschen",
   askDeleteHooks: (name) => `Den Webhook und den Nachrichten-Hook von ${name} löschen?`,
   deleteHooksEffects: [

@@ -4,8 +4,18 @@ import { inEnglish, inGerman } from "./plural.js";
 
 const en = {
   sections: {
-    people: "People", invitations: "Invitations", reports: "Reports", rooms: "Rooms", settings: "Settings", health: "Health", activity: "Activity",
-    integrations: "Bots and webhooks", backends: "Backends", sso: "Single sign-on", groups: "User groups", emoji: "Emoji",
+    people: "People",
+    invitations: "Invitations",
+    reports: "Reports",
+    rooms: "Rooms",
+    settings: "Settings",
+    health: "Health",
+    activity: "Activity",
+    integrations: "Bots and webhooks",
+    backends: "Backends",
+    sso: "Single sign-on",
+    groups: "User groups",
+    emoji: "Emoji",
   },
   open: " open",
   manage: "Manage",
@@ -25,8 +35,18 @@ const en = {
 
 const de: typeof en = {
   sections: {
-    people: "Personen", invitations: "Einladungen", reports: "Meldungen", rooms: "Räume", settings: "Einstellungen", health: "Zustand", activity: "Aktivität",
-    integrations: "Bots und Webhooks", backends: "Backends", sso: "Single Sign-on", groups: "Benutzergruppen", emoji: "Emoji",
+    people: "Personen",
+    invitations: "Einladungen",
+    reports: "Meldungen",
+    rooms: "Räume",
+    settings: "Einstellungen",
+    health: "Zustand",
+    activity: "Aktivität",
+    integrations: "Bots und Webhooks",
+    backends: "Backends",
+    sso: "Single Sign-on",
+    groups: "Benutzergruppen",
+    emoji: "Emoji",
   },
   open: " offen",
   manage: "Verwalten",

@@ -8,16 +8,27 @@ const en = {
   noProblems: "No problems found.",
   /** By a problem's code. */
   advice: {
-    no_backup: { text: "There is no backup yet.", advice: "Set `backup.to` in the configuration to a bucket, or to a folder on another disk." },
-    old_backup: { text: "The last backup is too old.", advice: "Check `backup.to` in the configuration, or the scheduled task that runs `rookery admin backup`." },
-    backup_failing: { text: "The last backup has failed.", advice: "The server tries again by itself. To see the reason, run `rookery admin back-up-now`." },
+    no_backup: {
+      text: "There is no backup yet.",
+      advice: "Set `backup.to` in the configuration to a bucket, or to a folder on another disk.",
+    },
+    old_backup: {
+      text: "The last backup is too old.",
+      advice: "Check `backup.to` in the configuration, or the scheduled task that runs `rookery admin backup`.",
+    },
+    backup_failing: {
+      text: "The last backup has failed.",
+      advice: "The server tries again by itself. To see the reason, run `rookery admin back-up-now`.",
+    },
     later_backup: {
       text: "There is a backup that is newer than this database, so a snapshot may have been put back.",
-      advice: "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder: stop it, and run `rookery admin dismiss-problem later_backup`.",
+      advice:
+        "If so, stop the server and run `rookery admin --offline expire-sessions`. Otherwise, another server uses a copy of this data folder: stop it, and run `rookery admin dismiss-problem later_backup`.",
     },
     restored_at_start: {
       text: "The server has started from a backup, so everything that was erased or revoked after that backup is back.",
-      advice: "Repeat those erasures, and disable accounts, remove members and revoke keys again. Then run `rookery admin dismiss-problem restored_at_start`.",
+      advice:
+        "Repeat those erasures, and disable accounts, remove members and revoke keys again. Then run `rookery admin dismiss-problem restored_at_start`.",
     },
     files_not_restored: {
       text: "Uploaded files were missing or damaged in the backup from which the server has started.",
@@ -25,7 +36,8 @@ const en = {
     },
     obsolete_backups: {
       text: "There are earlier series of backups, which are never removed and still contain erased data.",
-      advice: "Once you no longer need them, delete their folders in `backup.to`: `rookery admin list-backups` shows them. If another server writes there, give it a location of its own.",
+      advice:
+        "Once you no longer need them, delete their folders in `backup.to`: `rookery admin list-backups` shows them. If another server writes there, give it a location of its own.",
     },
     unencrypted_keys: {
       text: "The backups contain unencrypted keys, so whoever reads one can forge access tokens.",
@@ -47,9 +59,18 @@ const en = {
       text: "Single sign-on is required, but no provider is configured, so accounts that are not linked sign in with a password.",
       advice: "Configure the provider again, or stop requiring single sign-on.",
     },
-    disk_full: { text: "A disk is almost full.", advice: "Free some space or enlarge the disk. A full disk takes no new messages or files." },
-    job_backlog: { text: "Background jobs are piling up.", advice: "Look at the errors under Activity, and check that the database responds quickly." },
-    failing_webhooks: { text: "Webhooks are failing.", advice: "Ask their owners to check the receivers, or switch the webhooks off below." },
+    disk_full: {
+      text: "A disk is almost full.",
+      advice: "Free some space or enlarge the disk. A full disk takes no new messages or files.",
+    },
+    job_backlog: {
+      text: "Background jobs are piling up.",
+      advice: "Look at the errors under Activity, and check that the database responds quickly.",
+    },
+    failing_webhooks: {
+      text: "Webhooks are failing.",
+      advice: "Ask their owners to check the receivers, or switch the webhooks off below.",
+    },
     provider_down: {
       text: "The provider is unreachable or refuses this server, so its users can't sign in.",
       advice: "Test it under Single sign-on. Its client secret may have expired. Its users' sessions last for 24 more hours at most.",
@@ -58,7 +79,10 @@ const en = {
       text: "Anybody can register with a password, although a provider limits who may enter.",
       advice: "Under Settings, let only invited people create an account, or require single sign-on.",
     },
-    mail_failing: { text: "Mail can't be sent.", advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration." },
+    mail_failing: {
+      text: "Mail can't be sent.",
+      advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration.",
+    },
     mail_dropped: {
       text: "Mails were given up in the last 24 hours.",
       advice: "Check the mail server. People have to ask for their links again, and invitations have to be sent again.",
@@ -67,7 +91,10 @@ const en = {
       text: "Push notifications were given up in the last 24 hours.",
       advice: "The server's log has the reason. The messages are still unread for their recipients.",
     },
-    server_unreachable: { text: "The server does not respond.", advice: "Check that it is running and that the other servers can reach it, and read its log." },
+    server_unreachable: {
+      text: "The server does not respond.",
+      advice: "Check that it is running and that the other servers can reach it, and read its log.",
+    },
     outdated_server: { text: "The server runs an older version.", advice: "Update it." },
     old_server_vanished: {
       text: "The server vanished while it ran the previous release, so the update can't be finalised.",
@@ -75,7 +102,8 @@ const en = {
     },
     update_pending: {
       text: "The update is not finalised, so some new features are waiting.",
-      advice: "That happens automatically once all servers have run this version for a while. Once no older server is left, you can also run `rookery admin finalise-update`.",
+      advice:
+        "That happens automatically once all servers have run this version for a while. Once no older server is left, you can also run `rookery admin finalise-update`.",
     },
     update_held: {
       text: "The update is held back, so some new features are waiting.",
@@ -83,7 +111,8 @@ const en = {
     },
     clock_untrusted: {
       text: "The server does not trust its clock yet.",
-      advice: "Nothing is deleted by age meanwhile. This ends after a week, or when you confirm today's date with `rookery admin confirm-time YYYY-MM-DD`.",
+      advice:
+        "Nothing is deleted by age meanwhile. This ends after a week, or when you confirm today's date with `rookery admin confirm-time YYYY-MM-DD`.",
     },
   } as Record<string, { text: string; advice: string }>,
   withoutProvider: "Accounts without a provider",
@@ -139,24 +168,37 @@ const de: typeof en = {
   problems: "Probleme",
   noProblems: "Keine Probleme gefunden.",
   advice: {
-    no_backup: { text: "Es gibt noch keine Sicherung.", advice: "Setze `backup.to` in der Konfiguration auf einen Bucket oder auf einen Ordner auf einem anderen Datenträger." },
-    old_backup: { text: "Die letzte Sicherung ist zu alt.", advice: "Prüfe `backup.to` in der Konfiguration oder die geplante Aufgabe, die `rookery admin backup` ausführt." },
-    backup_failing: { text: "Die letzte Sicherung ist fehlgeschlagen.", advice: "Der Server versucht es von selbst wieder. Den Grund zeigt `rookery admin back-up-now`." },
+    no_backup: {
+      text: "Es gibt noch keine Sicherung.",
+      advice: "Setze `backup.to` in der Konfiguration auf einen Bucket oder auf einen Ordner auf einem anderen Datenträger.",
+    },
+    old_backup: {
+      text: "Die letzte Sicherung ist zu alt.",
+      advice: "Prüfe `backup.to` in der Konfiguration oder die geplante Aufgabe, die `rookery admin backup` ausführt.",
+    },
+    backup_failing: {
+      text: "Die letzte Sicherung ist fehlgeschlagen.",
+      advice: "Der Server versucht es von selbst wieder. Den Grund zeigt `rookery admin back-up-now`.",
+    },
     later_backup: {
       text: "Eine Sicherung ist neuer als diese Datenbank. Vielleicht wurde ein Snapshot zurückgespielt.",
-      advice: "Stoppe dann den Server und führe `rookery admin --offline expire-sessions` aus. Andernfalls nutzt ein anderer Server eine Kopie dieses Datenordners: Stoppe ihn und führe `rookery admin dismiss-problem later_backup` aus.",
+      advice:
+        "Stoppe dann den Server und führe `rookery admin --offline expire-sessions` aus. Andernfalls nutzt ein anderer Server eine Kopie dieses Datenordners: Stoppe ihn und führe `rookery admin dismiss-problem later_backup` aus.",
     },
     restored_at_start: {
       text: "Der Server ist von einer Sicherung gestartet. Alles, was nach dieser Sicherung gelöscht oder widerrufen wurde, ist wieder da.",
-      advice: "Wiederhole diese Löschungen, sperre die Konten, entferne die Mitglieder und widerrufe die Schlüssel erneut. Führe dann `rookery admin dismiss-problem restored_at_start` aus.",
+      advice:
+        "Wiederhole diese Löschungen, sperre die Konten, entferne die Mitglieder und widerrufe die Schlüssel erneut. Führe dann `rookery admin dismiss-problem restored_at_start` aus.",
     },
     files_not_restored: {
       text: "In der Sicherung, von der der Server gestartet ist, fehlten hochgeladene Dateien oder waren beschädigt.",
-      advice: "Spiele eine andere Sicherung zurück. Sind die Dateien endgültig verloren, führe `rookery admin dismiss-problem files_not_restored` aus.",
+      advice:
+        "Spiele eine andere Sicherung zurück. Sind die Dateien endgültig verloren, führe `rookery admin dismiss-problem files_not_restored` aus.",
     },
     obsolete_backups: {
       text: "Es gibt frühere Serien von Sicherungen. Sie werden nie entfernt und enthalten noch gelöschte Daten.",
-      advice: "Lösche ihre Ordner in `backup.to`, sobald du sie nicht mehr brauchst: `rookery admin list-backups` zeigt sie. Schreibt ein anderer Server dorthin, gib ihm einen eigenen Ort.",
+      advice:
+        "Lösche ihre Ordner in `backup.to`, sobald du sie nicht mehr brauchst: `rookery admin list-backups` zeigt sie. Schreibt ein anderer Server dorthin, gib ihm einen eigenen Ort.",
     },
     unencrypted_keys: {
       text: "Die Sicherungen enthalten unverschlüsselte Schlüssel. Wer eine Sicherung liest, kann Zugriffstokens fälschen.",
@@ -178,18 +220,31 @@ const de: typeof en = {
       text: "Single Sign-on wird verlangt, aber kein Anbieter ist eingerichtet. Nicht verknüpfte Konten melden sich deshalb mit Passwort an.",
       advice: "Richte den Anbieter wieder ein, oder verlange Single Sign-on nicht mehr.",
     },
-    disk_full: { text: "Ein Datenträger ist fast voll.", advice: "Schaffe Platz oder vergrößere ihn. Ein voller Datenträger nimmt keine Nachrichten oder Dateien mehr an." },
-    job_backlog: { text: "Hintergrundaufgaben stauen sich.", advice: "Sieh dir die Fehler unter „Aktivität“ an, und prüfe, ob die Datenbank schnell antwortet." },
-    failing_webhooks: { text: "Webhooks schlagen fehl.", advice: "Bitte ihre Besitzer, die Empfänger zu prüfen, oder schalte die Webhooks unten aus." },
+    disk_full: {
+      text: "Ein Datenträger ist fast voll.",
+      advice: "Schaffe Platz oder vergrößere ihn. Ein voller Datenträger nimmt keine Nachrichten oder Dateien mehr an.",
+    },
+    job_backlog: {
+      text: "Hintergrundaufgaben stauen sich.",
+      advice: "Sieh dir die Fehler unter „Aktivität“ an, und prüfe, ob die Datenbank schnell antwortet.",
+    },
+    failing_webhooks: {
+      text: "Webhooks schlagen fehl.",
+      advice: "Bitte ihre Besitzer, die Empfänger zu prüfen, oder schalte die Webhooks unten aus.",
+    },
     provider_down: {
       text: "Der Anbieter ist nicht erreichbar oder weist diesen Server ab, daher kann sich niemand über ihn anmelden.",
-      advice: "Teste ihn unter „Single Sign-on“. Vielleicht ist das Client-Secret abgelaufen. Bestehende Sitzungen gelten noch höchstens 24 Stunden.",
+      advice:
+        "Teste ihn unter „Single Sign-on“. Vielleicht ist das Client-Secret abgelaufen. Bestehende Sitzungen gelten noch höchstens 24 Stunden.",
     },
     open_registration: {
       text: "Alle können sich mit einem Passwort registrieren, obwohl ein Anbieter den Zugang beschränkt.",
       advice: "Erlaube unter „Einstellungen“ nur Eingeladenen ein neues Konto, oder verlange Single Sign-on.",
     },
-    mail_failing: { text: "Mails lassen sich nicht senden.", advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration." },
+    mail_failing: {
+      text: "Mails lassen sich nicht senden.",
+      advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration.",
+    },
     mail_dropped: {
       text: "In den letzten 24 Stunden wurden Mails verworfen.",
       advice: "Prüfe den Mailserver. Links müssen neu angefordert und Einladungen neu gesendet werden.",
@@ -198,15 +253,20 @@ const de: typeof en = {
       text: "In den letzten 24 Stunden wurden Push-Benachrichtigungen verworfen.",
       advice: "Der Grund steht im Log des Servers. Die Nachrichten bleiben für ihre Empfänger ungelesen.",
     },
-    server_unreachable: { text: "Der Server antwortet nicht.", advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log." },
+    server_unreachable: {
+      text: "Der Server antwortet nicht.",
+      advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log.",
+    },
     outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn." },
     old_server_vanished: {
       text: "Der Server ist mit der vorigen Version verschwunden, deshalb lässt sich das Update nicht abschließen.",
-      advice: "Starte ihn mit dieser Version, oder stelle sicher, dass er angehalten ist, und führe `rookery admin confirm-stopped NAME` aus.",
+      advice:
+        "Starte ihn mit dieser Version, oder stelle sicher, dass er angehalten ist, und führe `rookery admin confirm-stopped NAME` aus.",
     },
     update_pending: {
       text: "Das Update ist nicht abgeschlossen, deshalb warten manche neuen Funktionen.",
-      advice: "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sobald kein älterer Server mehr läuft, geht es auch mit `rookery admin finalise-update`.",
+      advice:
+        "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sobald kein älterer Server mehr läuft, geht es auch mit `rookery admin finalise-update`.",
     },
     update_held: {
       text: "Der Abschluss des Updates ist aufgeschoben, deshalb warten manche neuen Funktionen.",
@@ -214,7 +274,8 @@ const de: typeof en = {
     },
     clock_untrusted: {
       text: "Der Server vertraut seiner Uhr noch nicht.",
-      advice: "Solange wird nichts wegen seines Alters gelöscht. Das endet nach einer Woche, oder wenn du das heutige Datum mit `rookery admin confirm-time JJJJ-MM-TT` bestätigst.",
+      advice:
+        "Solange wird nichts wegen seines Alters gelöscht. Das endet nach einer Woche, oder wenn du das heutige Datum mit `rookery admin confirm-time JJJJ-MM-TT` bestätigst.",
     },
   },
   withoutProvider: "Konten ohne Anbieter",
@@ -259,7 +320,8 @@ const de: typeof en = {
 
   mail: "Mail",
   mailHelp: "Prüfe, ob der Mailserver Mails von Rookery annimmt.",
-  noMail: "Es ist kein Mailserver eingerichtet. Um Einladungen und Passwort-Links per Mail zu senden, fülle den Abschnitt [mail] der Konfiguration aus.",
+  noMail:
+    "Es ist kein Mailserver eingerichtet. Um Einladungen und Passwort-Links per Mail zu senden, fülle den Abschnitt [mail] der Konfiguration aus.",
   recipient: "Adresse des Empfängers",
   sendTestMail: "Testmail senden",
   mailAccepted: (to) => `Der Mailserver hat die Mail an ${to} angenommen. Prüfe, ob sie ankommt.`,

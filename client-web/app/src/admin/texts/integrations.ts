@@ -26,10 +26,13 @@ const en = {
   isOn: (name: string) => `${name} is switched on.`,
 
   workingSecrets: "Secrets that still work",
-  workingSecretsHelp: "With these, people who have left can read or write without their account. The owner of a bot can revoke its old tokens instead of having it switched off.",
+  workingSecretsHelp:
+    "With these, people who have left can read or write without their account. The owner of a bot can revoke its old tokens instead of having it switched off.",
   heldBy: {
-    bot: (user: string) => `${user} has a token`, incoming_webhook: (user: string) => `${user} knows its address`,
-    command: (user: string) => `${user} chose its receiver`, outgoing_webhook: (user: string) => `${user} chose its receiver`,
+    bot: (user: string) => `${user} has a token`,
+    incoming_webhook: (user: string) => `${user} knows its address`,
+    command: (user: string) => `${user} chose its receiver`,
+    outgoing_webhook: (user: string) => `${user} chose its receiver`,
   },
   renew: "Renew address",
   askRenew: (name: string) => `Renew the address of ${name}?`,
@@ -64,10 +67,13 @@ const de: typeof en = {
   isOn: (name) => `${name} ist eingeschaltet.`,
 
   workingSecrets: "Secrets, die noch gelten",
-  workingSecretsHelp: "Damit können ausgeschiedene Personen ohne ihr Konto lesen oder schreiben. Wem ein Bot gehört, kann dessen alte Tokens widerrufen, statt ihn ausschalten zu lassen.",
+  workingSecretsHelp:
+    "Damit können ausgeschiedene Personen ohne ihr Konto lesen oder schreiben. Wem ein Bot gehört, kann dessen alte Tokens widerrufen, statt ihn ausschalten zu lassen.",
   heldBy: {
-    bot: (user) => `${user} hat ein Token`, incoming_webhook: (user) => `${user} kennt die Adresse`,
-    command: (user) => `${user} hat den Empfänger gewählt`, outgoing_webhook: (user) => `${user} hat den Empfänger gewählt`,
+    bot: (user) => `${user} hat ein Token`,
+    incoming_webhook: (user) => `${user} kennt die Adresse`,
+    command: (user) => `${user} hat den Empfänger gewählt`,
+    outgoing_webhook: (user) => `${user} hat den Empfänger gewählt`,
   },
   renew: "Adresse erneuern",
   askRenew: (name) => `Die Adresse von ${name} erneuern?`,

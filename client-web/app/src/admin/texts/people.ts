@@ -37,7 +37,10 @@ const en = {
     role: { title: "Administrator", help: "Administrators can do everything on this page." },
     guest: { title: "Guest", help: "Guests know only the rooms that they are invited to, and the people in them." },
     handOver: { title: "Rooms, bots and webhooks", help: "Give what this account owns to somebody else. Do this first." },
-    suspension: { title: "Suspension", help: "This account, its bots and its links are paused until its next sign-in. Nothing was deleted." },
+    suspension: {
+      title: "Suspension",
+      help: "This account, its bots and its links are paused until its next sign-in. Nothing was deleted.",
+    },
     access: { title: "Access", help: "A disabled account can't sign in. Its messages stay, and you can enable it again." },
     erase: { title: "Personal data", help: "Remove the profile, messages and files permanently." },
   },
@@ -55,7 +58,8 @@ const en = {
   ],
   resetLink: "Reset link",
   resetLinkFor: (name: string) => `Reset link for ${name}`,
-  resetLinkHelp: (until: string) => `Whoever has it can take over the account, until ${until}. The owner has been told. You can revoke it under Invitations.`,
+  resetLinkHelp: (until: string) =>
+    `Whoever has it can take over the account, until ${until}. The owner has been told. You can revoke it under Invitations.`,
 
   askSignOut: (name: string) => `Sign out ${name} everywhere?`,
   signOutEffects: [
@@ -66,7 +70,9 @@ const en = {
 
   appoint: "Make administrator",
   askAppoint: (name: string) => `Make ${name} an administrator?`,
-  appointEffects: ["They can then do everything on this page: create reset links for any account, erase accounts, delete rooms, and remove your own role."],
+  appointEffects: [
+    "They can then do everything on this page: create reset links for any account, erase accounts, delete rooms, and remove your own role.",
+  ],
   appointed: "The account is now an administrator.",
   removeRole: "Remove role",
   askRemoveRole: (name: string) => `Remove ${name} as administrator?`,
@@ -96,11 +102,13 @@ const en = {
     "The URLs of incoming webhooks stay valid. Renew those that the previous owner knows.",
   ],
   replaceSecrets: "Replace tokens and secrets",
-  secretsReplaced: "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. The new owner has to create new ones.",
+  secretsReplaced:
+    "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. The new owner has to create new ones.",
   secretsKept: "Everything keeps working, but the previous owner can still read with the old tokens, outgoing webhooks and commands.",
   handedOver: (rooms: number, bots: number, webhooks: number) =>
     `Handed over: ${inEnglish(rooms, "room", "rooms")}, ${inEnglish(bots, "bot", "bots")} and ${inEnglish(webhooks, "webhook", "webhooks")}.`,
-  skipped: (rooms: string) => `Not handed over: ${rooms}. The recipient is banned there, or the room is encrypted and they are not a member.`,
+  skipped: (rooms: string) =>
+    `Not handed over: ${rooms}. The recipient is banned there, or the room is encrypted and they are not a member.`,
 
   disable: "Disable",
   askDisable: (name: string) => `Disable ${name}?`,
@@ -113,7 +121,8 @@ const en = {
   enable: "Enable",
   askEnable: (name: string) => `Enable ${name}?`,
   enableEffect: "They can sign in again. Revoked links and tokens stay revoked.",
-  liftEffect: "Their bots, webhooks, commands and links work again. Unless they sign in through a provider within the grace period, they are suspended again.",
+  liftEffect:
+    "Their bots, webhooks, commands and links work again. Unless they sign in through a provider within the grace period, they are suspended again.",
   wasEnabled: "The account was enabled.",
 
   erase: "Erase",
@@ -151,13 +160,22 @@ const de: typeof en = {
   leaving: "Wenn jemand geht",
   rows: {
     names: { title: "Namen", help: "Der Name, den andere sehen, und der Benutzername für die Anmeldung." },
-    password: { title: "Vergessenes Passwort", help: "Erzeuge einen Link, mit dem die Person ein neues Passwort wählt. Das geht ohne Mailserver." },
+    password: {
+      title: "Vergessenes Passwort",
+      help: "Erzeuge einen Link, mit dem die Person ein neues Passwort wählt. Das geht ohne Mailserver.",
+    },
     devices: { title: "Verlorenes Gerät", help: "Beende alle Sitzungen dieses Kontos." },
     role: { title: "Administrator", help: "Administratoren dürfen alles auf dieser Seite." },
     guest: { title: "Gast", help: "Gäste kennen nur die Räume, in die sie eingeladen werden, und die Personen darin." },
     handOver: { title: "Räume, Bots und Webhooks", help: "Übergib jemand anderem, was diesem Konto gehört. Tu das zuerst." },
-    suspension: { title: "Ruhendes Konto", help: "Dieses Konto, seine Bots und seine Links pausieren bis zur nächsten Anmeldung. Nichts wurde gelöscht." },
-    access: { title: "Zugang", help: "Ein gesperrtes Konto kann sich nicht anmelden. Seine Nachrichten bleiben, und du kannst es wieder entsperren." },
+    suspension: {
+      title: "Ruhendes Konto",
+      help: "Dieses Konto, seine Bots und seine Links pausieren bis zur nächsten Anmeldung. Nichts wurde gelöscht.",
+    },
+    access: {
+      title: "Zugang",
+      help: "Ein gesperrtes Konto kann sich nicht anmelden. Seine Nachrichten bleiben, und du kannst es wieder entsperren.",
+    },
     erase: { title: "Persönliche Daten", help: "Entferne Profil, Nachrichten und Dateien endgültig." },
   },
 
@@ -174,7 +192,8 @@ const de: typeof en = {
   ],
   resetLink: "Passwort-Link",
   resetLinkFor: (name) => `Passwort-Link für ${name}`,
-  resetLinkHelp: (until) => `Wer ihn hat, kann das Konto bis ${until} übernehmen. Die Person wurde benachrichtigt. Unter „Einladungen“ kannst du ihn widerrufen.`,
+  resetLinkHelp: (until) =>
+    `Wer ihn hat, kann das Konto bis ${until} übernehmen. Die Person wurde benachrichtigt. Unter „Einladungen“ kannst du ihn widerrufen.`,
 
   askSignOut: (name) => `${name} überall abmelden?`,
   signOutEffects: [
@@ -185,12 +204,15 @@ const de: typeof en = {
 
   appoint: "Zum Administrator machen",
   askAppoint: (name) => `${name} zum Administrator machen?`,
-  appointEffects: ["Die Person darf dann alles auf dieser Seite: Passwort-Links für jedes Konto erzeugen, Konten und Räume löschen und dir deine Rolle entziehen."],
+  appointEffects: [
+    "Die Person darf dann alles auf dieser Seite: Passwort-Links für jedes Konto erzeugen, Konten und Räume löschen und dir deine Rolle entziehen.",
+  ],
   appointed: "Das Konto ist jetzt Administrator.",
   removeRole: "Rolle entziehen",
   askRemoveRole: (name) => `${name} die Rolle als Administrator entziehen?`,
   removeRoleEffect: "Die Person verliert den Zugang zu dieser Seite. Ihr Konto und ihre Rollen in Räumen bleiben.",
-  removeOwnRoleEffect: "Du verlierst sofort den Zugang zu dieser Seite. Nur ein anderer Administrator oder der Betreiber kann dich wieder ernennen.",
+  removeOwnRoleEffect:
+    "Du verlierst sofort den Zugang zu dieser Seite. Nur ein anderer Administrator oder der Betreiber kann dich wieder ernennen.",
   roleRemoved: "Die Rolle wurde entzogen.",
 
   restrict: "Zum Gast machen",
@@ -215,8 +237,10 @@ const de: typeof en = {
     "Die URLs eingehender Webhooks bleiben gültig. Erneuere die, die die bisherige Person noch kennt.",
   ],
   replaceSecrets: "Tokens und Secrets ersetzen",
-  secretsReplaced: "Die Tokens der Bots werden widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Wer übernimmt, muss neue anlegen.",
-  secretsKept: "Alles läuft weiter, aber die bisherige Person kann mit den alten Tokens, ausgehenden Webhooks und Befehlen weiter mitlesen.",
+  secretsReplaced:
+    "Die Tokens der Bots werden widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Wer übernimmt, muss neue anlegen.",
+  secretsKept:
+    "Alles läuft weiter, aber die bisherige Person kann mit den alten Tokens, ausgehenden Webhooks und Befehlen weiter mitlesen.",
   handedOver: (rooms, bots, webhooks) =>
     `Übergeben: ${inGerman(rooms, "Raum", "Räume")}, ${inGerman(bots, "Bot", "Bots")} und ${inGerman(webhooks, "Webhook", "Webhooks")}.`,
   skipped: (rooms) => `Nicht übergeben: ${rooms}. Wer übernehmen soll, ist dort verbannt oder kein Mitglied des verschlüsselten Raums.`,
@@ -232,7 +256,8 @@ const de: typeof en = {
   enable: "Entsperren",
   askEnable: (name) => `${name} entsperren?`,
   enableEffect: "Die Person kann sich wieder anmelden. Widerrufene Links und Tokens bleiben ungültig.",
-  liftEffect: "Bots, Webhooks, Befehle und Links der Person funktionieren wieder. Meldet sie sich nicht innerhalb der Frist über einen Anbieter an, ruht das Konto erneut.",
+  liftEffect:
+    "Bots, Webhooks, Befehle und Links der Person funktionieren wieder. Meldet sie sich nicht innerhalb der Frist über einen Anbieter an, ruht das Konto erneut.",
   wasEnabled: "Das Konto wurde entsperrt.",
 
   erase: "Löschen",

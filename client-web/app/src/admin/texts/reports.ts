@@ -43,7 +43,8 @@ const de: typeof en = {
   fileDamaged: "Diese Datei ist nicht die, die mit der Nachricht gesendet wurde, und wird deshalb nicht geöffnet.",
   filesGone: "Die Dateien sind weg, weil die Meldung geschlossen wurde oder abgelaufen ist.",
   deleteMessage: "Nachricht löschen",
-  deleteEffect: (author) => `Die Nachricht von ${author} verschwindet für alle, und ihre Meldungen werden geschlossen. Das lässt sich nicht rückgängig machen.`,
+  deleteEffect: (author) =>
+    `Die Nachricht von ${author} verschwindet für alle, und ihre Meldungen werden geschlossen. Das lässt sich nicht rückgängig machen.`,
   deleted: "Die Nachricht wurde gelöscht.",
   disableAuthor: "Konto sperren",
   staysOpen: "Diese Meldung bleibt offen.",

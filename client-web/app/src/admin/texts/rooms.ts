@@ -21,7 +21,8 @@ const en = {
   noMembers: "This room has no members.",
   remove: "Remove",
   askRemove: (name: string, room: string) => `Remove ${name} from ${room}?`,
-  removeEffect: "They and their bots leave the room, and their invitation links to it are revoked. Their messages stay. The room shows that you did this as an administrator.",
+  removeEffect:
+    "They and their bots leave the room, and their invitation links to it are revoked. Their messages stay. The room shows that you did this as an administrator.",
   mayReturn: "This room is public, so they can join it again.",
   removed: (name: string) => `${name} was removed from the room.`,
   added: (name: string) => `${name} is a member of the room.`,
@@ -47,7 +48,8 @@ const en = {
   isArchived: "This room is archived. Its members can read and search it, but not write.",
   archive: "Archive",
   askArchive: (room: string) => `Archive ${room}?`,
-  archiveEffect: "Nobody can write, react or change anything there, including bots and webhooks. The messages stay readable and searchable. You can undo this; the room's owner can neither reopen nor delete it.",
+  archiveEffect:
+    "Nobody can write, react or change anything there, including bots and webhooks. The messages stay readable and searchable. You can undo this; the room's owner can neither reopen nor delete it.",
   wasArchived: "The room was archived.",
   unarchive: "Unarchive",
   askUnarchive: (room: string) => `Unarchive ${room}?`,
@@ -57,7 +59,10 @@ const en = {
   deleteTitle: "Deletion",
   deleteHelp: "Remove the room with all its messages and files.",
   askDelete: (room: string) => `Delete ${room}?`,
-  deleteEffects: ["The room is deleted for all members, with its messages, files and webhooks. This can't be undone.", "To keep the messages readable, archive the room instead."],
+  deleteEffects: [
+    "The room is deleted for all members, with its messages, files and webhooks. This can't be undone.",
+    "To keep the messages readable, archive the room instead.",
+  ],
   deleted: "The room was deleted.",
 };
 
@@ -81,7 +86,8 @@ const de: typeof en = {
   noMembers: "Dieser Raum hat keine Mitglieder.",
   remove: "Entfernen",
   askRemove: (name, room) => `${name} aus ${room} entfernen?`,
-  removeEffect: "Die Person und ihre Bots verlassen den Raum, und ihre Einladungslinks dorthin werden widerrufen. Ihre Nachrichten bleiben. Der Raum zeigt, dass du das als Administrator getan hast.",
+  removeEffect:
+    "Die Person und ihre Bots verlassen den Raum, und ihre Einladungslinks dorthin werden widerrufen. Ihre Nachrichten bleiben. Der Raum zeigt, dass du das als Administrator getan hast.",
   mayReturn: "Dieser Raum ist öffentlich, sie kann also wieder beitreten.",
   removed: (name) => `${name} wurde aus dem Raum entfernt.`,
   added: (name) => `${name} ist Mitglied des Raums.`,
@@ -89,7 +95,8 @@ const de: typeof en = {
   ownerHelp: "Wem der Raum gehört, darf darin alles.",
   changeOwner: "Inhaber ändern",
   askOwner: (name, room) => `${room} an ${name} übergeben?`,
-  ownerEffect: "Die Person tritt dem Raum bei, falls nötig. Die bisherigen Inhaber werden Admins des Raums. Die Mitglieder sehen die Änderung.",
+  ownerEffect:
+    "Die Person tritt dem Raum bei, falls nötig. Die bisherigen Inhaber werden Admins des Raums. Die Mitglieder sehen die Änderung.",
   ownerSet: (name) => `Der Raum gehört ${name}.`,
 
   setRetention: "Aufbewahrung festlegen",
@@ -107,7 +114,8 @@ const de: typeof en = {
   isArchived: "Dieser Raum ist archiviert. Seine Mitglieder können ihn lesen und durchsuchen, aber nicht schreiben.",
   archive: "Archivieren",
   askArchive: (room) => `${room} archivieren?`,
-  archiveEffect: "Niemand kann dort schreiben, reagieren oder etwas ändern, auch keine Bots und Webhooks. Die Nachrichten bleiben lesbar und durchsuchbar. Du kannst das rückgängig machen; der Inhaber kann den Raum weder öffnen noch löschen.",
+  archiveEffect:
+    "Niemand kann dort schreiben, reagieren oder etwas ändern, auch keine Bots und Webhooks. Die Nachrichten bleiben lesbar und durchsuchbar. Du kannst das rückgängig machen; der Inhaber kann den Raum weder öffnen noch löschen.",
   wasArchived: "Der Raum wurde archiviert.",
   unarchive: "Wieder öffnen",
   askUnarchive: (room) => `${room} wieder öffnen?`,

@@ -11,7 +11,8 @@ const en = {
   noLogo: "A logo needs file uploads, which are off.",
   calls: "Calls",
   callUrl: "URL of your meeting service",
-  callUrlHelp: "With a URL, rooms get a button that posts the link of a new call. Write {room} where the service, such as Jitsi Meet, expects the call's name.",
+  callUrlHelp:
+    "With a URL, rooms get a button that posts the link of a new call. Write {room} where the service, such as Jitsi Meet, expects the call's name.",
   newcomers: "Newcomers",
   registration: "Who can create an account",
   registrations: {
@@ -29,9 +30,11 @@ const en = {
   signingIn: "Signing in",
   secondFactor: "Who needs a second factor",
   secondFactors: { optional: "Only those who choose one", administrators: "All administrators", everybody: "All people" },
-  secondFactorHelp: "Whoever needs one and has none is signed out within minutes, and sets it up at the next sign-in. This does not apply to people who sign in through a provider.",
+  secondFactorHelp:
+    "Whoever needs one and has none is signed out within minutes, and sets it up at the next sign-in. This does not apply to people who sign in through a provider.",
   requireSso: "Require single sign-on",
-  requireSsoHelp: "Only guests can then use a password or passkey. All others, including you, are asked to link their accounts to a provider, and are suspended if they don't within the grace period (7 days by default).",
+  requireSsoHelp:
+    "Only guests can then use a password or passkey. All others, including you, are asked to link their accounts to a provider, and are suspended if they don't within the grace period (7 days by default).",
   needsProvider: "This needs a provider in the configuration.",
   fixed: "Fixed by the configuration:",
   configuration: "From the configuration",
@@ -55,7 +58,8 @@ const de: typeof en = {
   noLogo: "Für ein Logo muss das Hochladen von Dateien eingeschaltet sein.",
   calls: "Anrufe",
   callUrl: "URL eures Konferenzdienstes",
-  callUrlHelp: "Mit einer URL bekommen Räume eine Schaltfläche, die den Link eines neuen Anrufs sendet. Schreibe {room} dorthin, wo der Dienst, etwa Jitsi Meet, den Namen des Anrufs erwartet.",
+  callUrlHelp:
+    "Mit einer URL bekommen Räume eine Schaltfläche, die den Link eines neuen Anrufs sendet. Schreibe {room} dorthin, wo der Dienst, etwa Jitsi Meet, den Namen des Anrufs erwartet.",
   newcomers: "Neue Personen",
   registration: "Wer ein Konto anlegen darf",
   registrations: {
@@ -73,9 +77,11 @@ const de: typeof en = {
   signingIn: "Anmeldung",
   secondFactor: "Wer einen zweiten Faktor braucht",
   secondFactors: { optional: "Nur wer ihn selbst wählt", administrators: "Alle Administratoren", everybody: "Alle Personen" },
-  secondFactorHelp: "Wer einen braucht und keinen hat, wird binnen Minuten abgemeldet und richtet ihn bei der nächsten Anmeldung ein. Das gilt nicht für Personen, die sich über einen Anbieter anmelden.",
+  secondFactorHelp:
+    "Wer einen braucht und keinen hat, wird binnen Minuten abgemeldet und richtet ihn bei der nächsten Anmeldung ein. Das gilt nicht für Personen, die sich über einen Anbieter anmelden.",
   requireSso: "Single Sign-on verlangen",
-  requireSsoHelp: "Nur Gäste können dann Passwort oder Passkey nutzen. Alle anderen, auch du, sollen ihr Konto mit einem Anbieter verknüpfen. Sonst ruht es nach Ablauf der Frist (standardmäßig 7 Tage).",
+  requireSsoHelp:
+    "Nur Gäste können dann Passwort oder Passkey nutzen. Alle anderen, auch du, sollen ihr Konto mit einem Anbieter verknüpfen. Sonst ruht es nach Ablauf der Frist (standardmäßig 7 Tage).",
   needsProvider: "Dafür muss ein Anbieter konfiguriert sein.",
   fixed: "Durch die Konfiguration festgelegt:",
   configuration: "Aus der Konfiguration",

@@ -3,7 +3,8 @@ import { inLanguage } from "../../lib/settings/language.svelte.js";
 import { inEnglish, inGerman } from "./plural.js";
 
 const en = {
-  groupsHelp: "A message that names a group, such as @design, mentions those of its people who are in the room. A group gives no access to rooms.",
+  groupsHelp:
+    "A message that names a group, such as @design, mentions those of its people who are in the room. A group gives no access to rooms.",
   noGroups: "There are no user groups yet.",
   newGroup: "Create a group",
   editGroup: (name: string) => `Edit @${name}`,
@@ -33,7 +34,8 @@ const en = {
 };
 
 const de: typeof en = {
-  groupsHelp: "Eine Nachricht, die eine Gruppe wie @design nennt, erwähnt deren Leute, soweit sie im Raum sind. Eine Gruppe gibt keinen Zugang zu Räumen.",
+  groupsHelp:
+    "Eine Nachricht, die eine Gruppe wie @design nennt, erwähnt deren Leute, soweit sie im Raum sind. Eine Gruppe gibt keinen Zugang zu Räumen.",
   noGroups: "Es gibt noch keine Benutzergruppen.",
   newGroup: "Gruppe erstellen",
   editGroup: (name) => `@${name} bearbeiten`,
@@ -49,7 +51,8 @@ const de: typeof en = {
   namesake: (name) => `Auch ein Konto heißt ${name}. In dessen Räumen erwähnt @${name} beide. Benenne die Gruppe oder das Konto um.`,
   askDeleteGroup: (name) => `@${name} löschen?`,
   deleteGroupEffects: ["Ihre Leute behalten ihre Konten und Räume, und Nachrichten behalten ihre Erwähnungen."],
-  emojiHelp: "Mitglieder und Gäste können sie in Nachrichten und Reaktionen verwenden. Auch importierte Reaktionen mit demselben Namen zeigen sie.",
+  emojiHelp:
+    "Mitglieder und Gäste können sie in Nachrichten und Reaktionen verwenden. Auch importierte Reaktionen mit demselben Namen zeigen sie.",
   noEmoji: "Es gibt noch keine eigenen Emoji.",
   addEmoji: "Emoji hinzufügen",
   emojiNameHelp: "Bis zu 64 Buchstaben von a bis z, Ziffern, _ + und -.",

@@ -25,7 +25,11 @@
       {#if coverage}
         {@const { messages, unreadable, since, progress } = coverage}
         <p class="soft" role="status" aria-busy={isLoading}>
-          {since === null ? words.searchedAll(messages) : since === Infinity ? words.searched(messages) : words.searchedSince(messages, moment(since))}
+          {since === null
+            ? words.searchedAll(messages)
+            : since === Infinity
+              ? words.searched(messages)
+              : words.searchedSince(messages, moment(since))}
           {#if unreadable}{words.unreadable(unreadable)}{/if}
           {#if search.isFull}{words.isFull}{/if}
         </p>
@@ -44,20 +48,51 @@
   {/if}
   {#if serverUse !== "never"}
     <section aria-label={words.otherRooms}>
-      <p><strong>{words.otherRooms}:</strong> {serverUse === "while_typing" ? words.whileTyping : isSent ? words.wasSent : search.isForEnter ? words.onEnter : words.onRequest}</p>
-      {#if text && !isSent}<div class="line"><button class="button small" type="button" onclick={() => search.askServer()}>{words.askServer}</button></div>{/if}
-      <label class="line soft"><input type="checkbox" bind:checked={() => search.isAlways, (isOn) => search.setAlways(isOn)} />{words.always}</label>
+      <p>
+        <strong>{words.otherRooms}:</strong>
+        {serverUse === "while_typing" ? words.whileTyping : isSent ? words.wasSent : search.isForEnter ? words.onEnter : words.onRequest}
+      </p>
+      {#if text && !isSent}<div class="line">
+          <button class="button small" type="button" onclick={() => search.askServer()}>{words.askServer}</button>
+        </div>{/if}
+      <label class="line soft">
+        <input type="checkbox" bind:checked={() => search.isAlways, (isOn) => search.setAlways(isOn)} />{words.always}
+      </label>
     </section>
   {/if}
   {#if search.problem}<p class="note danger" role="alert">{words.problems[search.problem]}</p>{/if}
 </div>
 
 <style>
-  .places { display: grid; gap: var(--s2); padding: var(--s1) var(--s2) var(--s3); outline: none; font-size: var(--text-m); }
-  section { display: grid; gap: var(--s1); }
-  section :global(svg) { display: inline; color: var(--accent); vertical-align: -1px; }
-  button { max-width: 100%; white-space: normal; }
-  input { flex: none; }
-  progress { flex: 1; min-width: 0; accent-color: var(--accent); }
-  .failure { color: var(--danger); }
+  .places {
+    display: grid;
+    gap: var(--s2);
+    padding: var(--s1) var(--s2) var(--s3);
+    outline: none;
+    font-size: var(--text-m);
+  }
+  section {
+    display: grid;
+    gap: var(--s1);
+  }
+  section :global(svg) {
+    display: inline;
+    color: var(--accent);
+    vertical-align: -1px;
+  }
+  button {
+    max-width: 100%;
+    white-space: normal;
+  }
+  input {
+    flex: none;
+  }
+  progress {
+    flex: 1;
+    min-width: 0;
+    accent-color: var(--accent);
+  }
+  .failure {
+    color: var(--danger);
+  }
 </style>

@@ -42,7 +42,10 @@ export class DeviceIndex {
   /** The users whose accounts were last seen enabled. */
   readonly #enabled = new Set<Id>();
 
-  constructor(private readonly client: Rookery, private readonly options: IndexOptions) {
+  constructor(
+    private readonly client: Rookery,
+    private readonly options: IndexOptions,
+  ) {
     client.on("rooms", () => this.#forgetWhere((room) => !client.room(room)?.role));
     client.on("reset", ({ room }) => this.forget(room));
     client.on("signed_out", () => this.#forgetWhere(() => true));
@@ -95,7 +98,9 @@ export class DeviceIndex {
    * Returns false if there is nothing to request.
    */
   async extend(rooms: readonly Id[], goesBack: boolean): Promise<boolean> {
-    const open = rooms.filter((room) => this.client.room(room)?.role).map((room) => ({ room, index: this.#rooms.get(room) ?? new RoomIndex(this.#head(room)) }))
+    const open = rooms
+      .filter((room) => this.client.room(room)?.role)
+      .map((room) => ({ room, index: this.#rooms.get(room) ?? new RoomIndex(this.#head(room)) }))
       .filter(({ index }) => index.hasOlder && (goesBack || index.last - index.base < PAGE));
     if (!open.length || this.isFull(rooms)) return false;
     const { room, index } = open.reduce((one, other) => (other.index.since > one.index.since ? other : one));

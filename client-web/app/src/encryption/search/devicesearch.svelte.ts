@@ -104,7 +104,8 @@ export class DeviceSearch {
   /** One list of the hits of both. The server's hits in encrypted rooms are left out: nothing proves them. */
   mergedWith({ found, hasMore }: Hits): FoundMessage[] {
     const isProven = (hit: FoundMessage) => !found.includes(hit) || !chat.room(hit.room)?.encrypted;
-    const all = this.#order === "best" ? bestFirst([...this.hits.found, ...found], this.#terms) : newestFirst([this.hits, { found, hasMore }]);
+    const all =
+      this.#order === "best" ? bestFirst([...this.hits.found, ...found], this.#terms) : newestFirst([this.hits, { found, hasMore }]);
     return all.filter(isProven);
   }
 
@@ -147,6 +148,8 @@ export class DeviceSearch {
     const isBest = this.#order === "best";
     const hits = findMessages(this.#index, query, chat.rookery.me, isBest ? Math.max(BEST_OF, this.#limit) : this.#limit);
     this.#terms = query.terms.length;
-    this.hits = isBest ? { found: bestFirst(hits.found, this.#terms).slice(0, this.#limit), hasMore: hits.hasMore || hits.found.length > this.#limit } : hits;
+    this.hits = isBest
+      ? { found: bestFirst(hits.found, this.#terms).slice(0, this.#limit), hasMore: hits.hasMore || hits.found.length > this.#limit }
+      : hits;
   }
 }

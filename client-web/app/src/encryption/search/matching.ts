@@ -24,7 +24,12 @@ type Span = [start: number, end: number];
 export function contentOf(entry: Pick<Entry, "body">): Content {
   const written = textOf(entry);
   const [text, files] = [plain(written), filesOf(entry).map(({ name }) => name)];
-  const lines = [...new Set([text, written, ...files])].map((part) => ` ${wordsOf(part).map(({ folded }) => folded).join(" ")} `);
+  const lines = [...new Set([text, written, ...files])].map(
+    (part) =>
+      ` ${wordsOf(part)
+        .map(({ folded }) => folded)
+        .join(" ")} `,
+  );
   return { text, files, hasLink: parseMarkup(written).some(hasLink), folded: [...new Set(lines)].join("\n") };
 }
 
@@ -42,10 +47,13 @@ export const needleOf = ({ words, isPrefix }: Term): string => ` ${words.join(" 
 /** Where the words of a text have a term. */
 export function placesOf({ words: wanted, isPrefix }: Term, words: Word[]): Span[] {
   const last = wanted.length - 1;
-  const fits = (word: Word | undefined, at: number) => (isPrefix && at === last ? word?.folded.startsWith(wanted[at]!) : word?.folded === wanted[at]);
+  const fits = (word: Word | undefined, at: number) =>
+    isPrefix && at === last ? word?.folded.startsWith(wanted[at]!) : word?.folded === wanted[at];
   // A single character of a script without spaces is found in a pair, of which it is the first.
   const end = [...wanted[last]!].length === 1 ? "firstEnd" : "end";
-  return words.flatMap(({ start }, first): Span[] => (wanted.every((_, at) => fits(words[first + at], at)) ? [[start, words[first + last]![end]]] : []));
+  return words.flatMap(({ start }, first): Span[] =>
+    wanted.every((_, at) => fits(words[first + at], at)) ? [[start, words[first + last]![end]]] : [],
+  );
 }
 
 /** The part of a text around its first hit, divided at hits. An ellipsis shows that there is more. */
@@ -76,7 +84,13 @@ export function excerpt(text: string, terms: Term[]): TextPart[] {
 /** Where an excerpt begins: at a word, if there is one close to the hit. */
 function startBefore(text: string, hit: number): number {
   const before = [...text.slice(0, hit)];
-  return before.length > CHARS_BEFORE ? hit - before.slice(-CHARS_BEFORE - 1).join("").replace(/^\S*\s/, "").length : 0;
+  return before.length > CHARS_BEFORE
+    ? hit -
+        before
+          .slice(-CHARS_BEFORE - 1)
+          .join("")
+          .replace(/^\S*\s/, "").length
+    : 0;
 }
 
 /** Higher if the words of a query with so many `terms` stand together, occur often, and the message has little else. */
@@ -86,5 +100,10 @@ export function relevance({ text, files }: FoundMessage, terms: number): number 
   const others = parts.reduce((sum, part) => sum + (part.hit ? 0 : [...part.text].length), 0);
   const gaps = text.filter((part, at) => text[at - 1]?.hit && text[at + 1]?.hit && [...part.text].length === 1).length;
   const together = Math.min(gaps, Math.max(terms - 1, 0));
-  return 1000 * together + 200 * Math.min(hits.length, 5) + 50 * Math.min(new Set(hits).size, 5) + Math.floor(1000 / (1 + Math.floor(others / 50)));
+  return (
+    1000 * together +
+    200 * Math.min(hits.length, 5) +
+    50 * Math.min(new Set(hits).size, 5) +
+    Math.floor(1000 / (1 + Math.floor(others / 50)))
+  );
 }

@@ -43,8 +43,10 @@ export function resolveNames(query: Query, { me, rooms: listed, people }: Direct
     ...query,
     terms: [...query.terms, ...matches.flatMap(({ following, taken }) => following.slice(taken).flatMap(({ terms }) => terms))],
     rooms: rooms.filter(({ id }) => (!inRooms || inRooms.includes(id)) && !notInRooms?.includes(id)),
-    namesRooms: !!inRooms, hasUnknownRoom: matches.some(({ isRoom, ids }) => isRoom && !ids.length),
-    from: idsOf(false, false), notFrom: idsOf(false, true) ?? [],
+    namesRooms: !!inRooms,
+    hasUnknownRoom: matches.some(({ isRoom, ids }) => isRoom && !ids.length),
+    from: idsOf(false, false),
+    notFrom: idsOf(false, true) ?? [],
   };
 }
 
@@ -52,7 +54,11 @@ function roomsNamed(name: Name, rooms: ListedRoom[], me: Id): Match {
   const where = (fits: (room: ListedRoom) => unknown) => rooms.filter(fits).map(({ id }) => id);
   if (ID.test(name.text)) return { ids: where(({ id }) => id === name.text), taken: 0 };
   if (!name.text.startsWith("@")) return longestMatch(name, (text) => where((room) => room.name && roomKey(room.name) === roomKey(text)));
-  const { ids, taken } = peopleNamed(name, rooms.flatMap(({ peer }) => peer ?? []), me);
+  const { ids, taken } = peopleNamed(
+    name,
+    rooms.flatMap(({ peer }) => peer ?? []),
+    me,
+  );
   return { ids: where(({ peer }) => peer && ids.includes(peer.id)), taken };
 }
 

@@ -49,7 +49,9 @@ interface Token {
 const FILTER = `(?:${FILTER_NAMES})[:：]`;
 /** A minus, a filter, and a value: in straight quotation marks, which may enclose others; in any, perhaps still open; or a word. */
 const TOKEN = new RegExp(
-  String.raw`(?=\S)(-(?=[^-\s]))?(?:(${FILTER_NAMES})[:：](?:(?!\s*${FILTER})\s*)?)?(?:"([^"]*)"|[${QUOTES}]([^${QUOTES}]*)([${QUOTES}])?|([^\s${QUOTES}]*))`, "gi");
+  String.raw`(?=\S)(-(?=[^-\s]))?(?:(${FILTER_NAMES})[:：](?:(?!\s*${FILTER})\s*)?)?(?:"([^"]*)"|[${QUOTES}]([^${QUOTES}]*)([${QUOTES}])?|([^\s${QUOTES}]*))`,
+  "gi",
+);
 
 /** Days are those of this device's time zone. */
 export function parseQuery(text: string): Query | QueryProblem {
@@ -72,7 +74,10 @@ function tokensOf(text: string): Token[] {
   return [...text.matchAll(TOKEN)].map(({ 0: whole, 1: minus, 2: filter, 3: straight, 4: quoted, 5: closing, 6: word, index }) => {
     const isBeingTyped = straight === undefined && !closing && index + whole.length === text.length;
     return {
-      filter: filter?.toLowerCase() as FilterName | undefined, value: (straight ?? quoted ?? word!).trim(), isQuoted: word === undefined, isExcluded: !!minus,
+      filter: filter?.toLowerCase() as FilterName | undefined,
+      value: (straight ?? quoted ?? word!).trim(),
+      isQuoted: word === undefined,
+      isExcluded: !!minus,
       isPrefix: (isBeingTyped && !minus) || !!word?.endsWith("*"),
     };
   });
@@ -80,7 +85,8 @@ function tokensOf(text: string): Token[] {
 
 function add(query: Query, { filter, value, isExcluded, isPrefix }: Token): QueryProblem | void {
   if (!filter) return void query[isExcluded ? "excluded" : "terms"].push(...termsOf(value, isPrefix));
-  if (filter === "from" || filter === "in") return value ? void query.names.push({ isRoom: filter === "in", isExcluded, text: value, following: [] }) : "name";
+  if (filter === "from" || filter === "in")
+    return value ? void query.names.push({ isRoom: filter === "in", isExcluded, text: value, following: [] }) : "name";
   if (filter === "has") {
     if (/^files?$/i.test(value)) return void (query.hasFile = !isExcluded);
     return /^links?$/i.test(value) ? void (query.hasLink = !isExcluded) : "has";
@@ -96,7 +102,9 @@ function add(query: Query, { filter, value, isExcluded, isPrefix }: Token): Quer
 function boundsOf(text: string): { start: Millis; end: Millis } | null {
   const [year = NaN, month = NaN, day = NaN] = /^(\d{4})-(\d+)-(\d+)$/.exec(text)?.slice(1).map(Number) ?? [];
   const start = new Date(year, month - 1, day);
-  return start.getMonth() === month - 1 && start.getDate() === day ? { start: start.getTime(), end: new Date(year, month - 1, day + 1).getTime() } : null;
+  return start.getMonth() === month - 1 && start.getDate() === day
+    ? { start: start.getTime(), end: new Date(year, month - 1, day + 1).getTime() }
+    : null;
 }
 
 /** The words of a text as one term; none if it has no words. */

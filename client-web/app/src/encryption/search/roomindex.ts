@@ -68,7 +68,11 @@ export class RoomIndex {
       this.last = newer.at(-1)!.seq;
       // Only these can be about messages that it has: the server masks older ones.
       const deleted = new Set(newer.filter(({ kind }) => kind === "deletion").map(({ target }) => target));
-      if (deleted.size) this.#remove(({ seq }) => deleted.has(seq), ({ message }) => deleted.has(message));
+      if (deleted.size)
+        this.#remove(
+          ({ seq }) => deleted.has(seq),
+          ({ message }) => deleted.has(message),
+        );
     }
     return fitsBefore || fitsAfter;
   }

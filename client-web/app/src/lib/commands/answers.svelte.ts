@@ -44,7 +44,10 @@ class Answers {
   }
 
   dismiss(place: string, key: string): void {
-    this.#shown.set(place, this.of(place).filter((one) => one.key !== key));
+    this.#shown.set(
+      place,
+      this.of(place).filter((one) => one.key !== key),
+    );
   }
 
   /**
@@ -54,12 +57,17 @@ class Answers {
   async run(room: Id, place: string, { name }: Command, text: string, thread?: Seq): Promise<"private" | "done" | "working"> {
     const [path, { user }] = [`/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, account];
     let isWorking = false;
-    const run = await chat.rookery.auth.ask<CommandRun>("POST", path, { text, thread }, {
-      read: (response, read) => {
-        isWorking = response.status === 202;
-        return read(response);
+    const run = await chat.rookery.auth.ask<CommandRun>(
+      "POST",
+      path,
+      { text, thread },
+      {
+        read: (response, read) => {
+          isWorking = response.status === 202;
+          return read(response);
+        },
       },
-    });
+    );
     if (account.user !== user) return "private";
     const show = this.#tracker(place, name, run.id);
     show(run);

@@ -54,11 +54,13 @@ async function endOf(name: BuiltIn, text: string): Promise<number> {
   return end > now && end <= now + PAUSE_MOST_S * 1000 ? end : misused(name);
 }
 
-const status = (name: BuiltIn & PresenceStatus) => async ({ text }: Call) => {
-  if (text) misused(name);
-  await chooseStatus(name);
-  chat.tell(`${t.statusLabel}: ${t.statusChoices[name]}`);
-};
+const status =
+  (name: BuiltIn & PresenceStatus) =>
+  async ({ text }: Call) => {
+    if (text) misused(name);
+    await chooseStatus(name);
+    chat.tell(`${t.statusLabel}: ${t.statusChoices[name]}`);
+  };
 
 export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = {
   help({ room, place }) {

@@ -29,7 +29,10 @@ class Catalogue {
   /** As far as they are loaded. The room's own come first. */
   of(room: ListedRoom): Command[] {
     const own = this.#own.get(room.id) ?? [];
-    const builtIn = BUILT_IN.filter((name) => fits(name, room) && !own.some((one) => one.name === name)).map((name) => ({ name, ...words.builtIn[name] }));
+    const builtIn = BUILT_IN.filter((name) => fits(name, room) && !own.some((one) => one.name === name)).map((name) => ({
+      name,
+      ...words.builtIn[name],
+    }));
     return [...own, ...builtIn];
   }
 
@@ -60,7 +63,10 @@ class Catalogue {
   async #ask(room: Id): Promise<void> {
     try {
       const { items } = await chat.rookery.rest.commands.list(room);
-      this.#own.set(room, items.filter(({ name }) => !isReserved(name)));
+      this.#own.set(
+        room,
+        items.filter(({ name }) => !isReserved(name)),
+      );
     } catch (error) {
       this.#loading.delete(room);
       throw error;

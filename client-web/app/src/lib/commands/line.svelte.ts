@@ -25,7 +25,11 @@ export class CommandLine {
   #isLookingUp = false;
   #isGone = false;
 
-  constructor(private readonly room: () => ListedRoom, private readonly place: () => string, private readonly thread: () => Seq | undefined) {}
+  constructor(
+    private readonly room: () => ListedRoom,
+    private readonly place: () => string,
+    private readonly thread: () => Seq | undefined,
+  ) {}
 
   /** The field has this command. It keeps it, or gets it back, unless the command succeeds. */
   async enter(typed: TypedCommand): Promise<void> {
@@ -39,7 +43,8 @@ export class CommandLine {
     if (isBuiltIn(name) && !catalogue.isOwn(room, name)) {
       if (chat.isRestricted && NOT_FOR_GUESTS.includes(name)) return void (this.remark = { text: words.notForGuests(name) });
       const run = () => void this.#run(place, name, written, () => BUILT_INS[name]({ room, place, text }));
-      if (name === "remind" && text && room.encrypted) return void (this.remark = { text: words.noteIsPlain, offer: { label: words.remindAnyway, run } });
+      if (name === "remind" && text && room.encrypted)
+        return void (this.remark = { text: words.noteIsPlain, offer: { label: words.remindAnyway, run } });
       if (name !== "leave" || text || room.visibility !== "private") return run();
       return void (this.remark = { text: room.people ? t.askLeaveGroup : t.askLeave, offer: { label: t.leave, run } });
     }
@@ -48,7 +53,8 @@ export class CommandLine {
     const failure = catalogue.find(room, name) ? null : await this.#lookUp(room);
     if (drafts.get(place).text !== written) return;
     const command = catalogue.find(room, name);
-    if (!command) return void (this.remark = { text: failure ? words.cantLookUp(name, reason(failure)) : words.unknown(name), offer: "send" });
+    if (!command)
+      return void (this.remark = { text: failure ? words.cantLookUp(name, reason(failure)) : words.unknown(name), offer: "send" });
     await this.#run(place, name, written, async () => {
       if (await chat.rookery.isEncrypted(room.id)) throw new Misuse(chat.encryption?.whyNot("commands") ?? words.unknown(name));
       const outcome = await answers.run(room.id, place, command, text, thread).catch((error: unknown) => {
@@ -62,7 +68,10 @@ export class CommandLine {
   /** The command may be new. Returns the error, if there is one. */
   async #lookUp(room: ListedRoom): Promise<unknown> {
     this.#isLookingUp = true;
-    const failure = await catalogue.load(room, 0).then(() => null, (error: unknown) => error);
+    const failure = await catalogue.load(room, 0).then(
+      () => null,
+      (error: unknown) => error,
+    );
     this.#isLookingUp = false;
     return failure;
   }

@@ -35,13 +35,30 @@ export const PAUSE_MOST_S = 7 * 86_400;
 
 /** The seconds of a text such as `30m`, `1 hour` or `2 Tage`; null if it is none, or too long for a pause. */
 export function pauseOf(text: string): number | null {
-  const [, count, unit] = /^(?:for |für )?(\d{1,5}) ?(m|mins?|minute[sn]?|h|hrs?|hours?|std|stunden?|d|days?|tage?)$/.exec(text.toLowerCase()) ?? [];
+  const [, count, unit] =
+    /^(?:for |für )?(\d{1,5}) ?(m|mins?|minute[sn]?|h|hrs?|hours?|std|stunden?|d|days?|tage?)$/.exec(text.toLowerCase()) ?? [];
   const seconds = unit ? Number(count) * UNITS_S[unit[0]!]! : 0;
   return seconds > 0 && seconds <= PAUSE_MOST_S ? seconds : null;
 }
 
 /** The names of the commands that the application carries out itself. */
-export const BUILT_IN = ["help", "poll", "remind", "topic", "invite", "mute", "unmute", "dm", "join", "create", "leave", "online", "away", "dnd", "invisible"] as const;
+export const BUILT_IN = [
+  "help",
+  "poll",
+  "remind",
+  "topic",
+  "invite",
+  "mute",
+  "unmute",
+  "dm",
+  "join",
+  "create",
+  "leave",
+  "online",
+  "away",
+  "dnd",
+  "invisible",
+] as const;
 export type BuiltIn = (typeof BUILT_IN)[number];
 /** Those that look for people or rooms, or create one. */
 export const NOT_FOR_GUESTS: readonly BuiltIn[] = ["invite", "dm", "join", "create"];

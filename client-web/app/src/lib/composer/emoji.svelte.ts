@@ -26,7 +26,16 @@ export function emojiGroups(): Promise<Emoji[][]> {
   if (loaded?.code !== code) {
     const module = code === "de" ? import("virtual:emoji/de") : import("virtual:emoji/en");
     const groups = module.then(({ default: all }) =>
-      all.map((group) => group.map(([emoji, name, codes, words, toned]) => ({ emoji, name, codes: codes.split(" ").filter(Boolean), words, toned: !!toned }))));
+      all.map((group) =>
+        group.map(([emoji, name, codes, words, toned]) => ({
+          emoji,
+          name,
+          codes: codes.split(" ").filter(Boolean),
+          words,
+          toned: !!toned,
+        })),
+      ),
+    );
     // After a failure, the next attempt loads it again.
     groups.catch(() => (loaded = null));
     loaded = { code, groups };
@@ -43,10 +52,23 @@ export function findEmoji(groups: readonly Emoji[][], text: string, most: number
     if (codes.includes(wanted) || emoji === text.trim()) return 0;
     if (codes.some((code) => code.startsWith(wanted))) return 1;
     const [label, others] = [` ${name.toLowerCase()}`, ` ${words.toLowerCase()}`];
-    return label.startsWith(` ${spaced}`) ? 2 : label.includes(` ${spaced}`) ? 3 : others.includes(` ${spaced}`) ? 4 : codes.some((code) => code.includes(wanted)) ? 5 : 9;
+    return label.startsWith(` ${spaced}`)
+      ? 2
+      : label.includes(` ${spaced}`)
+        ? 3
+        : others.includes(` ${spaced}`)
+          ? 4
+          : codes.some((code) => code.includes(wanted))
+            ? 5
+            : 9;
   };
-  return groups.flat().map((emoji) => ({ emoji, rank: rank(emoji) })).filter((one) => one.rank < 9)
-    .sort((a, b) => a.rank - b.rank).slice(0, most).map((one) => one.emoji);
+  return groups
+    .flat()
+    .map((emoji) => ({ emoji, rank: rank(emoji) }))
+    .filter((one) => one.rank < 9)
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, most)
+    .map((one) => one.emoji);
 }
 
 /** Shows `:tada:` as an emoji, however it got into a message. The names are loaded with the first such text. */
@@ -94,7 +116,8 @@ class Likes {
   isPaused = false;
 
   used(emoji: string): void {
-    if (!this.isPaused && this.recent[0] !== emoji) preferences.change({ [RECENT]: [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT) });
+    if (!this.isPaused && this.recent[0] !== emoji)
+      preferences.change({ [RECENT]: [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT) });
   }
 
   choose(tone: number): void {

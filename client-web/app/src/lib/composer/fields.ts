@@ -3,7 +3,8 @@ import { isEmbedded } from "../page/host.js";
 import { isShortcut } from "../input/keys.js";
 
 /** Elements that use typed keys themselves. */
-const TAKES_KEYS = "textarea, select, audio, video, [contenteditable], input:not([type=checkbox], [type=radio], [type=button], [type=file])";
+const TAKES_KEYS =
+  "textarea, select, audio, video, [contenteditable], input:not([type=checkbox], [type=radio], [type=button], [type=file])";
 /** While one of these is open, the keys belong to it. */
 const ON_TOP = "dialog[open], [popover]";
 /** The part of the page that a field belongs to: a room or a thread. */
@@ -31,7 +32,9 @@ export function focusField(): void {
 /** Finds a place for the focus if it was lost with a closed panel: `before`, the message field, or else a list. */
 export function recoverFocus(before?: Element | null): void {
   if (matchMedia("(pointer: coarse)").matches) return;
-  const lists = ["main [tabindex='0']", ".list-view", ".sidebar a.room", ".sidebar button"].map((selector) => document.querySelector(selector));
+  const lists = ["main [tabindex='0']", ".list-view", ".sidebar a.room", ".sidebar button"].map((selector) =>
+    document.querySelector(selector),
+  );
   for (const place of [before, currentField(), ...lists]) {
     if (document.activeElement === document.body && place instanceof HTMLElement) place.focus({ preventScroll: true });
   }
@@ -56,7 +59,14 @@ function isWriting(event: KeyboardEvent): boolean {
 function onkeydown(event: KeyboardEvent): void {
   if (NAVIGATION.test(event.key)) isFocusIncidental = false;
   const { target } = event;
-  if (event.defaultPrevented || !(target instanceof Element) || target.closest(TAKES_KEYS) || !isWriting(event) || document.querySelector(ON_TOP)) return;
+  if (
+    event.defaultPrevented ||
+    !(target instanceof Element) ||
+    target.closest(TAKES_KEYS) ||
+    !isWriting(event) ||
+    document.querySelector(ON_TOP)
+  )
+    return;
   const field = currentField();
   if (!field) return;
   // The browser gives the character to the element that has the focus after this event.
@@ -67,10 +77,14 @@ function onkeydown(event: KeyboardEvent): void {
 }
 
 if (!isEmbedded) {
-  addEventListener("pointerdown", (event) => {
-    isFocusIncidental = true;
-    used(event);
-  }, { capture: true });
+  addEventListener(
+    "pointerdown",
+    (event) => {
+      isFocusIncidental = true;
+      used(event);
+    },
+    { capture: true },
+  );
   addEventListener("focusin", used);
   addEventListener("keydown", onkeydown);
 }

@@ -36,4 +36,9 @@ export const withLabels = (text: string, people: readonly Named[]): string =>
 
 /** The field's text, for storing. */
 export const withoutLabels = (text: string, people: readonly Named[]): string =>
-  rename(text, (word) => people.find((one) => !hasUserName(one) && (word === longLabel(one) || (word === shortLabel(one) && word === labelOf(one, people))))?.name);
+  rename(
+    text,
+    (word) =>
+      people.find((one) => !hasUserName(one) && (word === longLabel(one) || (word === shortLabel(one) && word === labelOf(one, people))))
+        ?.name,
+  );

@@ -11,6 +11,8 @@ const SEALED_BYTES = 11_000;
 
 /** The bytes by which a message is too large for a room; not positive if it fits. `areUploaded`: the files have their keys already. */
 export function excessBytes(room: ListedRoom, text: string, files: readonly object[] = [], areUploaded = false): number {
-  const bytes = new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * (FILE_BYTES + (room.encrypted && !areUploaded ? FILE_KEY_BYTES : 0));
+  const bytes =
+    new TextEncoder().encode(JSON.stringify({ text, files })).length +
+    files.length * (FILE_BYTES + (room.encrypted && !areUploaded ? FILE_KEY_BYTES : 0));
   return bytes - (room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
 }

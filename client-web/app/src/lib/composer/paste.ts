@@ -20,7 +20,10 @@ export function pasted(data: DataTransfer, before: string): { files: File[] } | 
 
 /** File managers add the names of files as text, and browsers the address of a picture. Office programs add a picture of a text. */
 function meansFiles(files: File[], text: string, body: HTMLElement): boolean {
-  const lines = text.split("\n").map((line) => line.trim().normalize()).filter(Boolean);
+  const lines = text
+    .split("\n")
+    .map((line) => line.trim().normalize())
+    .filter(Boolean);
   // The Finder may hide the extension.
   const names = files.flatMap(({ name }) => [name, name.replace(/\.[^.]+$/, "")]).map((name) => name.normalize());
   if (!lines.length) return true;
@@ -32,8 +35,12 @@ function meansFiles(files: File[], text: string, body: HTMLElement): boolean {
 /** Whether all of it is from a code editor, a terminal or a block of code. */
 function isCode(data: DataTransfer, body: HTMLElement): boolean {
   const all = body.textContent!.trim();
-  const isFixed = (element: Element) => element.tagName === "PRE" || /^(?=.*white-space:\s*pre\s*(?:;|$))(?=.*monospace)/s.test(element.getAttribute("style") ?? "");
-  return data.types.includes("vscode-editor-data") || (!!all && [...body.querySelectorAll("pre, div")].some((element) => isFixed(element) && element.textContent!.trim() === all));
+  const isFixed = (element: Element) =>
+    element.tagName === "PRE" || /^(?=.*white-space:\s*pre\s*(?:;|$))(?=.*monospace)/s.test(element.getAttribute("style") ?? "");
+  return (
+    data.types.includes("vscode-editor-data") ||
+    (!!all && [...body.querySelectorAll("pre, div")].some((element) => isFixed(element) && element.textContent!.trim() === all))
+  );
 }
 
 /** Lines of a `pre` are a block. Anything else is marked as code only if its signs would be read as formatting. */

@@ -2,9 +2,17 @@
 import { flat, inline } from "../markup/inline.js";
 import { isMisleading } from "../markup/links.js";
 
-interface Style { href?: string | undefined; bold?: boolean; struck?: boolean; italic?: boolean; code?: boolean }
+interface Style {
+  href?: string | undefined;
+  bold?: boolean;
+  struck?: boolean;
+  italic?: boolean;
+  code?: boolean;
+}
 /** Text of one style within a line. */
-interface Run extends Style { text: string }
+interface Run extends Style {
+  text: string;
+}
 
 /** From the outside to the inside. */
 const STYLES = ["href", "bold", "struck", "italic", "code"] as const;
@@ -40,9 +48,16 @@ const css = (element: Element, name: string): string | undefined =>
 /** Google Docs marks formatting with styles alone, and wraps everything in a `b` that is not bold. */
 function styleOf(element: Element, outer: Style): Style {
   const { tagName: tag } = element;
-  const [weight, slant, href] = [css(element, "font-weight"), css(element, "font-style"), tag === "A" ? element.getAttribute("href") : null];
+  const [weight, slant, href] = [
+    css(element, "font-weight"),
+    css(element, "font-style"),
+    tag === "A" ? element.getAttribute("href") : null,
+  ];
   return {
-    href: href && /^(?:https?:\/\/|mailto:)/i.test(href) ? href.replace(/[()\s]/g, (char) => ({ "(": "%28", ")": "%29" })[char] ?? encodeURIComponent(char)) : outer.href,
+    href:
+      href && /^(?:https?:\/\/|mailto:)/i.test(href)
+        ? href.replace(/[()\s]/g, (char) => ({ "(": "%28", ")": "%29" })[char] ?? encodeURIComponent(char))
+        : outer.href,
     bold: weight ? /bold|[6-9]00/.test(weight) : !!outer.bold || tag === "B" || tag === "STRONG",
     italic: slant ? /italic|oblique/.test(slant) : !!outer.italic || tag === "I" || tag === "EM",
     struck: !!outer.struck || /^(?:S|DEL|STRIKE)$/.test(tag) || /line-through/.test(css(element, "text-decoration(?:-line)?") ?? ""),
@@ -82,8 +97,10 @@ class Writer {
     const { tagName: tag } = node;
     const style = styleOf(node, outer);
     // Word writes lists as paragraphs that begin with their marker.
-    if (/ignore/i.test(css(node, "mso-list") ?? "")) return void this.#runs.push({ text: `${/\w+[.)]/.exec(node.textContent!)?.[0] ?? "-"} ` });
-    if (tag === "IMG") return void this.#runs.push({ ...style, text: /^\p{Extended_Pictographic}\S*$/u.exec(node.getAttribute("alt") ?? "")?.[0] ?? "" });
+    if (/ignore/i.test(css(node, "mso-list") ?? ""))
+      return void this.#runs.push({ text: `${/\w+[.)]/.exec(node.textContent!)?.[0] ?? "-"} ` });
+    if (tag === "IMG")
+      return void this.#runs.push({ ...style, text: /^\p{Extended_Pictographic}\S*$/u.exec(node.getAttribute("alt") ?? "")?.[0] ?? "" });
     if (tag === "BR") return this.#runs.some(({ text }) => text.trim()) ? this.#end() : this.#gap();
     const block = this.#block(node, style);
     const isApart = block !== null || (tag === "P" && !css(node, "mso-list") && !/^0/.test(css(node, "margin(?:-bottom)?") ?? ""));
@@ -108,29 +125,39 @@ class Writer {
     const { tagName: tag } = element;
     if (tag === "PRE") return codeBlock(preformatted(element));
     if (tag === "HR") return "---";
-    if (/^H[1-6]$/.test(tag)) return `${"#".repeat(Number(tag[1]))} ${this.#inner(element, style, ["href", "italic", "code"]).replace(/\n+/g, " ")}`.replace(/^#+ $/, "");
+    if (/^H[1-6]$/.test(tag))
+      return `${"#".repeat(Number(tag[1]))} ${this.#inner(element, style, ["href", "italic", "code"]).replace(/\n+/g, " ")}`.replace(
+        /^#+ $/,
+        "",
+      );
     if (tag === "BLOCKQUOTE") return this.#inner(element, style).replace(/^/gm, "> ");
     if (tag === "UL" || tag === "OL") return this.#list(element, style);
     // A table of one column, or around another table, only arranges text.
-    const isTable = element instanceof HTMLTableElement && !element.querySelector("table") && [...element.rows].some((row) => row.cells.length > 1);
+    const isTable =
+      element instanceof HTMLTableElement && !element.querySelector("table") && [...element.rows].some((row) => row.cells.length > 1);
     return isTable ? this.#table(element, style) : null;
   }
 
   #list(list: Element, style: Style): string {
     let number = Number(list.getAttribute("start") ?? 1);
-    return [...list.children].map((item) => {
-      const text = item.matches("ul, ol") ? `  ${this.#list(item, style)}` : this.#inner(item, styleOf(item, style));
-      // Items of messages have their marker in their text.
-      const marker = item.tagName !== "LI" || item.querySelector(":scope > p > .marker") ? "" : list.tagName === "OL" ? `${number++}. ` : "- ";
-      return marker + (text.includes("```") ? text : text.replace(/\n+/g, "\n")).replaceAll("\n", "\n  ");
-    }).join("\n");
+    return [...list.children]
+      .map((item) => {
+        const text = item.matches("ul, ol") ? `  ${this.#list(item, style)}` : this.#inner(item, styleOf(item, style));
+        // Items of messages have their marker in their text.
+        const marker =
+          item.tagName !== "LI" || item.querySelector(":scope > p > .marker") ? "" : list.tagName === "OL" ? `${number++}. ` : "- ";
+        return marker + (text.includes("```") ? text : text.replace(/\n+/g, "\n")).replaceAll("\n", "\n  ");
+      })
+      .join("\n");
   }
 
   #table({ rows }: HTMLTableElement, style: Style): string {
-    const cells = [...rows].map((row) => [...row.cells].flatMap((cell) => [
-      this.#inner(cell, styleOf(cell, style)).replace(/\n+/g, " ").replaceAll("|", "\\|"),
-      ...Array<string>(Math.min(cell.colSpan, 20) - 1).fill(""),
-    ]));
+    const cells = [...rows].map((row) =>
+      [...row.cells].flatMap((cell) => [
+        this.#inner(cell, styleOf(cell, style)).replace(/\n+/g, " ").replaceAll("|", "\\|"),
+        ...Array<string>(Math.min(cell.colSpan, 20) - 1).fill(""),
+      ]),
+    );
     const columns = Array.from({ length: cells.reduce((most, row) => Math.max(most, row.length), 0) }, (_, at) => at);
     const lines = cells.map((row) => `| ${columns.map((at) => row[at] ?? "").join(" | ")} |`);
     return [lines[0], `|${" --- |".repeat(columns.length)}`, ...lines.slice(1)].join("\n");
@@ -158,8 +185,12 @@ function lineOf(written: Run[], styles: readonly (keyof Style)[]): string {
     return [...group.map((run) => ({ ...run, href: undefined })), { text: text === href ? "" : ` (${href})` }];
   });
   const text = textOf(runs).trim();
-  const escaped = runs.map((run) => (run.code ? run : { ...run, text: run.text.replace(/(?<=^|[\s(["'])(?:([*_~`])\1*(?!\1)(?=\S.*\1)|\[(?=[^\]]*\]\())/g, "\\$&") }));
-  const choices = [[], ["italic"], ["italic", "bold", "struck"], STYLES].map((dropped: readonly string[]) => styles.filter((style) => !dropped.includes(style)));
+  const escaped = runs.map((run) =>
+    run.code ? run : { ...run, text: run.text.replace(/(?<=^|[\s(["'])(?:([*_~`])\1*(?!\1)(?=\S.*\1)|\[(?=[^\]]*\]\())/g, "\\$&") },
+  );
+  const choices = [[], ["italic"], ["italic", "bold", "struck"], STYLES].map((dropped: readonly string[]) =>
+    styles.filter((style) => !dropped.includes(style)),
+  );
   const lines = choices.flatMap((kept) => [marked(runs, kept).trim(), marked(escaped, kept).trim()]);
   return (lines.find((line) => flat(inline([line])) === text) ?? text).replace(/^(?=#{1,6} |> )/, "\\");
 }
@@ -179,11 +210,15 @@ function groups(runs: Run[], style: keyof Style): Run[][] {
 
 function marked(runs: Run[], [style, ...inner]: readonly (keyof Style)[]): string {
   if (!style) return textOf(runs);
-  return groups(runs, style).map((group) => {
-    const text = marked(group, inner);
-    const core = text.trim();
-    if (!core || !group[0]![style]) return text;
-    // Signs stand beside the first and the last letter: a space between them would end their meaning.
-    return text.replace(core, () => (style === "href" ? `[${core}](${group[0]!.href})` : style === "code" ? codeSpan(core) : SIGNS[style] + core + SIGNS[style]));
-  }).join("");
+  return groups(runs, style)
+    .map((group) => {
+      const text = marked(group, inner);
+      const core = text.trim();
+      if (!core || !group[0]![style]) return text;
+      // Signs stand beside the first and the last letter: a space between them would end their meaning.
+      return text.replace(core, () =>
+        style === "href" ? `[${core}](${group[0]!.href})` : style === "code" ? codeSpan(core) : SIGNS[style] + core + SIGNS[style],
+      );
+    })
+    .join("");
 }

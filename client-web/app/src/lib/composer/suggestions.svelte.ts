@@ -16,8 +16,13 @@ import { isCode, spaced } from "../../team/emojinames.js";
 import { userGroups, type UserGroup } from "../../team/groups.js";
 
 /** `room`: everybody in it. `link`: a room that the message names. */
-export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string }
-  | { type: "group"; group: UserGroup } | { type: "link"; room: RestRoom } | { type: "command"; command: Command };
+export type Suggestion =
+  | { type: "emoji"; emoji: Emoji }
+  | { type: "person"; person: Profile }
+  | { type: "room"; name: string }
+  | { type: "group"; group: UserGroup }
+  | { type: "link"; room: RestRoom }
+  | { type: "command"; command: Command };
 
 /** A full list says that there may be others. */
 export const MOST = 8;
@@ -36,7 +41,11 @@ export class Suggester {
   /** The search of members that may still change the list. `isTaken`: the user has asked for the first suggestion meanwhile. */
   #search: { isTaken: boolean } | null = null;
 
-  constructor(private readonly room: () => ListedRoom, private readonly people: RoomPeople, private readonly complete: (suggestion: Suggestion) => void) {}
+  constructor(
+    private readonly room: () => ListedRoom,
+    private readonly people: RoomPeople,
+    private readonly complete: (suggestion: Suggestion) => void,
+  ) {}
 
   /**
    * `only`: an edit mentions nobody who was not mentioned before, and a command such as `/invite` takes anybody on the server. A whole
@@ -51,11 +60,17 @@ export class Suggester {
     if (word.startsWith("#")) return this.#suggestRooms(word);
     // Enter must not take somebody who was found for an earlier word while the server is asked.
     if (only === "anybody") this.list = [];
-    const found = await (word.startsWith(":") ? findEmojis(word) : only === "anybody" ? findAnybody(word.slice(1)) : this.#findPeople(word.slice(1), only));
+    const found = await (word.startsWith(":")
+      ? findEmojis(word)
+      : only === "anybody"
+        ? findAnybody(word.slice(1))
+        : this.#findPeople(word.slice(1), only));
     // Something else may have been written meanwhile.
     if (this.word !== word) return;
     const isWhole = word.endsWith(":");
-    const exact = isWhole ? found.find((one) => one.type === "emoji" && !isCode(one.emoji.emoji) && one.emoji.codes.includes(word.slice(1, -1))) : undefined;
+    const exact = isWhole
+      ? found.find((one) => one.type === "emoji" && !isCode(one.emoji.emoji) && one.emoji.codes.includes(word.slice(1, -1)))
+      : undefined;
     if (exact) return this.complete(exact);
     this.list = isWhole ? [] : found;
     this.chosen = found[0]?.type === "emoji" && !isMeant(word, found[0].emoji) ? -1 : 0;
@@ -113,9 +128,15 @@ export class Suggester {
   async #suggestCommands(word: string): Promise<void> {
     const name = word.slice(1).toLowerCase();
     const show = (kept?: Suggestion) => {
-      const found = catalogue.of(this.room()).filter((one) => one.name.startsWith(name)).sort((a, b) => Number(b.name === name) - Number(a.name === name));
+      const found = catalogue
+        .of(this.room())
+        .filter((one) => one.name.startsWith(name))
+        .sort((a, b) => Number(b.name === name) - Number(a.name === name));
       this.list = found.map((command) => ({ type: "command", command }));
-      this.chosen = Math.max(0, found.findIndex((one) => kept?.type === "command" && one.name === kept.command.name));
+      this.chosen = Math.max(
+        0,
+        found.findIndex((one) => kept?.type === "command" && one.name === kept.command.name),
+      );
     };
     show();
     await catalogue.load(this.room()).catch(() => {});
@@ -141,7 +162,9 @@ export class Suggester {
 
   async #findPeople(name: string, only: Mentions | undefined): Promise<Suggestion[]> {
     const [groups] = await Promise.all([only ? [] : findGroups(name), this.people.load()]);
-    const people = this.people.find(name, only ? Infinity : MOST - groups.length, only).map((person): Suggestion => ({ type: "person", person }));
+    const people = this.people
+      .find(name, only ? Infinity : MOST - groups.length, only)
+      .map((person): Suggestion => ({ type: "person", person }));
     // Enter must not turn a group's whole name into a person's longer one.
     const found = groups[0]?.group.name === name.toLowerCase() ? [...groups, ...people] : [...people, ...groups];
     const all = NAMES_OF_EVERYBODY.find((one) => one.startsWith(name.toLowerCase()));
@@ -174,8 +197,12 @@ export function insertSuggestion(area: HTMLTextAreaElement, word: string, sugges
     likes.used(likes.toned(suggestion.emoji));
   } else {
     const next = /^\s/.test(area.value.slice(area.selectionEnd));
-    const name = suggestion.type === "command" ? `/${suggestion.command.name}` : suggestion.type === "link" ? tagOf(suggestion.room.name ?? "")
-      : `@${suggestion.type === "room" ? suggestion.name : suggestion.type === "group" ? suggestion.group.name : people.mentionName(suggestion.person)}`;
+    const name =
+      suggestion.type === "command"
+        ? `/${suggestion.command.name}`
+        : suggestion.type === "link"
+          ? tagOf(suggestion.room.name ?? "")
+          : `@${suggestion.type === "room" ? suggestion.name : suggestion.type === "group" ? suggestion.group.name : people.mentionName(suggestion.person)}`;
     insertText(area, next ? name : `${name} `);
     if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
   }

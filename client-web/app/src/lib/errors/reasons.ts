@@ -12,7 +12,8 @@ export function reason(error: unknown): string {
 export const fieldsOf = (error: unknown): Refusal["fields"] => (error instanceof Refusal ? error.fields : []);
 
 /** Why a picture of a person or room was not changed. */
-export const pictureReason = (error: unknown): string => (error instanceof Refusal && error.code === "unavailable" ? t.noFilesNow : reason(error));
+export const pictureReason = (error: unknown): string =>
+  error instanceof Refusal && error.code === "unavailable" ? t.noFilesNow : reason(error);
 
 /** Why a message was not sent. */
 export const reasonOf = (code = ""): string => t.messageReasons[code] ?? t.reasons[code] ?? t.refused;

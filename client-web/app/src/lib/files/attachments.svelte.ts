@@ -51,7 +51,11 @@ class Attachments {
     account.onchange((name, value) => {
       const change = name === CHANGE ? (value as Change | null) : null;
       if (change && "added" in change) void this.#restore();
-      else if (change) this.#chosen.set(change.place, this.of(change.place).filter(({ id }) => !change.removed.includes(id)));
+      else if (change)
+        this.#chosen.set(
+          change.place,
+          this.of(change.place).filter(({ id }) => !change.removed.includes(id)),
+        );
     });
     await this.#restore();
   }
@@ -86,13 +90,19 @@ class Attachments {
       // Pages without encryption have no `randomUUID`.
       const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
       this.#put(place, { id, file, mayHaveLocation });
-      void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file }).then(() => account.set(CHANGE, { added: id } satisfies Change));
+      void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file }).then(() =>
+        account.set(CHANGE, { added: id } satisfies Change),
+      );
     }
     return complaints;
   }
 
   /** The files that a room takes in one message with the `others`, and what to say about the rest. */
-  async check<T extends Described>(room: Id, files: readonly T[], others: () => Described[]): Promise<{ allowed: T[]; complaints: string[] }> {
+  async check<T extends Described>(
+    room: Id,
+    files: readonly T[],
+    others: () => Described[],
+  ): Promise<{ allowed: T[]; complaints: string[] }> {
     const limits = await this.#limitsOrRefusal(room);
     if (typeof limits === "string") return { allowed: [], complaints: [limits] };
     const [allowed, complaints] = [[] as T[], new Set<string>()];
@@ -102,14 +112,20 @@ class Attachments {
         allowed.push(file);
         continue;
       }
-      const most = problem === "too_many" ? limits!.files : limitName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
+      const most =
+        problem === "too_many"
+          ? limits!.files
+          : limitName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
       complaints.add(t.fileProblems[problem](file.name, most));
     }
     return { allowed, complaints: [...complaints] };
   }
 
   remove(place: string, id: string): void {
-    this.#chosen.set(place, this.of(place).filter((one) => one.id !== id));
+    this.#chosen.set(
+      place,
+      this.of(place).filter((one) => one.id !== id),
+    );
     previews.forget(id);
     this.#delete(place, [id]);
   }
@@ -119,10 +135,18 @@ class Attachments {
     const chosen = this.of(place);
     if (!chosen.length) return chat.rookery.send(room, body, options);
     this.#chosen.delete(place);
-    const local = chat.rookery.files.send(room, chosen.map(({ file }) => file), body, options);
+    const local = chat.rookery.files.send(
+      room,
+      chosen.map(({ file }) => file),
+      body,
+      options,
+    );
     const { uploads = [] } = chat.rookery.pending(room).find((one) => one.local === local) ?? {};
     uploads.forEach(({ id }, at) => previews.share(chosen[at]!.id, id));
-    this.#delete(place, chosen.map(({ id }) => id));
+    this.#delete(
+      place,
+      chosen.map(({ id }) => id),
+    );
     return local;
   }
 

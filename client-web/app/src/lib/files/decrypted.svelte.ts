@@ -33,7 +33,9 @@ export function leaseDecrypted(wanted: Wanted): Lease {
       toldAt = steadyNow();
       chat.tell((told = words.loading(file.name, Math.floor(share * 100))));
     };
-    return chat.rookery.files.read(place, file, { thumbnail, signal, onProgress }).finally(() => told && chat.notice === told && chat.tell(""));
+    return chat.rookery.files
+      .read(place, file, { thumbnail, signal, onProgress })
+      .finally(() => told && chat.notice === told && chat.tell(""));
   });
 }
 
@@ -62,10 +64,12 @@ export class DecryptedPicture {
       if (!key) return;
       const { loaded, release } = untrack(() => leaseDecrypted(wanted() as Wanted));
       let isCurrent = true;
-      loaded.then(({ url, type }) => {
-        if (!type.startsWith("image/")) throw new Error("the file is no picture");
-        if (isCurrent) this.url = url;
-      }).catch((error: unknown) => isCurrent && (this.error = error));
+      loaded
+        .then(({ url, type }) => {
+          if (!type.startsWith("image/")) throw new Error("the file is no picture");
+          if (isCurrent) this.url = url;
+        })
+        .catch((error: unknown) => isCurrent && (this.error = error));
       return () => {
         [isCurrent, this.url, this.error] = [false, "", null];
         release();

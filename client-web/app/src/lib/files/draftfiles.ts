@@ -25,21 +25,26 @@ function next<T>(work: () => Promise<T>): Promise<T | null> {
   return result;
 }
 
-const all = async (): Promise<DraftFile[]> => (await within<DraftFile[]>(DATABASE, "readonly", (table) => table.getAll())).sort((one, other) => one.at - other.at);
+const all = async (): Promise<DraftFile[]> =>
+  (await within<DraftFile[]>(DATABASE, "readonly", (table) => table.getAll())).sort((one, other) => one.at - other.at);
 const remove = (id: string): Promise<unknown> => within(DATABASE, "readwrite", (table) => table.delete(id));
 
-export const keepDraftFile = (file: DraftFile): Promise<unknown> => next(async () => {
-  await within(DATABASE, "readwrite", (table) => table.put(file, file.id));
-  let bytes = 0;
-  for (const { id, file } of (await all()).reverse()) if ((bytes += file.size) > MOST) await remove(id);
-});
+export const keepDraftFile = (file: DraftFile): Promise<unknown> =>
+  next(async () => {
+    await within(DATABASE, "readwrite", (table) => table.put(file, file.id));
+    let bytes = 0;
+    for (const { id, file } of (await all()).reverse()) if ((bytes += file.size) > MOST) await remove(id);
+  });
 
 /** The wanted files of a user, in the order in which they were chosen. Those of others are deleted. */
-export const readDraftFiles = async (user: Id, isWanted: (file: DraftFile) => boolean): Promise<DraftFile[]> => (await next(async () => {
-  const files = await all();
-  for (const file of files) if (file.user !== user) await remove(file.id);
-  return Promise.all(files.filter((one) => one.user === user && isWanted(one)).map(async (one) => ({ ...one, file: await ownCopy(one.file, one.file) })));
-})) ?? [];
+export const readDraftFiles = async (user: Id, isWanted: (file: DraftFile) => boolean): Promise<DraftFile[]> =>
+  (await next(async () => {
+    const files = await all();
+    for (const file of files) if (file.user !== user) await remove(file.id);
+    return Promise.all(
+      files.filter((one) => one.user === user && isWanted(one)).map(async (one) => ({ ...one, file: await ownCopy(one.file, one.file) })),
+    );
+  })) ?? [];
 
 export const deleteDraftFile = (id: string): Promise<unknown> => next(() => remove(id));
 export const deleteDraftFiles = (): Promise<unknown> => next(() => within(DATABASE, "readwrite", (table) => table.clear()));

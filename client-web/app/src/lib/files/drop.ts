@@ -19,10 +19,12 @@ if (!isEmbedded) {
 
 /** A drop's items can be read only during its event, so all are taken before the first `await`. */
 async function filesIn({ items }: DataTransfer): Promise<File[]> {
-  const found = await Promise.all([...items].map((item) => {
-    const entry = item.webkitGetAsEntry();
-    return entry?.isDirectory ? filesOfFolder(entry as FileSystemDirectoryEntry) : (item.getAsFile() ?? []);
-  }));
+  const found = await Promise.all(
+    [...items].map((item) => {
+      const entry = item.webkitGetAsEntry();
+      return entry?.isDirectory ? filesOfFolder(entry as FileSystemDirectoryEntry) : (item.getAsFile() ?? []);
+    }),
+  );
   return found.flat();
 }
 

@@ -10,8 +10,9 @@ export const isDamaged = (error: unknown): boolean => error instanceof Refusal &
 export const whyNoEncryptedFiles = (code: string): string | undefined => (code === "forbidden" ? words.forbidden : undefined);
 
 /** Why a file was not taken. */
-export const fileReasonOf = (code: string, isEncrypted: boolean): string => (isEncrypted && whyNoEncryptedFiles(code)) || (t.fileReasons[code] ?? reasonOf(code));
+export const fileReasonOf = (code: string, isEncrypted: boolean): string =>
+  (isEncrypted && whyNoEncryptedFiles(code)) || (t.fileReasons[code] ?? reasonOf(code));
 
 /** Why a file can't be read. */
 export const readReason = (error: unknown): string =>
-  (isDamaged(error) ? words.damaged : error instanceof Refusal && error.status === 404 ? t.fileGone : reason(error));
+  isDamaged(error) ? words.damaged : error instanceof Refusal && error.status === 404 ? t.fileGone : reason(error);

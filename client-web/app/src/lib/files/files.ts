@@ -41,7 +41,9 @@ export const columnsOf = (count: number): number => (count === 2 || count === 4 
 export function heightOf(files: readonly FileInfo[], width: number): number {
   const pictures = files.filter((file) => kindOf(file) === "picture");
   const most = Math.min(PICTURE_PX, width);
-  const rows = files.filter((file) => kindOf(file) !== "picture").reduce((sum, file) => sum + GAP_PX + (kindOf(file) === "video" ? fit(file, most).height : ROW_PX), 0);
+  const rows = files
+    .filter((file) => kindOf(file) !== "picture")
+    .reduce((sum, file) => sum + GAP_PX + (kindOf(file) === "video" ? fit(file, most).height : ROW_PX), 0);
   if (pictures.length < 2) return rows + (pictures[0] ? fit(pictures[0], most).height + GAP_PX : 0);
   const columns = columnsOf(pictures.length);
   const side = (most - GAP_PX * (columns - 1)) / columns;
@@ -54,7 +56,12 @@ const UNITS = ["byte", "kilobyte", "megabyte", "gigabyte"] as const;
 export function sizeName(bytes: number, locale?: string): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
   const value = bytes / 1000 ** power;
-  return new Intl.NumberFormat(locale, { style: "unit", unit: UNITS[power]!, unitDisplay: power ? "short" : "long", maximumFractionDigits: value < 10 && power ? 1 : 0 }).format(value);
+  return new Intl.NumberFormat(locale, {
+    style: "unit",
+    unit: UNITS[power]!,
+    unitDisplay: power ? "short" : "long",
+    maximumFractionDigits: value < 10 && power ? 1 : 0,
+  }).format(value);
 }
 
 /** A limit, or what is left of one, in the unit in which operators set it: "100 MiB". Never rounded up. */

@@ -2,7 +2,10 @@
 import { cleanPhoto } from "../../../../sdk/src/files/location.js";
 
 /** `mayHaveLocation`: the file is a photo that could not be cleaned completely. */
-export interface Cleaned { file: File; mayHaveLocation: boolean }
+export interface Cleaned {
+  file: File;
+  mayHaveLocation: boolean;
+}
 
 export async function withoutLocation(file: File): Promise<Cleaned> {
   const { content, mayHaveLocation } = await cleanPhoto(file);

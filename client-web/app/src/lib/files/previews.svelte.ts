@@ -37,7 +37,10 @@ class Previews {
   make(name: string, read: () => Promise<Blob | null>): Promise<void> {
     if (this.#known.has(name)) return Promise.resolve();
     this.#known.set(name, undefined);
-    const made = this.#making.then(read).then((file) => (file?.type.startsWith("image/") ? shrink(file) : null)).catch(() => null);
+    const made = this.#making
+      .then(read)
+      .then((file) => (file?.type.startsWith("image/") ? shrink(file) : null))
+      .catch(() => null);
     this.#making = made;
     return made.then((preview) => this.#set(name, preview));
   }

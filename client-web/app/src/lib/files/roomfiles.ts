@@ -18,7 +18,9 @@ export class RoomFiles {
 
   /** `recent`: the last entries, which the search may not have yet. */
   constructor(
-    private readonly rest: Pick<Rest, "searchMessages" | "entries" | "messages">, private readonly room: Id, private isSearchable: boolean,
+    private readonly rest: Pick<Rest, "searchMessages" | "entries" | "messages">,
+    private readonly room: Id,
+    private isSearchable: boolean,
     private recent: readonly Entry[],
   ) {}
 
@@ -37,7 +39,9 @@ export class RoomFiles {
 
   /** Null from now on if the server has no search, or its index is incomplete. */
   async #search(): Promise<Older | null> {
-    const page = await this.rest.searchMessages(`has:file in:${this.room}`, { sort: "newest", cursor: this.#cursor, limit: FOUND }).catch(() => null);
+    const page = await this.rest
+      .searchMessages(`has:file in:${this.room}`, { sort: "newest", cursor: this.#cursor, limit: FOUND })
+      .catch(() => null);
     this.isSearchable = !!page?.complete;
     return page?.complete ? { seqs: page.items.map(({ seq }) => seq), hasMore: !!page.next, cursor: page.next } : null;
   }
@@ -45,7 +49,11 @@ export class RoomFiles {
   async #read(): Promise<Older> {
     const older: Older = { seqs: [], hasMore: true, before: this.#before };
     for (let pages = 0; pages < MOST_PAGES && older.hasMore && older.seqs.length < FOUND; pages++) {
-      const { entries, first } = await this.rest.entries(this.room, older.before === undefined ? undefined : { before: older.before }, PAGE);
+      const { entries, first } = await this.rest.entries(
+        this.room,
+        older.before === undefined ? undefined : { before: older.before },
+        PAGE,
+      );
       older.seqs.push(...withFiles(entries).map(({ seq }) => seq));
       older.before = entries[0]?.seq;
       older.hasMore = older.before !== undefined && older.before > first;

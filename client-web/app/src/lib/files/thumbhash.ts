@@ -22,7 +22,9 @@ function addressOf(preview: string): string {
 }
 
 /** Paints the background of an element. Through the object model: the page's policy allows no style attributes. */
-export const blurred = (preview: string | undefined): Attachment<HTMLElement> => (element) => {
-  const url = preview && addressOf(preview);
-  element.style.backgroundImage = url ? `url("${url}")` : "";
-};
+export const blurred =
+  (preview: string | undefined): Attachment<HTMLElement> =>
+  (element) => {
+    const url = preview && addressOf(preview);
+    element.style.backgroundImage = url ? `url("${url}")` : "";
+  };

@@ -35,7 +35,10 @@ class Viewer {
   /** Opens a file of one of these messages, between the others. */
   open(room: Id, messages: readonly Shown[], seq: Seq, file: string): void {
     this.items = messages.flatMap(({ files, ...message }) =>
-      files.filter((one) => kindOf(one) === "picture" || kindOf(one) === "video").map((one) => ({ room, seq: message.seq, from: message.from, at: writtenAt(message), text: message.text, file: one })));
+      files
+        .filter((one) => kindOf(one) === "picture" || kindOf(one) === "video")
+        .map((one) => ({ room, seq: message.seq, from: message.from, at: writtenAt(message), text: message.text, file: one })),
+    );
     this.current = this.items.find((one) => one.seq === seq && one.file.id === file) ?? null;
   }
 
@@ -54,8 +57,14 @@ class Viewer {
   /** Files of deleted messages disappear at once, and so do those that an edit has removed. Returns whether the viewer has closed. */
   #heard(room: Id, entries: readonly Entry[]): boolean {
     if (!this.current) return false;
-    const isGone = (one: Exhibit) => one.room === room && entries.some((entry) => entry.target === one.seq
-      && (entry.kind === "deletion" || (entry.kind === "edit" && !entry.masked && entry.from === one.from && !filesOf(entry).some(({ id }) => id === one.file.id))));
+    const isGone = (one: Exhibit) =>
+      one.room === room &&
+      entries.some(
+        (entry) =>
+          entry.target === one.seq &&
+          (entry.kind === "deletion" ||
+            (entry.kind === "edit" && !entry.masked && entry.from === one.from && !filesOf(entry).some(({ id }) => id === one.file.id))),
+      );
     const left = this.items.filter((one) => !isGone(one));
     if (left.length === this.items.length) return false;
     const isShown = left.includes(this.current);

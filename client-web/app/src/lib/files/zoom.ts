@@ -31,8 +31,10 @@ export function covering(picture: Size, frame: Size): Size {
 export function partIn(frame: Size, picture: Size, shown: Size, { scale, x, y }: View): Size & { left: number; top: number } {
   const ratio = picture.width / (shown.width * scale);
   return {
-    left: ((shown.width * scale - frame.width) / 2 - x) * ratio, top: ((shown.height * scale - frame.height) / 2 - y) * ratio,
-    width: frame.width * ratio, height: frame.height * ratio,
+    left: ((shown.width * scale - frame.width) / 2 - x) * ratio,
+    top: ((shown.height * scale - frame.height) / 2 - y) * ratio,
+    width: frame.width * ratio,
+    height: frame.height * ratio,
   };
 }
 

@@ -6,7 +6,15 @@ import { hasStyle, isStyle, toggleStyle } from "./styles.js";
 
 /** What is pressed with Ctrl or ⌘, in the order of the toolbar. */
 export const KEYS = {
-  bold: "B", italic: "I", struck: "Shift+X", link: "Shift+U", numbers: "Shift+7", bullets: "Shift+8", quote: "Shift+9", code: "Shift+C", codeBlock: "Alt+Shift+C",
+  bold: "B",
+  italic: "I",
+  struck: "Shift+X",
+  link: "Shift+U",
+  numbers: "Shift+7",
+  bullets: "Shift+8",
+  quote: "Shift+9",
+  code: "Shift+C",
+  codeBlock: "Alt+Shift+C",
 };
 export type Format = keyof typeof KEYS;
 export const FORMATS = Object.keys(KEYS) as Format[];
@@ -23,8 +31,12 @@ export function formatOf(event: KeyboardEvent, { text, start, end }: Selected): 
 }
 
 /** The formats that the selection has. */
-export const formatsAt = (field: Selected): Format[] => (isInCodeBlock(field) ? ["codeBlock"]
-  : FORMATS.filter((format) => format !== "link" && format !== "codeBlock" && (isStyle(format) ? hasStyle(field, format) : hasMarker(field, format))));
+export const formatsAt = (field: Selected): Format[] =>
+  isInCodeBlock(field)
+    ? ["codeBlock"]
+    : FORMATS.filter(
+        (format) => format !== "link" && format !== "codeBlock" && (isStyle(format) ? hasStyle(field, format) : hasMarker(field, format)),
+      );
 
 export function toggle(field: Selected, format: Exclude<Format, "link">): Selected {
   if (format === "codeBlock") return toggleCodeBlock(field);

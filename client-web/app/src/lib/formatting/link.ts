@@ -4,7 +4,10 @@ import { isInCodeBlock } from "./blocks.js";
 import { narrowed, withCursor, type Selected } from "./selection.js";
 import { hasStyle } from "./styles.js";
 
-export interface Link { label: string; url: string }
+export interface Link {
+  label: string;
+  url: string;
+}
 
 const LINK = /\[((?:\\.|[^[\]\\\n]|\[[^[\]\n]*\])*)\]\(((?:[^()\s]|\([^()\s]*\))+)\)/g;
 

@@ -19,11 +19,14 @@ export function lineBounds({ text, start, end }: Selected): [from: number, to: n
 export function selectedLines(field: Selected): Selected[] {
   const [from, to] = lineBounds(field);
   let at = from;
-  return field.text.slice(from, to).split("\n").map((text) => {
-    const line = { text, start: Math.max(0, field.start - at), end: Math.min(text.length, field.end - at) };
-    at += text.length + 1;
-    return line;
-  });
+  return field.text
+    .slice(from, to)
+    .split("\n")
+    .map((text) => {
+      const line = { text, start: Math.max(0, field.start - at), end: Math.min(text.length, field.end - at) };
+      at += text.length + 1;
+      return line;
+    });
 }
 
 /** Puts `lines` in place of the `selectedLines`. */

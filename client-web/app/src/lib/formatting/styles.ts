@@ -9,12 +9,17 @@ const SIGNS = { bold: ["**", "__"], italic: ["*", "_"], struck: ["~~"], code: ["
 export type Style = keyof typeof SIGNS;
 
 /** Styled text in a line, including its signs. */
-interface Span { from: number; to: number; sign: string }
+interface Span {
+  from: number;
+  to: number;
+  sign: string;
+}
 
 const SIGN = /[*_~`]/;
 const LETTER = /[\p{L}\p{M}\p{N}]/u;
 /** URLs, e-mail addresses, mentions, room links and names of emoji. A sign inside would break them. */
-const TOKEN = /(?:https?:\/\/|www\.)(?:\([^\s()]*\)|[^\s()<>`])+(?<![.,:;!?'"*_~])|(?:[\w.+-]{0,64}@|#)[\p{L}\p{M}\p{N}_.-]+(?<![_.-])|(?<![\p{L}\p{N}])(?::[\w+-]+:)+/giu;
+const TOKEN =
+  /(?:https?:\/\/|www\.)(?:\([^\s()]*\)|[^\s()<>`])+(?<![.,:;!?'"*_~])|(?:[\w.+-]{0,64}@|#)[\p{L}\p{M}\p{N}_.-]+(?<![_.-])|(?<![\p{L}\p{N}])(?::[\w+-]+:)+/giu;
 /** The markers of quotations, lists and headings have to stay in front of any sign. */
 const MARKERS = /^\s*(?:(?:>|[-*+•]|\d{1,9}[.)]|#{1,6})\s+)*/;
 
@@ -62,8 +67,10 @@ function isInEmptyPair({ text, start, end }: Selected, style: Style): boolean {
 }
 
 /** The selected lines, without markers and outer white space in their selections. */
-const selectedWords = (field: Selected): Selected[] => selectedLines(field).map(({ text, start, end }) =>
-  narrowed({ text, start: Math.min(end, Math.max(start, MARKERS.exec(text)![0].length)), end }, /\s/));
+const selectedWords = (field: Selected): Selected[] =>
+  selectedLines(field).map(({ text, start, end }) =>
+    narrowed({ text, start: Math.min(end, Math.max(start, MARKERS.exec(text)![0].length)), end }, /\s/),
+  );
 
 /** Whether all selected text has this style, or the text that is typed at the cursor will have it. */
 export function hasStyle(field: Selected, style: Style): boolean {
@@ -78,7 +85,10 @@ export function toggleStyle(field: Selected, style: Style): Selected {
   const lines = selectedWords(field);
   if (field.start === field.end) return withLines(field, [toggleAtCursor(lines[0]!, style)]);
   const change = hasStyle(field, style) ? remove : add;
-  return withLines(field, lines.map((line) => (line.start < line.end ? change(line, style) : line)));
+  return withLines(
+    field,
+    lines.map((line) => (line.start < line.end ? change(line, style) : line)),
+  );
 }
 
 function toggleAtCursor(line: Selected, style: Style): Selected {
@@ -103,7 +113,8 @@ function afterSpan({ text, start }: Selected, style: Style): Selected | null {
 }
 
 /** Moves the cursor out of all spans at whose end it is. */
-export const afterStyles = (line: Selected): Selected => (Object.keys(SIGNS) as Style[]).reduce((moved, style) => afterSpan(moved, style) ?? moved, line);
+export const afterStyles = (line: Selected): Selected =>
+  (Object.keys(SIGNS) as Style[]).reduce((moved, style) => afterSpan(moved, style) ?? moved, line);
 
 /** The text for sending: without the empty pair of signs at the cursor, and with the spaces that were typed last outside their style. */
 export function withStylesClosed(field: Selected): string {
@@ -113,21 +124,32 @@ export function withStylesClosed(field: Selected): string {
   if (!closers || field.start < field.end || isInOpenCode(field.text.slice(0, field.start))) return field.text;
   const openers = [...closers].reverse().join("");
   const isEmpty = ` ${head}`.endsWith(` ${openers}`) || (head.trim() === openers && tail === closers);
-  return withLines(field, [isEmpty ? withCursor(head.trimEnd().slice(0, -openers.length) + tail.slice(closers.length), 0) : afterStyles(line)]).text;
+  return withLines(field, [
+    isEmpty ? withCursor(head.trimEnd().slice(0, -openers.length) + tail.slice(closers.length), 0) : afterStyles(line),
+  ]).text;
 }
 
 /** Extends the selection over the tokens that it cuts. */
-const withTokens = (line: Selected): Selected => including(line, [...line.text.matchAll(TOKEN)]
-  .map(({ 0: token, index }) => ({ from: index, to: index + token.length })).filter(({ from, to }) => from < line.end && line.start < to));
+const withTokens = (line: Selected): Selected =>
+  including(
+    line,
+    [...line.text.matchAll(TOKEN)]
+      .map(({ 0: token, index }) => ({ from: index, to: index + token.length }))
+      .filter(({ from, to }) => from < line.end && line.start < to),
+  );
 
-const including = ({ text, start, end }: Selected, spans: Omit<Span, "sign">[]): Selected =>
-  ({ text, start: Math.min(start, ...spans.map(({ from }) => from)), end: Math.max(end, ...spans.map(({ to }) => to)) });
+const including = ({ text, start, end }: Selected, spans: Omit<Span, "sign">[]): Selected => ({
+  text,
+  start: Math.min(start, ...spans.map(({ from }) => from)),
+  end: Math.max(end, ...spans.map(({ to }) => to)),
+});
 
 /** Where signs would stay text, such as single stars within a word, they go around the whole word. */
 function add(line: Selected, style: Style): Selected {
   const whole = including(line, spansOf(line, "code"));
   const attempts = [line, widened(whole, LETTER), widened(whole, /\S/)].map((one) => wrapped(withTokens(one), style));
-  const works = ({ text }: Selected) => (style === "code" ? countCode(text) > countCode(line.text) - spansOf(line, style).length : readsSame(text, line.text));
+  const works = ({ text }: Selected) =>
+    style === "code" ? countCode(text) > countCode(line.text) - spansOf(line, style).length : readsSame(text, line.text);
   return attempts.find(works) ?? attempts[0]!;
 }
 

@@ -1,7 +1,11 @@
 /** Changes a text area through the browser's editing commands, so that Undo works. */
 import type { Selected } from "./selection.js";
 
-export const selectedIn = ({ value, selectionStart, selectionEnd }: HTMLTextAreaElement): Selected => ({ text: value, start: selectionStart, end: selectionEnd });
+export const selectedIn = ({ value, selectionStart, selectionEnd }: HTMLTextAreaElement): Selected => ({
+  text: value,
+  start: selectionStart,
+  end: selectionEnd,
+});
 
 /** Replaces the selection. */
 export function insertText(area: HTMLTextAreaElement, added: string): void {

@@ -3,7 +3,18 @@
  * the read marks, so the badges are corrected with these states. Functions without side effects.
  */
 import {
-  isImported, isMentioned, isMessage, isOnlyInThread, mentionsOf, threadOf, type Entry, type FollowedThread, type Id, type InboxChange, type ListedRoom, type Seq,
+  isImported,
+  isMentioned,
+  isMessage,
+  isOnlyInThread,
+  mentionsOf,
+  threadOf,
+  type Entry,
+  type FollowedThread,
+  type Id,
+  type InboxChange,
+  type ListedRoom,
+  type Seq,
 } from "@rookery/sdk";
 import type { Shown } from "../timeline/past.js";
 
@@ -35,10 +46,18 @@ type Place = Pick<ItemState, "root" | "isInRoom">;
 
 export const keyOf = ({ room, seq }: { room: Id; seq: Seq }): string => `${room} ${seq}`;
 
-export const placeOf = (entry: Pick<Entry, "kind" | "target" | "body">): Place => ({ root: threadOf(entry), isInRoom: !isOnlyInThread(entry) });
+export const placeOf = (entry: Pick<Entry, "kind" | "target" | "body">): Place => ({
+  root: threadOf(entry),
+  isInRoom: !isOnlyInThread(entry),
+});
 
-export const stateOf = (room: Id, entry: Entry, me: Id, unread: boolean): ItemState =>
-  ({ room, seq: entry.seq, unread, ...placeOf(entry), isMention: isMentioned(me, entry) });
+export const stateOf = (room: Id, entry: Entry, me: Id, unread: boolean): ItemState => ({
+  room,
+  seq: entry.seq,
+  unread,
+  ...placeOf(entry),
+  isMention: isMentioned(me, entry),
+});
 
 /** A reply that the room shows, too, belongs to the room's ranges, and not to those of its thread. */
 export const covers = ({ after, upto, thread }: Range, { seq, root, isInRoom }: Place & { seq: Seq }): boolean =>
@@ -54,14 +73,29 @@ export function isItem(entry: Entry, me: Id, loaded: readonly Entry[] = []): boo
 }
 
 /** The loaded messages of a range that are items or may be. `isComplete`: all messages of the range are loaded. */
-export function itemsIn(range: Range, shown: Pick<Shown, "base" | "end" | "entries" | "hasOlder" | "blank">, me: Id): { entries: Entry[]; isComplete: boolean } {
-  const entries = shown.entries.filter((entry) => entry.seq > range.after && covers(range, { ...placeOf(entry), seq: entry.seq }) && isItem(entry, me, shown.entries) !== false);
+export function itemsIn(
+  range: Range,
+  shown: Pick<Shown, "base" | "end" | "entries" | "hasOlder" | "blank">,
+  me: Id,
+): { entries: Entry[]; isComplete: boolean } {
+  const entries = shown.entries.filter(
+    (entry) =>
+      entry.seq > range.after && covers(range, { ...placeOf(entry), seq: entry.seq }) && isItem(entry, me, shown.entries) !== false,
+  );
   return { entries, isComplete: !shown.blank && (shown.base <= range.after || !shown.hasOlder) && shown.end >= range.upto };
 }
 
 export function requestOf({ doneUpto, keep, states = [] }: Change): InboxChange {
-  const [done, unread] = [false, true].map((wanted) => states.filter((state) => state.unread === wanted).map(({ seq }) => seq)) as [Seq[], Seq[]];
-  return { ...(doneUpto !== undefined && { done_upto: doneUpto }), ...(keep && { keep }), ...(done.length && { done }), ...(unread.length && { unread }) };
+  const [done, unread] = [false, true].map((wanted) => states.filter((state) => state.unread === wanted).map(({ seq }) => seq)) as [
+    Seq[],
+    Seq[],
+  ];
+  return {
+    ...(doneUpto !== undefined && { done_upto: doneUpto }),
+    ...(keep && { keep }),
+    ...(done.length && { done }),
+    ...(unread.length && { unread }),
+  };
 }
 
 /** The states that the server has reported, with the changes that it has not confirmed. */
@@ -95,7 +129,11 @@ export class Overrides {
 
   /** The position up to which a room or its threads may have items that stay new when they are read; 0 without any. */
   lastKept(room: Id): Seq {
-    return Math.max(0, ...this.in(room).map(({ unread, seq }) => (unread ? seq : 0)), ...this.#ranges.map((range) => (range.room === room ? range.upto : 0)));
+    return Math.max(
+      0,
+      ...this.in(room).map(({ unread, seq }) => (unread ? seq : 0)),
+      ...this.#ranges.map((range) => (range.room === room ? range.upto : 0)),
+    );
   }
 
   /** Corrects `counted`, the number of a room's messages after its read mark, or after the earlier `mark` of "Mark unread". */
@@ -105,12 +143,19 @@ export class Overrides {
 
   /** Corrects `counted`, the number of mentions after a room's read mark. */
   mentions({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number): number {
-    return corrected(counted, this.in(id).filter(({ isMention }) => isMention), read_seq, read_seq);
+    return corrected(
+      counted,
+      this.in(id).filter(({ isMention }) => isMention),
+      read_seq,
+      read_seq,
+    );
   }
 
   /** A thread whose `unread` leaves out the replies that are done. */
   withoutDone(thread: FollowedThread): FollowedThread {
-    const done = this.in(thread.room).filter(({ unread, root, seq }) => !unread && root === thread.root.seq && seq > thread.read_seq).length;
+    const done = this.in(thread.room).filter(
+      ({ unread, root, seq }) => !unread && root === thread.root.seq && seq > thread.read_seq,
+    ).length;
     return done ? { ...thread, unread: Math.max(0, thread.unread - done) } : thread;
   }
 
@@ -121,14 +166,19 @@ export class Overrides {
 
   /** Adds the threads with new items to those with unread replies, each thread once. */
   withKeptThreads(unread: readonly FollowedThread[]): { room: Id }[] {
-    const all = [...unread.map(({ room, root }) => ({ room, seq: root.seq })), ...this.keptInThreads.map(({ room, root }) => ({ room, seq: root }))];
+    const all = [
+      ...unread.map(({ room, root }) => ({ room, seq: root.seq })),
+      ...this.keptInThreads.map(({ room, root }) => ({ room, seq: root })),
+    ];
     return [...new Map(all.map((thread) => [keyOf(thread), thread])).values()];
   }
 
   #apply({ room, doneUpto, keep, kept = [], states = [] }: Change): void {
     if (doneUpto !== undefined) {
       for (const { unread, seq } of this.in(room)) if (unread && seq <= doneUpto) this.#rooms.get(room)!.delete(seq);
-      this.#ranges = this.#ranges.map((range) => (range.room === room ? { ...range, after: Math.max(range.after, doneUpto) } : range)).filter(({ after, upto }) => after < upto);
+      this.#ranges = this.#ranges
+        .map((range) => (range.room === room ? { ...range, after: Math.max(range.after, doneUpto) } : range))
+        .filter(({ after, upto }) => after < upto);
     }
     if (keep) this.#ranges.push({ ...keep, room });
     for (const state of kept) if (!this.get(room, state.seq)) this.#set(state);

@@ -17,7 +17,11 @@ export class InboxReader {
   /** What the user has marked as unread in this list. Scrolling over it does not undo that. */
   #renewed: Range | undefined;
 
-  constructor(private readonly room: Id, private readonly source: Source, private readonly thread?: ThreadSource) {}
+  constructor(
+    private readonly room: Id,
+    private readonly source: Source,
+    private readonly thread?: ThreadSource,
+  ) {}
 
   /** Returns the function to call when the list closes. */
   open(): () => void {
@@ -33,7 +37,8 @@ export class InboxReader {
     const arrived = entries.filter(({ seq }) => !this.#onScreen.has(seq) && !isRenewed(seq));
     this.#onScreen = new Set(entries.map(({ seq }) => seq));
     // A thread shows messages of its room, too, but does not move the room's mark.
-    const staysUnread = (entry: Entry): boolean => !!this.thread && !isOnlyInThread(entry) && entry.seq > (chat.rookery.room(this.room)?.read_seq ?? Infinity);
+    const staysUnread = (entry: Entry): boolean =>
+      !!this.thread && !isOnlyInThread(entry) && entry.seq > (chat.rookery.room(this.room)?.read_seq ?? Infinity);
     if (arrived.length) inboxStates.see(this.room, arrived, staysUnread);
   }
 

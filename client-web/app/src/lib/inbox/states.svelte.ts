@@ -29,7 +29,8 @@ function read<T>(name: string): T[] {
 }
 
 /** Two tabs that sent the same changes could reorder them. Pages without HTTPS have no locks. */
-const inOneTab = (run: () => Promise<void>): Promise<unknown> => (navigator.locks && browser.isKept ? navigator.locks.request(ownName("rookery.inbox"), run) : run());
+const inOneTab = (run: () => Promise<void>): Promise<unknown> =>
+  navigator.locks && browser.isKept ? navigator.locks.request(ownName("rookery.inbox"), run) : run();
 
 class InboxStates {
   /** The items that the server has reported on this page, with their messages. */
@@ -70,7 +71,8 @@ class InboxStates {
       if (state.unread) this.#done.delete(keyOf(state));
       else if (isExplicit) this.#done.set(keyOf(state), state);
     }
-    for (let at = 0; at < states.length; at += AT_ONCE) this.#change({ room, states: states.slice(at, at + AT_ONCE), ...(isExplicit && { isExplicit }) });
+    for (let at = 0; at < states.length; at += AT_ONCE)
+      this.#change({ room, states: states.slice(at, at + AT_ONCE), ...(isExplicit && { isExplicit }) });
   }
 
   /** Messages have come on the screen. `staysUnread`: whether a message is unread by a read mark that their list does not move. */
@@ -93,10 +95,14 @@ class InboxStates {
     const { entries, isComplete } = itemsIn(range, shown, me());
     const { overrides } = this;
     for (const state of overrides.in(room)) if (!state.unread) this.#done.set(keyOf(state), state);
-    const unseen = entries.filter((entry) => !this.#done.has(keyOf({ room, seq: entry.seq })) && overrides.isNew(room, entry) === undefined);
+    const unseen = entries.filter(
+      (entry) => !this.#done.has(keyOf({ room, seq: entry.seq })) && overrides.isNew(room, entry) === undefined,
+    );
     if (isComplete && !unseen.length) return;
     const kept = unseen.map((entry) => stateOf(room, entry, me(), true)).filter(({ isMention }) => isMention);
-    const done = [...this.#done.values()].filter((state) => state.room === room && covers(range, state) && !overrides.get(room, state.seq)?.unread);
+    const done = [...this.#done.values()].filter(
+      (state) => state.room === room && covers(range, state) && !overrides.get(room, state.seq)?.unread,
+    );
     this.#change({ room, keep: range, kept, states: done.slice(0, AT_ONCE) });
     this.set(room, done.slice(AT_ONCE));
   }
@@ -106,7 +112,10 @@ class InboxStates {
     for (const [key, state] of this.#done) if (state.room === room && covers(range, state)) this.#done.delete(key);
     this.keep(room, range, shown);
     const { entries } = itemsIn(range, shown, me());
-    this.set(room, entries.filter((entry) => isItem(entry, me(), shown.entries)).map((entry) => stateOf(room, entry, me(), true)));
+    this.set(
+      room,
+      entries.filter((entry) => isItem(entry, me(), shown.entries)).map((entry) => stateOf(room, entry, me(), true)),
+    );
   }
 
   /** The user marks a room and its threads as read. The server may keep items that this page has not heard of, so this always costs a request. */
@@ -126,7 +135,10 @@ class InboxStates {
     }
     return () => {
       for (const range of unread) this.keep(room, range, NOTHING_SHOWN);
-      this.set(room, states.filter((state) => state.unread && !this.#done.has(keyOf(state))));
+      this.set(
+        room,
+        states.filter((state) => state.unread && !this.#done.has(keyOf(state))),
+      );
     };
   }
 
@@ -149,7 +161,8 @@ class InboxStates {
 
   /** The server announces no change of the states when a message is deleted or edited. */
   #heard(room: Id, entries: readonly Entry[]): void {
-    if (entries.some(({ kind, target = 0 }) => (kind === "deletion" || kind === "edit") && this.overrides.get(room, target))) this.#reload();
+    if (entries.some(({ kind, target = 0 }) => (kind === "deletion" || kind === "edit") && this.overrides.get(room, target)))
+      this.#reload();
   }
 
   #reload(): void {

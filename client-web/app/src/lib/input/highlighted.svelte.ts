@@ -2,7 +2,10 @@
 export class Highlighted<T> {
   #key = $state<string | null>(null);
 
-  constructor(private readonly items: () => readonly T[], private readonly keyOf: (item: T) => string) {}
+  constructor(
+    private readonly items: () => readonly T[],
+    private readonly keyOf: (item: T) => string,
+  ) {}
 
   /** Undefined in an empty list, and if the item that the user went to is gone. */
   get item(): T | undefined {

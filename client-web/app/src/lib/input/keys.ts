@@ -5,12 +5,16 @@
  * composition before it reports that key, and marks it with the code 229 alone.
  */
 export function guardInputMethods(root: Pick<Window, "addEventListener"> = window): void {
-  root.addEventListener("keydown", (event) => {
-    if (!event.isComposing && event.keyCode !== 229) return;
-    event.stopPropagation();
-    // The browser itself would send a form, or close a dialog.
-    if (!event.isComposing && (event.key === "Enter" || event.key === "Escape")) event.preventDefault();
-  }, { capture: true });
+  root.addEventListener(
+    "keydown",
+    (event) => {
+      if (!event.isComposing && event.keyCode !== 229) return;
+      event.stopPropagation();
+      // The browser itself would send a form, or close a dialog.
+      if (!event.isComposing && (event.key === "Enter" || event.key === "Escape")) event.preventDefault();
+    },
+    { capture: true },
+  );
 }
 
 /** The letter or digit of a shortcut, in lower case. Where the layout has no Latin one on a key, its place on the keyboard counts. */

@@ -1,7 +1,10 @@
 /** Classes of characters. Each function takes one code point, or `undefined` beyond the ends of a line. */
 export type Char = string | undefined;
 
-const matcher = (pattern: RegExp) => (char: Char): boolean => char !== undefined && pattern.test(char);
+const matcher =
+  (pattern: RegExp) =>
+  (char: Char): boolean =>
+    char !== undefined && pattern.test(char);
 
 export const isOneOf = (char: Char, set: string): boolean => char !== undefined && set.includes(char);
 /** The ends of a line count as space. */

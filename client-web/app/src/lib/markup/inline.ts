@@ -11,7 +11,11 @@ export type Inline =
   | { type: "link"; href: string; children: Inline[] };
 
 /** Signs that wait for their end. `node`: the index of the text that they are until then. */
-interface Opener { sign: string; length: number; node: number }
+interface Opener {
+  sign: string;
+  length: number;
+  node: number;
+}
 
 /** How many characters a decision looks ahead. */
 const AHEAD = 60;
@@ -20,7 +24,11 @@ const NAME = 32;
 /** Signs that mean something only in pairs. */
 const PAIRED = "*_~`";
 /** Between two pairs of underscores, these are names in programs. */
-const IDENTIFIERS = new Set("all call class dict dirname doc enter eq exit file func future init len line main mocks name new proto pycache repr slots str tests version".split(" "));
+const IDENTIFIERS = new Set(
+  "all call class dict dirname doc enter eq exit file func future init len line main mocks name new proto pycache repr slots str tests version".split(
+    " ",
+  ),
+);
 
 const text = (text: string): Inline => ({ type: "text", text });
 const isSlash = (char: Char): boolean => isOneOf(char, "/\\");
@@ -29,7 +37,8 @@ const isSlash = (char: Char): boolean => isOneOf(char, "/\\");
 export const flat = (nodes: Inline[]): string => nodes.map((node) => ("children" in node ? flat(node.children) : node.text)).join("");
 
 /** Formatting ends with its line. */
-export const inline = (lines: string[]): Inline[] => merged(lines.flatMap((line, at) => [text(at ? "\n" : ""), ...new Line([...line], false).read()]));
+export const inline = (lines: string[]): Inline[] =>
+  merged(lines.flatMap((line, at) => [text(at ? "\n" : ""), ...new Line([...line], false).read()]));
 
 /** The signs that would close what is open at the end of a line: the backticks of code, or else those of its formatting. */
 export function openSigns(line: string): string {
@@ -72,12 +81,15 @@ class Line {
   readonly #hasLabel: boolean;
 
   /** `isLabel`: the text of a link, which holds no links and no names. */
-  constructor(private readonly chars: string[], private readonly isLabel: boolean) {
+  constructor(
+    private readonly chars: string[],
+    private readonly isLabel: boolean,
+  ) {
     this.#hasLabel = chars.some((char, at) => char === "]" && chars[at + 1] === "(");
   }
 
   read(): Inline[] {
-    for (let at = 0; at < this.chars.length; ) at = this.#markup(at) ?? this.#text(at, at + 1);
+    for (let at = 0; at < this.chars.length;) at = this.#markup(at) ?? this.#text(at, at + 1);
     return merged(this.#nodes);
   }
 
@@ -89,13 +101,27 @@ class Line {
 
   #markup(at: number): number | null {
     switch (this.chars[at]) {
-      case "\\": return this.#escape(at);
-      case "`": return this.#code(at);
-      case "*": case "_": case "~": return this.#signs(at);
-      case "[": return this.isLabel ? null : this.#labelled(at);
-      case "@": return this.isLabel ? null : this.#name(at);
-      case "h": case "H": case "m": case "M": case "w": case "W": return this.isLabel ? null : this.#address(at);
-      default: return null;
+      case "\\":
+        return this.#escape(at);
+      case "`":
+        return this.#code(at);
+      case "*":
+      case "_":
+      case "~":
+        return this.#signs(at);
+      case "[":
+        return this.isLabel ? null : this.#labelled(at);
+      case "@":
+        return this.isLabel ? null : this.#name(at);
+      case "h":
+      case "H":
+      case "m":
+      case "M":
+      case "w":
+      case "W":
+        return this.isLabel ? null : this.#address(at);
+      default:
+        return null;
     }
   }
 
@@ -141,7 +167,8 @@ class Line {
     const length = runAt(chars, at);
     const from = at + length;
     // An apostrophe, or an eyebrow of (´・ω・`).
-    const isOther = length === 1 && ((isWord(chars[at - 1]) && isWord(chars[from])) || chars.slice(Math.max(0, at - 4), at + 5).includes("´"));
+    const isOther =
+      length === 1 && ((isWord(chars[at - 1]) && isWord(chars[from])) || chars.slice(Math.max(0, at - 4), at + 5).includes("´"));
     if (length > 2 || isOther || this.#unclosed.has(length)) return this.#text(at, from);
     for (let end = from; end < chars.length; end += runAt(chars, end)) {
       if (chars[end] !== "`" || runAt(chars, end) !== length) continue;
@@ -179,7 +206,10 @@ class Line {
     if (!this.#begins(at, sign === "*" ? isWord : isLetter) || isOneOf(after, "./\\")) return false;
     if (end - at === 2 && IDENTIFIERS.has(inner.join("").toLowerCase()) && next >= 0) return false;
     // Emoticons have no words: (*^o^*).
-    return isLetter(inner.find((char) => !isOneOf(char, "([\"“„«¿¡*_~`#$"))) || inner.some((char, index) => isEmoji(char) || (isLetter(char) && isLetter(inner[index + 1])));
+    return (
+      isLetter(inner.find((char) => !isOneOf(char, '(["“„«¿¡*_~`#$'))) ||
+      inner.some((char, index) => isEmoji(char) || (isLetter(char) && isLetter(inner[index + 1])))
+    );
   }
 
   #mayClose(at: number, end: number): boolean {

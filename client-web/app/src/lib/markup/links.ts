@@ -8,10 +8,13 @@ const TRAILING = ".,;:!?'|([{’…—–";
 /** Quotation marks and the punctuation of other scripts: never part of an address. */
 const ENDS = /[<>"`«»‘‚‛“”„‟‹›،؛؟۔।॥\u3000-\u3004\u3008-\u303f\uff01-\uff0f\uff1a-\uff1f\uff3b\uff3d\uff5b-\uff64]/;
 /** Extensions of files that are no top-level domains. */
-const EXTENSIONS = new Set("css csv docx gif htm html jpeg jpg js json jsx log pdf php png pptx svg toml ts tsx txt xlsx xml yaml yml".split(" "));
+const EXTENSIONS = new Set(
+  "css csv docx gif htm html jpeg jpg js json jsx log pdf php png pptx svg toml ts tsx txt xlsx xml yaml yml".split(" "),
+);
 
 /** The two joiners are part of Persian and Indian words. */
-const ends = (char: Char): boolean => char === undefined || ENDS.test(char) || isEmoji(char) || (isInvisible(char) && !isOneOf(char, "\u200c\u200d"));
+const ends = (char: Char): boolean =>
+  char === undefined || ENDS.test(char) || isEmoji(char) || (isInvisible(char) && !isOneOf(char, "\u200c\u200d"));
 
 export const prefixAt = (chars: string[], at: number): string | undefined =>
   PREFIXES.find((prefix) => [...prefix].every((char, index) => isAscii(chars[at + index]) && chars[at + index]!.toLowerCase() === char));
@@ -20,7 +23,8 @@ export const prefixAt = (chars: string[], at: number): string | undefined =>
 function hostEnd(chars: string[], from: number): number {
   let [end, hasDot] = [from, false];
   if (chars[end] === "[") {
-    do end += 1; while (isOneOf(chars[end], "0123456789abcdefABCDEF:."));
+    do end += 1;
+    while (isOneOf(chars[end], "0123456789abcdefABCDEF:."));
     if (chars[end] !== "]") return from;
     end += 1;
   } else {
@@ -30,7 +34,9 @@ function hostEnd(chars: string[], from: number): number {
       hasDot ||= chars[end] === ".";
     }
   }
-  if (end > from && chars[end] === ":" && isDigit(chars[end + 1])) do end += 1; while (isDigit(chars[end]));
+  if (end > from && chars[end] === ":" && isDigit(chars[end + 1]))
+    do end += 1;
+    while (isDigit(chars[end]));
   return end;
 }
 
@@ -87,12 +93,16 @@ export function isMisleading(text: string, href: string): boolean {
 }
 
 function comparable(address: string): string {
-  return trimmed(address, (char) => !isLetter(char)).replace(/[A-Z]/g, (char) => char.toLowerCase()).replace(/^(?:https?:\/\/|mailto:)?(?:www\.)?/, "");
+  return trimmed(address, (char) => !isLetter(char))
+    .replace(/[A-Z]/g, (char) => char.toLowerCase())
+    .replace(/^(?:https?:\/\/|mailto:)?(?:www\.)?/, "");
 }
 
 function looksLikeAddress(chars: string[]): boolean {
   const word = chars.join("");
-  const dots = chars.flatMap((char, at) => (isOneOf(char, ".\u2024\u3002\ufe52\uff0e\uff61") && isLetter(chars[at - 1]) && isLetter(chars[at + 1]) ? at : []));
+  const dots = chars.flatMap((char, at) =>
+    isOneOf(char, ".\u2024\u3002\ufe52\uff0e\uff61") && isLetter(chars[at - 1]) && isLetter(chars[at + 1]) ? at : [],
+  );
   const isEnding = (char: Char) => isLetter(char) && !isDigit(char) && !isEastAsian(char);
   const endings = dots.filter((at) => isEnding(chars[at + 1]) && isEnding(chars[at + 2]));
   const isFile = endings.length === 1 && EXTENSIONS.has(comparable(chars.slice(endings[0]! + 1).join("")));

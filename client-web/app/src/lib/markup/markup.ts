@@ -10,7 +10,10 @@ export { isBlank, type Inline };
 export type Align = "left" | "center" | "right" | null;
 
 /** `marker`: as it was written, such as `24.`; empty for a bullet, which says nothing. */
-export interface Item { marker: string; blocks: Block[] }
+export interface Item {
+  marker: string;
+  blocks: Block[];
+}
 
 export type Block =
   | { type: "code"; text: string; language: string }
@@ -59,7 +62,10 @@ class Parser {
   /** For each line, the most backticks in a row in the lines behind it. */
   #fences: number[] = [];
 
-  constructor(private readonly lines: string[], private readonly depth: number) {
+  constructor(
+    private readonly lines: string[],
+    private readonly depth: number,
+  ) {
     let most = 0;
     for (const line of [...lines].reverse()) {
       this.#fences.push(most);
@@ -88,7 +94,8 @@ class Parser {
   #flush(): void {
     const lines = this.#paragraph.splice(0);
     const filled = lines.map((line) => !isEmpty(line));
-    if (filled.includes(true)) this.#blocks.push({ type: "text", children: inline(lines.slice(filled.indexOf(true), filled.lastIndexOf(true) + 1)) });
+    if (filled.includes(true))
+      this.#blocks.push({ type: "text", children: inline(lines.slice(filled.indexOf(true), filled.lastIndexOf(true) + 1)) });
   }
 
   #nested(lines: string[]): Block[] {
@@ -150,12 +157,18 @@ class Parser {
       const next = this.lines[this.#at]!;
       const [item, last] = [itemOf(next), items.at(-1)];
       if (item && !isInside(next) && isDigit(item.marker[0]) === numbered) items.push({ marker: item.marker, lines: [item.rest] });
-      else if (last && (isInside(next) || (isEmpty(next) && isInside(this.lines[this.#at + 1])))) last.lines.push(dedented(next, indent + last.marker.length + 1));
+      else if (last && (isInside(next) || (isEmpty(next) && isInside(this.lines[this.#at + 1]))))
+        last.lines.push(dedented(next, indent + last.marker.length + 1));
       else break;
     }
     // Plus and minus are signs in `+ cheap`, `- slow`, and before a single number.
-    const keeps = numbered || items.some(({ marker }) => marker === "+") || (items.length === 1 && first.marker === "-" && isDigit(first.rest[0]));
-    return this.#push({ type: "list", numbered, items: items.map(({ marker, lines }) => ({ marker: keeps ? marker : "", blocks: this.#nested(lines) })) });
+    const keeps =
+      numbered || items.some(({ marker }) => marker === "+") || (items.length === 1 && first.marker === "-" && isDigit(first.rest[0]));
+    return this.#push({
+      type: "list",
+      numbered,
+      items: items.map(({ marker, lines }) => ({ marker: keeps ? marker : "", blocks: this.#nested(lines) })),
+    });
   }
 
   #table(line: string): boolean {
@@ -179,7 +192,11 @@ class Parser {
     this.#at += 1;
     if (!heading) return this.#push({ type: "rule" });
     const closing = ` ${heading[1]}`;
-    return this.#push({ type: "heading", level: heading[1]!.length, children: inline([title.endsWith(closing) ? trimmed(title.slice(0, -closing.length)) : title]) });
+    return this.#push({
+      type: "heading",
+      level: heading[1]!.length,
+      children: inline([title.endsWith(closing) ? trimmed(title.slice(0, -closing.length)) : title]),
+    });
   }
 }
 
@@ -205,7 +222,11 @@ function dedented(line: string, most: number): string {
 }
 
 /** The texts in a row of a table. */
-export const cells = (line: string): string[] => trimmed(line).replace(/^\||(?<!\\)\|$/g, "").split(/(?<!\\)\|/).map((cell) => trimmed(cell).replaceAll("\\|", "|"));
+export const cells = (line: string): string[] =>
+  trimmed(line)
+    .replace(/^\||(?<!\\)\|$/g, "")
+    .split(/(?<!\\)\|/)
+    .map((cell) => trimmed(cell).replaceAll("\\|", "|"));
 
 function alignOf(mark: string): Align {
   const [left, right] = [mark.startsWith(":"), mark.endsWith(":")];
@@ -215,23 +236,35 @@ function alignOf(mark: string): Align {
 /** A message in one line, without its markup and without what would turn the direction of the text around it. Empty if it is blank. */
 export function plain(text: string, parse = parseMarkup): string {
   if (isBlank(text)) return "";
-  return flatBlocks(parse(text)).replace(/[\u202a-\u202e\u2066-\u2069]/g, "").split(/[\p{White_Space}\p{Cc}]/u).filter(Boolean).join(" ");
+  return flatBlocks(parse(text))
+    .replace(/[\u202a-\u202e\u2066-\u2069]/g, "")
+    .split(/[\p{White_Space}\p{Cc}]/u)
+    .filter(Boolean)
+    .join(" ");
 }
 
 const flatBlocks = (blocks: Block[]): string => blocks.map(flatBlock).join(" ");
 
 function flatBlock(block: Block): string {
   switch (block.type) {
-    case "code": return block.text;
-    case "text": case "heading": return flat(block.children);
-    case "quote": return flatBlocks(block.blocks);
-    case "list": return block.items.map(({ marker, blocks }) => `${marker} ${flatBlocks(blocks)}`).join(" ");
-    case "table": return [block.head, ...block.rows].flat().map(flat).join(" ");
-    case "rule": return "";
+    case "code":
+      return block.text;
+    case "text":
+    case "heading":
+      return flat(block.children);
+    case "quote":
+      return flatBlocks(block.blocks);
+    case "list":
+      return block.items.map(({ marker, blocks }) => `${marker} ${flatBlocks(blocks)}`).join(" ");
+    case "table":
+      return [block.head, ...block.rows].flat().map(flat).join(" ");
+    case "rule":
+      return "";
   }
 }
 
 const EMOJI = /^(?:\p{Extended_Pictographic}|\p{Regional_Indicator}|\p{Emoji_Modifier}|[\u200d\ufe0f\u20e3\s]|[\u{e0020}-\u{e007f}])+$/u;
 
 /** Whether a message is nothing but a few emoji, which are shown larger. */
-export const isEmojiOnly = (text: string): boolean => text.length <= 40 && EMOJI.test(text) && /\p{Extended_Pictographic}|\p{Regional_Indicator}/u.test(text);
+export const isEmojiOnly = (text: string): boolean =>
+  text.length <= 40 && EMOJI.test(text) && /\p{Extended_Pictographic}|\p{Regional_Indicator}/u.test(text);

@@ -26,7 +26,11 @@ type Named = Pick<Profile, "name" | "display_name" | "external" | "system">;
 
 /** Such as `zoe.oneil` for "Zoë O'Neil"; undefined if the display name can't follow an `@`. */
 export function aliasOf({ display_name }: Named): string | undefined {
-  const alias = fold(display_name).replace(/['’]/g, "").match(/[\p{L}\p{N}]+/gu)?.join(".") ?? "";
+  const alias =
+    fold(display_name)
+      .replace(/['’]/g, "")
+      .match(/[\p{L}\p{N}]+/gu)
+      ?.join(".") ?? "";
   return /^[a-z\d.]{1,32}$/.test(alias) && !NAMES_OF_EVERYBODY.includes(alias) ? alias : undefined;
 }
 
@@ -61,7 +65,8 @@ export function personIn<T>(text: string, find: (name: string) => T | undefined)
  * text replies to, who is mentioned without a name.
  */
 export function namedIn(text: string, people: ReadonlyMap<string, Id>, repliedTo?: Id): Mentions {
-  const find = (name: string) => (name === EVERYBODY ? EVERYBODY : (people.get(name) ?? (NAMES_OF_EVERYBODY.includes(name) ? EVERYBODY : undefined)));
+  const find = (name: string) =>
+    name === EVERYBODY ? EVERYBODY : (people.get(name) ?? (NAMES_OF_EVERYBODY.includes(name) ? EVERYBODY : undefined));
   const found = new Set([...(repliedTo ? [repliedTo] : []), ...namesIn(text).flatMap((name) => personIn(name, find)?.person ?? [])]);
   const room = found.delete(EVERYBODY);
   return { users: [...found].slice(0, MOST_MENTIONED), room };
@@ -84,10 +89,17 @@ const ofAll = (nodes: Inline[]): string[] =>
 
 function ofBlock(block: Block): string[] {
   switch (block.type) {
-    case "text": case "heading": return ofAll(block.children);
-    case "list": return block.items.flatMap((item) => item.blocks).flatMap(ofBlock);
-    case "table": return [block.head, ...block.rows].flat().flatMap(ofAll);
+    case "text":
+    case "heading":
+      return ofAll(block.children);
+    case "list":
+      return block.items.flatMap((item) => item.blocks).flatMap(ofBlock);
+    case "table":
+      return [block.head, ...block.rows].flat().flatMap(ofAll);
     // Who is quoted was mentioned before.
-    case "quote": case "code": case "rule": return [];
+    case "quote":
+    case "code":
+    case "rule":
+      return [];
   }
 }

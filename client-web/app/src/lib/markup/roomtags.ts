@@ -16,7 +16,10 @@ export const keyOf = (nameOrTag: string): string => withoutAccents(tagOf(nameOrT
 /** A text in pieces. Those that name a room which `find` knows by its key have that room. */
 export function splitAtTags(text: string, find: (key: string) => Id | undefined): { text: string; room?: Id | undefined }[] {
   if (!text.includes("#")) return [{ text }];
-  return text.split(TAG).map((piece, at) => ({ text: piece, room: at % 2 ? find(keyOf(piece)) : undefined })).filter((piece) => piece.text);
+  return text
+    .split(TAG)
+    .map((piece, at) => ({ text: piece, room: at % 2 ? find(keyOf(piece)) : undefined }))
+    .filter((piece) => piece.text);
 }
 
 /** The field `rooms` of a body, which is untrusted input: the ids of rooms by their keys. */

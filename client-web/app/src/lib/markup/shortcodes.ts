@@ -8,11 +8,15 @@ export const SHORTCODES = /(?<![\p{L}\p{N}:/])(?::[\p{L}\p{N}_+-]{1,64}:)+(?![\p
 
 /** For text without markup. Unknown names stay. */
 export const withEmoji = (text: string, find: Lookup): string =>
-  text.replace(SHORTCODES, (run) => run.replace(/:([^:]+):(?::skin-tone-([2-6]):)?/g, (whole, code: string, tone?: string) => {
-    const emoji = find(code);
-    // As in text that was copied from Slack.
-    return (tone ? emoji?.replace(/^(\p{Emoji_Modifier_Base})\ufe0f?/u, `$1${String.fromCodePoint(0x1f3f9 + Number(tone))}`) : emoji) ?? whole;
-  }));
+  text.replace(SHORTCODES, (run) =>
+    run.replace(/:([^:]+):(?::skin-tone-([2-6]):)?/g, (whole, code: string, tone?: string) => {
+      const emoji = find(code);
+      // As in text that was copied from Slack.
+      return (
+        (tone ? emoji?.replace(/^(\p{Emoji_Modifier_Base})\ufe0f?/u, `$1${String.fromCodePoint(0x1f3f9 + Number(tone))}`) : emoji) ?? whole
+      );
+    }),
+  );
 
 /** For Markdown. Its code and URLs stay as they are. */
 export function markdownWithEmoji(text: string, find: Lookup): string {
@@ -25,13 +29,22 @@ export function markdownWithEmoji(text: string, find: Lookup): string {
 }
 
 /** All code and URLs. */
-const verbatim = (nodes: (Block | Inline)[]): string => nodes.map((node) => {
-  switch (node.type) {
-    case "code": return node.text;
-    case "link": return `${node.href} ${verbatim(node.children)}`;
-    case "quote": return verbatim(node.blocks);
-    case "list": return verbatim(node.items.flatMap(({ blocks }) => blocks));
-    case "table": return verbatim([node.head, ...node.rows].flat(2));
-    default: return "children" in node ? verbatim(node.children) : "";
-  }
-}).join(" ");
+const verbatim = (nodes: (Block | Inline)[]): string =>
+  nodes
+    .map((node) => {
+      switch (node.type) {
+        case "code":
+          return node.text;
+        case "link":
+          return `${node.href} ${verbatim(node.children)}`;
+        case "quote":
+          return verbatim(node.blocks);
+        case "list":
+          return verbatim(node.items.flatMap(({ blocks }) => blocks));
+        case "table":
+          return verbatim([node.head, ...node.rows].flat(2));
+        default:
+          return "children" in node ? verbatim(node.children) : "";
+      }
+    })
+    .join(" ");

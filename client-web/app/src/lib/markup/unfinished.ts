@@ -50,9 +50,11 @@ function withoutEnd(text: string, drops: (char: Char) => boolean): string {
 function withClosedCode(text: string, isFinal: boolean): string {
   const [before, line] = splitLastLine(text.trimEnd());
   // Backticks behind code belong to it. The space separates them from the fence.
-  const code = isFinal && line.endsWith("`") && /[^\s>`]/.test(line) ? `${before}${line} ` : withoutEnd(text, (char) => isSpace(char) || char === "`");
+  const code =
+    isFinal && line.endsWith("`") && /[^\s>`]/.test(line) ? `${before}${line} ` : withoutEnd(text, (char) => isSpace(char) || char === "`");
   // The name of a language is no code.
-  if (/```[\w+#.-]{0,20}$/.test(line) && !isInOpenCode(before)) return before + withoutEnd(line.slice(0, line.lastIndexOf(FENCE)), (char) => char === "`");
+  if (/```[\w+#.-]{0,20}$/.test(line) && !isInOpenCode(before))
+    return before + withoutEnd(line.slice(0, line.lastIndexOf(FENCE)), (char) => char === "`");
   return code + text.match(/`{3,}/g)!.reduce((longest, fence) => (fence.length > longest.length ? fence : longest));
 }
 
@@ -107,11 +109,18 @@ function unlink(blocks: Block[], word: string): void {
 
 function runsOf(block: Block): Inline[][] {
   switch (block.type) {
-    case "text": case "heading": return [block.children];
-    case "quote": return block.blocks.flatMap(runsOf);
-    case "list": return block.items.flatMap((item) => item.blocks).flatMap(runsOf);
-    case "table": return [block.head, ...block.rows].flat();
-    case "code": case "rule": return [];
+    case "text":
+    case "heading":
+      return [block.children];
+    case "quote":
+      return block.blocks.flatMap(runsOf);
+    case "list":
+      return block.items.flatMap((item) => item.blocks).flatMap(runsOf);
+    case "table":
+      return [block.head, ...block.rows].flat();
+    case "code":
+    case "rule":
+      return [];
   }
 }
 

@@ -47,7 +47,8 @@ const NAME_MOST = 64;
 /** The first moment of the year 10000. Dates can't be formatted far beyond it. */
 const LATEST = 253_402_300_800_000;
 
-export const objectOf = (value: unknown): Body => (typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Body) : {});
+export const objectOf = (value: unknown): Body =>
+  typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Body) : {};
 export const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
 export const wordsOf = (value: unknown): string => (typeof value === "string" && !isBlank(value) ? value : "");
 export const timeOf = (value: unknown): Millis | null => (typeof value === "number" && value > 0 && value < LATEST ? value : null);
@@ -86,10 +87,18 @@ function cardOf(value: unknown): Card {
   const { pretext, colour, author, title, text, fields, picture, buttons, footer, at } = objectOf(value);
   const described = labelOf(picture);
   return {
-    pretext: wordsOf(pretext), colour: typeof colour === "string" && /^#[0-9a-f]{6}$/i.test(colour) ? colour : null,
-    author: labelOf(author), title: labelOf(title), text: wordsOf(text), fields: listOf(fields).flatMap(fieldOf),
+    pretext: wordsOf(pretext),
+    colour: typeof colour === "string" && /^#[0-9a-f]{6}$/i.test(colour) ? colour : null,
+    author: labelOf(author),
+    title: labelOf(title),
+    text: wordsOf(text),
+    fields: listOf(fields).flatMap(fieldOf),
     picture: described?.href ? { ...described, source: wordsOf(objectOf(picture)["url"]) } : null,
-    buttons: listOf(buttons).flatMap((one) => labelOf(one) ?? []).filter(({ href }) => href), footer: wordsOf(footer), at: timeOf(at),
+    buttons: listOf(buttons)
+      .flatMap((one) => labelOf(one) ?? [])
+      .filter(({ href }) => href),
+    footer: wordsOf(footer),
+    at: timeOf(at),
   };
 }
 
@@ -98,7 +107,10 @@ export const hasFrame = (card: Card): boolean =>
   !!(card.author || card.title || card.text || card.fields.length || card.picture || card.buttons.length || card.footer || card.at);
 
 /** The cards of a body. If there are some, they and `leadOf` are shown instead of its text. */
-export const cardsOf = (body: Body): Card[] => listOf(body["cards"]).map(cardOf).filter((card) => card.pretext || hasFrame(card));
+export const cardsOf = (body: Body): Card[] =>
+  listOf(body["cards"])
+    .map(cardOf)
+    .filter((card) => card.pretext || hasFrame(card));
 
 export const leadOf = (body: Body): string => wordsOf(body["lead"]);
 
@@ -106,15 +118,24 @@ export function senderOf(body: Body | undefined): Sender {
   const { name, emoji, picture } = objectOf(body?.["sender"]);
   return {
     // Without line breaks, and without the characters that would turn the badge behind it around.
-    name: [...wordsOf(name).replace(/[\p{Cc}\p{Bidi_Control}\s]+/gu, " ").trim()].slice(0, NAME_MOST).join(""),
-    emoji: isEmojiOnly(wordsOf(emoji)) ? wordsOf(emoji) : "", picture: wordsOf(picture),
+    name: [
+      ...wordsOf(name)
+        .replace(/[\p{Cc}\p{Bidi_Control}\s]+/gu, " ")
+        .trim(),
+    ]
+      .slice(0, NAME_MOST)
+      .join(""),
+    emoji: isEmojiOnly(wordsOf(emoji)) ? wordsOf(emoji) : "",
+    picture: wordsOf(picture),
   };
 }
 
 /** The command that a message answers, and who has used it. */
 export function commandOf(body: Body | undefined): { name: string; user: Id } | null {
   const { name, user } = objectOf(body?.["command"]);
-  return typeof name === "string" && /^[\w-]{1,32}$/.test(name) && typeof user === "string" && /^[0-9a-f]{32}$/.test(user) ? { name, user } : null;
+  return typeof name === "string" && /^[\w-]{1,32}$/.test(name) && typeof user === "string" && /^[0-9a-f]{32}$/.test(user)
+    ? { name, user }
+    : null;
 }
 
 /** Messages of one account share a heading only if this is the same. */

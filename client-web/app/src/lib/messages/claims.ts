@@ -18,7 +18,11 @@ export interface Claims {
  * Only bots have cards and choose how they appear. Only the server knows who has used a command, and it writes only for the bots of rooms.
  * `sent`: the first body, which has decided about the message's heading. `current`: that of its last edit.
  */
-export function claimsOf(author: Pick<Profile, "display_name" | "bot" | "room_bot"> | undefined, sent: Body | undefined, current: Body): Claims {
+export function claimsOf(
+  author: Pick<Profile, "display_name" | "bot" | "room_bot"> | undefined,
+  sent: Body | undefined,
+  current: Body,
+): Claims {
   if (!author?.bot) return { cards: [], sender: null, account: "", command: null };
   const sender = senderOf(sent);
   const account = sender.name && sender.name !== author.display_name ? author.display_name : "";

@@ -5,4 +5,5 @@ import { conventionsFor } from "../../../../sdk/src/protocol/bodies.js";
 export { conventionsFor };
 
 /** Those of a message as it is now. The edits of other clients need not repeat them. */
-export const conventionsOf = ({ text, sent, body }: { text: string; sent: Body | undefined; body: Body }): Body => conventionsFor(text, { ...sent, ...body });
+export const conventionsOf = ({ text, sent, body }: { text: string; sent: Body | undefined; body: Body }): Body =>
+  conventionsFor(text, { ...sent, ...body });

@@ -20,7 +20,10 @@ import { hasLinks } from "./unfurls.js";
 /** The text of the new message. The link does not name the source's room, which may be private. */
 export function forwardedText({ seq, from: author, text: written, sent }: MessageLine, from: Id, comment = ""): string {
   const text = withoutHint(written, sent);
-  const link = chat.room(from)?.durability === "ephemeral" ? "" : ` · [${forwardTexts.original}](${location.origin}${location.pathname}${roomHref(from, seq)})`;
+  const link =
+    chat.room(from)?.durability === "ephemeral"
+      ? ""
+      : ` · [${forwardTexts.original}](${location.origin}${location.pathname}${roomHref(from, seq)})`;
   const quotation = `**${chat.author(author)}**${link}${text && `\n${text.replace(/^/gm, "> ")}`}`;
   return comment ? `${comment}${isInOpenCode(comment) ? "\n```" : ""}\n\n${quotation}` : quotation;
 }
@@ -79,7 +82,8 @@ export async function forward(line: MessageLine, from: Id, to: ListedRoom, comme
   const { complaints } = await attachments.check(to.id, files, () => []);
   if (complaints.length) throw new Unforwardable(complaints.join(" "));
   const copies: File[] = [];
-  for (const file of files) copies.push(new File([await rookery.files.read({ room: from, seq }, file, { signal })], file.name, { type: file.type }));
+  for (const file of files)
+    copies.push(new File([await rookery.files.read({ room: from, seq }, file, { signal })], file.name, { type: file.type }));
   rookery.files.send(to.id, copies, body);
   return { notice: words.forwarding(chat.title(to)), unnotified: [...unnotified, ...(await outsiderNotes(to, comment))] };
 }

@@ -25,7 +25,8 @@ export const gist = (text: string, files: readonly FileInfo[] = [], flatten: (te
   shortcodes.replace(flatten(text)) || nameFiles(files);
 
 /** The same for a message of a list. `sent`: the body that it was sent with. */
-export const gistOfLine = ({ text, files, sent }: { text: string; files: readonly FileInfo[]; sent?: Body | undefined }): string => gist(withoutHint(text, sent), files);
+export const gistOfLine = ({ text, files, sent }: { text: string; files: readonly FileInfo[]; sent?: Body | undefined }): string =>
+  gist(withoutHint(text, sent), files);
 
 /** A notice of the server, in the user's language. */
 export const noticeIn = (entry: Pick<Entry, "from" | "body">): string | undefined => noticeText(entry, language.code, chat.me?.name);

@@ -15,7 +15,10 @@ export class Pins {
 
   /** The latest pin comes first. Undefined until they are loaded, and where the server can't pin messages. */
   of(room: Id): readonly Entry[] | undefined {
-    return this.#rooms.get(room)?.flatMap((pin) => messages.lastKnown(room, pin) ?? []).filter(({ masked }) => !masked);
+    return this.#rooms
+      .get(room)
+      ?.flatMap((pin) => messages.lastKnown(room, pin) ?? [])
+      .filter(({ masked }) => !masked);
   }
 
   has(room: Id, seq: Seq): boolean {

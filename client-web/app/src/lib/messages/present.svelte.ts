@@ -225,7 +225,10 @@ export class PresentMessages {
     const seqs = [...states].flatMap(([seq, state]) => (state === "wanted" ? seq : [])).slice(0, AT_ONCE);
     if (!seqs.length) return void (messages.timer = undefined);
     for (const seq of seqs) states.set(seq, seqs);
-    const items = await this.around.rest.messages(room, seqs).then(({ items }) => items, (error: unknown) => (isDenied(error) ? [] : null));
+    const items = await this.around.rest.messages(room, seqs).then(
+      ({ items }) => items,
+      (error: unknown) => (isDenied(error) ? [] : null),
+    );
     const pause = items ? EVERY_MS : AGAIN_MS[messages.failures];
     messages.failures = items ? 0 : messages.failures + 1;
     for (const seq of seqs.filter((one) => states.get(one) === seqs)) {

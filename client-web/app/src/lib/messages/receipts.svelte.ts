@@ -34,7 +34,9 @@ export function followReaders(room: () => ListedRoom, lines: () => readonly Line
       // "Read by" promises that a person has seen the message.
       const reader = chat.profile(user);
       if (!reader || reader.bot) continue;
-      const read = lines().findLast((line): line is MessageLine => line.type === "message" && line.from === me && line.seq <= seq && !line.masked);
+      const read = lines().findLast(
+        (line): line is MessageLine => line.type === "message" && line.from === me && line.seq <= seq && !line.masked,
+      );
       if (read) all.set(read.seq, [...(all.get(read.seq) ?? []), user]);
     }
     return all;

@@ -47,7 +47,10 @@ export class Unfurler {
   #requests = 0;
   #failures = 0;
 
-  constructor(private readonly auth: Pick<Auth, "request">, private readonly room: Id) {}
+  constructor(
+    private readonly auth: Pick<Auth, "request">,
+    private readonly room: Id,
+  ) {}
 
   /** After an edit, the previews of the links that have stayed are shown until the server has answered again. */
   of(seq: Seq, subject: string): Unfurled {
@@ -100,7 +103,14 @@ export class Unfurler {
     this.#later(GATHER_MS);
     try {
       const { items } = await this.auth.request<List<{ seq: Seq }>>("POST", `/v1/rooms/${this.room}/previews`, { seqs: [...marks.keys()] });
-      const show = () => current().forEach(([seq, { subject }]) => this.#keep(seq, subject, items.find((item) => item.seq === seq)));
+      const show = () =>
+        current().forEach(([seq, { subject }]) =>
+          this.#keep(
+            seq,
+            subject,
+            items.find((item) => item.seq === seq),
+          ),
+        );
       await (this.present ? this.present(show) : show());
       this.#failures = 0;
       this.#later(GATHER_MS);

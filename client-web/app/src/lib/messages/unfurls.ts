@@ -27,8 +27,13 @@ export const unquoted = (previews: readonly Unfurl[], text: string): Unfurl[] =>
   previews.filter((one) => one.type !== "message" || !text.includes(`/${one.room}/${one.seq})\n>`));
 
 /** The body of an edit. It replaces the whole body, so it repeats the files, that the previews are hidden, a product's own data, and the conventions. */
-export const editOf = (text: string, files: readonly FileInfo[], isHidden: boolean, data?: unknown, conventions?: Body): Body =>
-  ({ text, ...(files.length && { files }), ...(isHidden && { previews: false }), ...(data !== undefined && { data }), ...conventionsFor(text, conventions) });
+export const editOf = (text: string, files: readonly FileInfo[], isHidden: boolean, data?: unknown, conventions?: Body): Body => ({
+  text,
+  ...(files.length && { files }),
+  ...(isHidden && { previews: false }),
+  ...(data !== undefined && { data }),
+  ...conventionsFor(text, conventions),
+});
 
 /** Empty unless it is a path on this server: `//host` and `/\host` lead elsewhere. */
 const pathOf = (value: unknown): string => (typeof value === "string" && /^\/(?!\/)[\w/.~%?=&-]+$/.test(value) ? value : "");
@@ -39,9 +44,20 @@ function unfurlOf(value: unknown): Unfurl[] {
   if (!url) return [];
   if (type === "page") {
     const host = hostOf(url);
-    return [{ type, url, host, title: wordsOf(title) || host, text: wordsOf(text), site: wordsOf(site), picture: pathOf(objectOf(picture)["url"]) }];
+    return [
+      {
+        type,
+        url,
+        host,
+        title: wordsOf(title) || host,
+        text: wordsOf(text),
+        site: wordsOf(site),
+        picture: pathOf(objectOf(picture)["url"]),
+      },
+    ];
   }
-  const isMessage = type === "message" && typeof room === "string" && ID.test(room) && typeof from === "string" && ID.test(from) && typeof seq === "number";
+  const isMessage =
+    type === "message" && typeof room === "string" && ID.test(room) && typeof from === "string" && ID.test(from) && typeof seq === "number";
   return isMessage && time ? [{ type, url, room, roomName: wordsOf(room_name), seq, from, at: time, text: wordsOf(text) }] : [];
 }
 

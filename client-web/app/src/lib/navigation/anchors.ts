@@ -5,7 +5,11 @@ import { parseRoute, router } from "./route.svelte.js";
 
 /** The hash of an address that leads to a room, a message or an invitation of this server. */
 function ownHash(href: string): string | null {
-  const page = (address: string) => address.split(/[?#]/)[0]!.replace(/\/(?:index\.html)?$/, "").toLowerCase();
+  const page = (address: string) =>
+    address
+      .split(/[?#]/)[0]!
+      .replace(/\/(?:index\.html)?$/, "")
+      .toLowerCase();
   const hash = href.slice(href.indexOf("#"));
   return page(href) === page(location.href) && ["room", "invite"].includes(parseRoute(hash).page) ? hash : null;
 }
@@ -20,5 +24,9 @@ export function follow(event: MouseEvent, hash: string): void {
 /** The attributes of a link besides its `href`, which has been checked. */
 export function opening(href: string): HTMLAnchorAttributes {
   const hash = !isEmbedded && ownHash(href);
-  return { title: href, rel: "noopener noreferrer nofollow", ...(hash ? { onclick: (event) => follow(event, hash) } : { target: "_blank" }) };
+  return {
+    title: href,
+    rel: "noopener noreferrer nofollow",
+    ...(hash ? { onclick: (event) => follow(event, hash) } : { target: "_blank" }),
+  };
 }

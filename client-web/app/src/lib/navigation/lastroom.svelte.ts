@@ -30,12 +30,14 @@ export function resumeLastRoom(): void {
   });
   /** A list with only some rooms proves nothing about a room that it never had. */
   let listed: string | undefined;
-  $effect(() => chat.rookery.on("rooms", (rooms) => {
-    const kept = lastRoom();
-    if (!chat.started || !kept) return;
-    if (rooms.some(({ id, role }) => id === kept.room && role)) listed = kept.room;
-    else if (!chat.rookery.hasMoreRooms || listed === kept.room) keepLastRoom(null);
-  }));
+  $effect(() =>
+    chat.rookery.on("rooms", (rooms) => {
+      const kept = lastRoom();
+      if (!chat.started || !kept) return;
+      if (rooms.some(({ id, role }) => id === kept.room && role)) listed = kept.room;
+      else if (!chat.rookery.hasMoreRooms || listed === kept.room) keepLastRoom(null);
+    }),
+  );
 }
 
 /** Puts the room list, and the room of a thread, into the history before the current page. Back would otherwise leave the application. */

@@ -10,10 +10,11 @@ const open = new Set<number>();
 const topmost = (): number | undefined => (history.state as { layer?: number } | null)?.layer;
 
 // A layer that another one has replaced leaves its entry behind: Back passes it.
-if (!isEmbedded) addEventListener("popstate", () => {
-  const id = topmost();
-  if (id !== undefined && !open.has(id)) router.back();
-});
+if (!isEmbedded)
+  addEventListener("popstate", () => {
+    const id = topmost();
+    if (id !== undefined && !open.has(id)) router.back();
+  });
 
 /** Adds an entry for something that has opened. Returns what has to be called when it has closed. `always`: in wide windows, too. */
 export function layer(onback: () => void, always = false): () => void {
@@ -35,7 +36,9 @@ export function layer(onback: () => void, always = false): () => void {
     removeEventListener("popstate", listen);
     open.delete(id);
     // Later, because something else may open now. Another page has taken the place of the entry, if one was chosen inside.
-    setTimeout(() => { if (topmost() === id) router.back(); });
+    setTimeout(() => {
+      if (topmost() === id) router.back();
+    });
   };
 }
 

@@ -15,7 +15,20 @@ export interface ProviderRoute {
   response: string;
 }
 
-export const ADMIN_SECTIONS = ["people", "groups", "invitations", "reports", "rooms", "emoji", "settings", "sso", "health", "activity", "integrations", "backends"] as const;
+export const ADMIN_SECTIONS = [
+  "people",
+  "groups",
+  "invitations",
+  "reports",
+  "rooms",
+  "emoji",
+  "settings",
+  "sso",
+  "health",
+  "activity",
+  "integrations",
+  "backends",
+] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 /** The page for administrators. Without a section, the page chooses one. `id`: a user or room in that section. */

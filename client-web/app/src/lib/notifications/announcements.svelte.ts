@@ -18,10 +18,11 @@ class Announcements {
 
   add(announcement: Announcement): void {
     if (this.#recent.length < MOST_IN_BURST) return this.#show(announcement);
-    if (this.#more++ === 0) setTimeout(() => {
-      this.#show({ more: this.#more });
-      this.#more = 0;
-    }, BURST_MS);
+    if (this.#more++ === 0)
+      setTimeout(() => {
+        this.#show({ more: this.#more });
+        this.#more = 0;
+      }, BURST_MS);
   }
 
   clear(): void {

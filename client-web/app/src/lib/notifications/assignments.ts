@@ -16,7 +16,11 @@ export function watchAssignments(rookery: Rookery, onWaiting: (room: Id, message
       const room = rookery.room(id);
       if (!room) continue;
       announced.delete(id);
-      if (room.external_id) void waitingIn(rookery, room).then((messages) => onWaiting(id, messages), () => {});
+      if (room.external_id)
+        void waitingIn(rookery, room).then(
+          (messages) => onWaiting(id, messages),
+          () => {},
+        );
     }
   });
 }

@@ -3,7 +3,18 @@
  * room's level is `all`. A reply to the user is a mention. The list, the inbox, the title, the icons, notifications and the announcements
  * for screen readers all follow this rule. Functions without side effects.
  */
-import { isMentioned, isOnlyInThread, mentionsOf, type Entry, type FollowedThread, type Id, type ListedRoom, type Millis, type MyRoom, type QuietDays } from "@rookery/sdk";
+import {
+  isMentioned,
+  isOnlyInThread,
+  mentionsOf,
+  type Entry,
+  type FollowedThread,
+  type Id,
+  type ListedRoom,
+  type Millis,
+  type MyRoom,
+  type QuietDays,
+} from "@rookery/sdk";
 import { isConversation } from "../rooms/conversations.js";
 import { formatIn } from "../time/zone.js";
 

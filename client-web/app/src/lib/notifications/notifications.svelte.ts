@@ -183,9 +183,11 @@ class Notifications {
     if (this.#isQueued) return;
     this.#isQueued = true;
     // What could not be sent stays for the next time.
-    this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch((error: unknown) => {
-      this.#hasFailed = !isFinal(error);
-    });
+    this.#syncing = this.#syncing
+      .then(() => this.#exchange(rookery.rest))
+      .catch((error: unknown) => {
+        this.#hasFailed = !isFinal(error);
+      });
   }
 
   /** Takes over what the server has, and sends what it lacks. */
@@ -219,8 +221,12 @@ class Notifications {
 function read(): Choices {
   const stored = (account.get(CHOICES) ?? {}) as Partial<Choices>;
   return {
-    ...NO_CHOICES, ...stored,
-    quiet: { ...NO_CHOICES.quiet, ...stored.quiet }, rooms: { ...stored.rooms }, unsent: stored.unsent ?? [], is_old: stored.is_old ?? !stored.unsent,
+    ...NO_CHOICES,
+    ...stored,
+    quiet: { ...NO_CHOICES.quiet, ...stored.quiet },
+    rooms: { ...stored.rooms },
+    unsent: stored.unsent ?? [],
+    is_old: stored.is_old ?? !stored.unsent,
   };
 }
 

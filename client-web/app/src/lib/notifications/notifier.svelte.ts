@@ -61,11 +61,12 @@ class Notifier {
   begin(): void {
     // Pages without HTTPS have no locks. Without site data, each tab has a session of its own.
     if (!navigator.locks || !browser.isKept) this.#isLeader = true;
-    else void navigator.locks.request(LEADER, async () => {
-      this.#isLeader = true;
-      await this.#takeOver();
-      return new Promise(() => {});
-    });
+    else
+      void navigator.locks.request(LEADER, async () => {
+        this.#isLeader = true;
+        await this.#takeOver();
+        return new Promise(() => {});
+      });
     chat.rookery.on("news", ({ room, entries }) => void this.#notify(room, entries));
     watchAssignments(chat.rookery, (room, messages) => void this.#notify(room, messages));
     this.#invitations = new Set(invitations().map(({ id }) => id));
@@ -113,7 +114,8 @@ class Notifier {
     }
     await grace();
     // A thread that the user does not follow has no read mark. A mention makes the user follow it.
-    const followed = (one: Entry) => (isOnlyInThread(one) && (isFollowed(one) || isMentioned(chat.rookery.me, one)) ? threadOf(one)! : undefined);
+    const followed = (one: Entry) =>
+      isOnlyInThread(one) && (isFollowed(one) || isMentioned(chat.rookery.me, one)) ? threadOf(one)! : undefined;
     const entry = wanted.findLast((one) => isUnread(id, one.seq, followed(one)));
     if (entry && this.#alert()) await this.#show(room, entry, followed(entry));
   }
@@ -150,7 +152,11 @@ class Notifier {
     if (!this.#invitations.has(id) || !this.#alert()) return;
     const data: NotificationData = { open: roomHref(id), seq: 0 };
     this.#shown.set(id, data);
-    await showNotification(words.invitationTo(chat.title(room)), { body: invited_by ? t.invitedBy(invited_by.display_name) : "", tag: id, data });
+    await showNotification(words.invitationTo(chat.title(room)), {
+      body: invited_by ? t.invitedBy(invited_by.display_name) : "",
+      tag: id,
+      data,
+    });
   }
 
   /** Plays the sound. Returns whether this tab also shows a notification. */
@@ -166,16 +172,25 @@ class Notifier {
   async #show(room: MyRoom, sent: Entry, thread?: Seq): Promise<void> {
     const { id } = room;
     // It may have been edited or deleted meanwhile.
-    const entry = await chat.rookery.rest.messages(id, [sent.seq]).then(({ items }) => items[0] ?? sent, () => sent);
+    const entry = await chat.rookery.rest.messages(id, [sent.seq]).then(
+      ({ items }) => items[0] ?? sent,
+      () => sent,
+    );
     if (entry.masked) return;
     const author = chat.profiles.get(entry.from) ?? (await chat.rookery.rest.user(entry.from).catch(() => null));
     if (!isUnread(id, entry.seq, thread) || (this.#shown.get(id)?.seq ?? 0) >= entry.seq) return;
     const name = author ? authorName(author) : "";
     const text = notifications.showText ? gistOf(entry) : t.withoutText[isMentioned(chat.rookery.me, entry) ? "mention" : "message"];
-    const data: NotificationData = { open: thread === undefined ? roomHref(id, entry.seq) : threadHref(id, thread, entry.seq), seq: entry.seq, ...(thread !== undefined && { thread }) };
+    const data: NotificationData = {
+      open: thread === undefined ? roomHref(id, entry.seq) : threadHref(id, thread, entry.seq),
+      seq: entry.seq,
+      ...(thread !== undefined && { thread }),
+    };
     this.#shown.set(id, data);
     await showNotification(room.visibility === "direct" ? name : t.nameInRoom(name, chat.title(room)), {
-      body: [...text].length > MAX_LETTERS ? `${[...text].slice(0, MAX_LETTERS).join("")}…` : text, tag: id, data,
+      body: [...text].length > MAX_LETTERS ? `${[...text].slice(0, MAX_LETTERS).join("")}…` : text,
+      tag: id,
+      data,
     });
   }
 
@@ -204,7 +219,7 @@ function isUnread(id: Id, seq: Seq, thread?: Seq): boolean {
   const room = chat.rookery.room(id);
   if (!room?.role) return !!room;
   if (chat.overrides?.get(id, seq)?.unread === false) return false;
-  return (thread === undefined ? room.read_seq ?? Infinity : (chat.threads.find(id, thread)?.read_seq ?? 0)) < seq;
+  return (thread === undefined ? (room.read_seq ?? Infinity) : (chat.threads.find(id, thread)?.read_seq ?? 0)) < seq;
 }
 
 /** The service worker shows it, so that a click on it leads to the message even when the tab is closed. */

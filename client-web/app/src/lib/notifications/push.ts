@@ -12,7 +12,10 @@ async function pushManager(): Promise<PushManager | undefined> {
 
 /** The key as the server writes it. */
 export const base64url = (key: ArrayBuffer): string =>
-  btoa(String.fromCharCode(...new Uint8Array(key))).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
+  btoa(String.fromCharCode(...new Uint8Array(key)))
+    .replace(/\+/g, "-")
+    .replace(/\//g, "_")
+    .replace(/=+$/, "");
 
 /** Gets notifications from the server. Repeated at each start: subscriptions can end without notice. */
 export async function subscribe(rest: Rest): Promise<void> {

@@ -11,7 +11,10 @@ export type Finding = keyof typeof words.findings;
 export async function testNotifications(): Promise<Finding[]> {
   const [shown, isHeard] = await Promise.all([tryToShow(), !wantsSound() || playSound()]);
   const obstacles: [Finding, boolean][] = [
-    ["off", shown === "shown" && !notifications.on], ["mute", !isHeard], ["dnd", chat.status === "dnd" || !!notifications.pausedUntil], ["quiet", notifications.isQuietAt(Date.now())],
+    ["off", shown === "shown" && !notifications.on],
+    ["mute", !isHeard],
+    ["dnd", chat.status === "dnd" || !!notifications.pausedUntil],
+    ["quiet", notifications.isQuietAt(Date.now())],
   ];
   return [shown, ...obstacles.flatMap(([finding, applies]) => (applies ? finding : []))];
 }
@@ -22,5 +25,8 @@ async function tryToShow(): Promise<Finding> {
   const permission = await Notification.requestPermission();
   if (permission !== "granted") return permission === "denied" ? "denied" : "unanswered";
   const options = { body: words.testBody, tag: "test", data: { open: location.hash || "#/", seq: 0 } };
-  return showNotification(chat.serverName, options).then(() => "shown", () => "failed");
+  return showNotification(chat.serverName, options).then(
+    () => "shown",
+    () => "failed",
+  );
 }

@@ -27,9 +27,15 @@ export class Handover {
   #typists = new Map<Id, Id[]>();
   #timer: unknown;
 
-  constructor(private readonly rookery: Rookery, private readonly view: HandoverView) {
+  constructor(
+    private readonly rookery: Rookery,
+    private readonly view: HandoverView,
+  ) {
     const { connection, people, timelines } = rookery;
-    connection.on("frame", (frame) => frame.type === "goodbye" && frame.code === GOING_AWAY && frame.reconnect && !frame.after_ms && this.#begin());
+    connection.on(
+      "frame",
+      (frame) => frame.type === "goodbye" && frame.code === GOING_AWAY && frame.reconnect && !frame.after_ms && this.#begin(),
+    );
     rookery.on("state", ({ state }) => {
       if (state === "waiting") this.#attempts += 1;
       if (this.#rooms && (this.#attempts > 1 || state === "offline" || state === "stopped")) this.#finish();
@@ -43,7 +49,10 @@ export class Handover {
     timelines.on("entries", ({ room, entries, live }) => {
       const typists = live && this.#typists.get(room);
       if (!typists) return;
-      this.#typists.set(room, typists.filter((user) => !entries.some(({ from }) => from === user)));
+      this.#typists.set(
+        room,
+        typists.filter((user) => !entries.some(({ from }) => from === user)),
+      );
       this.#showTyping(room);
     });
   }

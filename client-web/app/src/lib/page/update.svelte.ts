@@ -11,7 +11,9 @@ class Update {
 
   async begin(): Promise<void> {
     if (!import.meta.env.PROD) return;
-    const registration = await serviceWorker()?.register("sw.js").catch(() => null);
+    const registration = await serviceWorker()
+      ?.register("sw.js")
+      .catch(() => null);
     // A part of the application could not be loaded: the server may have replaced the files of this version.
     addEventListener("vite:preloadError", () => void this.#compare(registration));
     if (!registration) return;
@@ -32,7 +34,9 @@ class Update {
   /** The worker's script lists the files of the server's version. It is read here too, because pages without HTTPS have no worker. */
   async #compare(registration: ServiceWorkerRegistration | null | undefined): Promise<void> {
     const own = document.querySelector<HTMLScriptElement>("script[type=module]")!.src.split("/").at(-1)!;
-    const listed = await fetch("sw.js", { cache: "no-cache" }).then((response) => (response.ok ? response.text() : null)).catch(() => null);
+    const listed = await fetch("sw.js", { cache: "no-cache" })
+      .then((response) => (response.ok ? response.text() : null))
+      .catch(() => null);
     if (listed === null || listed.includes(own)) return;
     this.ready = true;
     // Otherwise a slow reload would open the worker's copy of this version again.

@@ -20,7 +20,8 @@ export function contrast(a: string, b: string): number {
 }
 
 /** Black or white, whichever is read better on `colour` (#rrggbb). */
-export const inkOn = (colour: string): "#000000" | "#ffffff" => (contrast(colour, "#000000") > contrast(colour, "#ffffff") ? "#000000" : "#ffffff");
+export const inkOn = (colour: string): "#000000" | "#ffffff" =>
+  contrast(colour, "#000000") > contrast(colour, "#ffffff") ? "#000000" : "#ffffff";
 
 /** Paints an element. Through the object model: the page's policy allows no style attributes. */
 export function painted(colour: string): Attachment<HTMLElement> {

@@ -5,7 +5,10 @@ export const AWAY_AFTER_MS = 10 * 60_000;
 
 export class Idle {
   /** `isAway`: the user became away by itself, and has not come back since. */
-  constructor(private used: Millis, public isAway = false) {}
+  constructor(
+    private used: Millis,
+    public isAway = false,
+  ) {}
 
   /** The user has pressed or moved something. */
   input(at: Millis): void {

@@ -21,11 +21,20 @@ export class MemberList {
   /** Only the newest step may change the list. */
   #step = 0;
 
-  readonly members = $derived.by(() => withChanges(this.#loaded, this.state, this.changes, (user) => chat.profile(user))
-    .map((member) => ({ ...member, user: chat.profiles.get(member.user.id) ?? member.user })));
+  readonly members = $derived.by(() =>
+    withChanges(this.#loaded, this.state, this.changes, (user) => chat.profile(user)).map((member) => ({
+      ...member,
+      user: chat.profiles.get(member.user.id) ?? member.user,
+    })),
+  );
 
   /** `compare` sorts each page. */
-  constructor(private readonly room: Id, private readonly state: Member["state"], private readonly q: string, private readonly compare: (a: Member, b: Member) => number) {}
+  constructor(
+    private readonly room: Id,
+    private readonly state: Member["state"],
+    private readonly q: string,
+    private readonly compare: (a: Member, b: Member) => number,
+  ) {}
 
   get hasMore(): boolean {
     return !!this.#next;
@@ -62,12 +71,15 @@ export class MemberList {
 
   #heard(entries: readonly Entry[], isInOrder: boolean): void {
     // As in the server's list, only administrators see who else is muted.
-    const isShown = ({ change, user }: MembershipChange) => change !== "muted" || user === chat.me?.id || chat.room(this.room)?.role !== "member";
+    const isShown = ({ change, user }: MembershipChange) =>
+      change !== "muted" || user === chat.me?.id || chat.room(this.room)?.role !== "member";
     const changes = entries.flatMap((entry) => bodyOf(entry, "membership") ?? []).filter(isShown);
     if (!changes.length) return;
     // What is shown of a bot depends on its owner, whom only the server knows.
-    const mayChangeBot = this.isComplete && this.#loaded.length <= this.#least
-      && this.members.some(({ user, without_owner }) => without_owner || (user.bot && changes.some(({ change }) => change === "role")));
+    const mayChangeBot =
+      this.isComplete &&
+      this.#loaded.length <= this.#least &&
+      this.members.some(({ user, without_owner }) => without_owner || (user.bot && changes.some(({ change }) => change === "role")));
     if (isInOrder) this.changes = [...this.changes, ...changes];
     if (!isInOrder || mayChangeBot || (this.changes.length > MOST_CHANGES && !this.isLoading)) void this.reload();
   }
@@ -78,7 +90,12 @@ export class MemberList {
     try {
       let cursor = from;
       for (let pages = 0; pages === 0 || (cursor && found.length < least && pages < MOST_PAGES); pages++) {
-        const { items, next = null } = await chat.rookery.rest.findMembers(this.room, { limit: PAGE, state: this.state, cursor, ...(this.q && { q: this.q }) });
+        const { items, next = null } = await chat.rookery.rest.findMembers(this.room, {
+          limit: PAGE,
+          state: this.state,
+          cursor,
+          ...(this.q && { q: this.q }),
+        });
         if (step !== this.#step) return;
         chat.rookery.people.learn(items.map(({ user }) => user));
         found.push(...[...items].sort(this.compare));

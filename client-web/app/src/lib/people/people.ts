@@ -1,5 +1,16 @@
 /** The people of a room whom a message can mention. One page of them is loaded for each message with an `@`; the server finds the others. */
-import { bodyOf, findMentioned, mentionsOf, withGroupNames, withNames, type Body, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
+import {
+  bodyOf,
+  findMentioned,
+  mentionsOf,
+  withGroupNames,
+  withNames,
+  type Body,
+  type Id,
+  type ListedRoom,
+  type Mentions,
+  type Profile,
+} from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
 import { labelOf, withLabels, withoutLabels } from "../composer/labels.js";
 import { mayMentionAll } from "../rooms/permissions.js";
@@ -50,10 +61,16 @@ export class RoomPeople {
   /** Loads the first page of members. */
   load(): Promise<void> {
     this.#isLoading ||= !this.#first;
-    this.#first ??= chat.rookery.rest.members(this.room().id).then(({ items, next }) => {
-      this.#learn(items.map(({ user }) => user));
-      this.#isComplete = !next;
-    }, () => void (this.#first = null)).finally(() => (this.#isLoading = false));
+    this.#first ??= chat.rookery.rest
+      .members(this.room().id)
+      .then(
+        ({ items, next }) => {
+          this.#learn(items.map(({ user }) => user));
+          this.#isComplete = !next;
+        },
+        () => void (this.#first = null),
+      )
+      .finally(() => (this.#isLoading = false));
     return this.#first;
   }
 
@@ -121,7 +138,15 @@ export class RoomPeople {
     const active = profiles.filter(isActive);
     const inRoom = new Set(this.#isComplete ? this.#all().map(({ id }) => id) : []);
     for (let at = 0; at < active.length && !this.#isComplete; at += MOST_MENTIONED) {
-      const found = [...(await findMentioned(chat.rookery, this.room().id, active.slice(at, at + MOST_MENTIONED).map(({ name }) => name))).values()];
+      const found = [
+        ...(
+          await findMentioned(
+            chat.rookery,
+            this.room().id,
+            active.slice(at, at + MOST_MENTIONED).map(({ name }) => name),
+          )
+        ).values(),
+      ];
       this.#learn(found);
       for (const { id } of found) inRoom.add(id);
     }
@@ -141,11 +166,19 @@ export class RoomPeople {
   /** Whose name, or a word of it, begins like `text`. `only`: looks among those whom a message mentions. */
   find(text: string, most: number, only?: Mentions): Profile[] {
     const wanted = fold(text);
-    const fits = (person: Profile) => ((hasUserName(person) ? person.name : aliasOf(person)) ?? "").startsWith(wanted)
-      || fold(person.display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
+    const fits = (person: Profile) =>
+      ((hasUserName(person) ? person.name : aliasOf(person)) ?? "").startsWith(wanted) ||
+      fold(person.display_name)
+        .split(/[\s._-]+/)
+        .some((word) => word.startsWith(wanted));
     const holders = this.#byName();
     const hasOwnName = ({ id, name }: Profile) => (holders.get(name)?.id ?? id) === id;
-    return (only ? profilesOf(only) : this.#all().filter(hasOwnName)).filter(({ system }) => !system).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+    return (only ? profilesOf(only) : this.#all().filter(hasOwnName))
+      .filter(({ system }) => !system)
+      .filter(isActive)
+      .filter(fits)
+      .sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted))
+      .slice(0, most);
   }
 
   /** What is written after `@` to mention this person. */
@@ -180,7 +213,11 @@ export class RoomPeople {
   namedIn(text: string): Mentions {
     const { users, room } = this.namedDirectlyIn(text);
     const grouped = new Set(groupsIn(text).flatMap(({ members }) => members));
-    const ofGroups = grouped.size ? this.#all().filter((person) => grouped.has(person.id) && isActive(person)).map(({ id }) => id) : [];
+    const ofGroups = grouped.size
+      ? this.#all()
+          .filter((person) => grouped.has(person.id) && isActive(person))
+          .map(({ id }) => id)
+      : [];
     return { users: [...new Set([...users, ...ofGroups])].slice(0, MOST_MENTIONED), room };
   }
 
@@ -192,10 +229,14 @@ export class RoomPeople {
     // The next message may cause a `reload` meanwhile.
     const asked = this.unknownIn(text);
     await this.resolve(text);
-    const found = await Promise.all(this.unknownIn(text).filter((name) => asked.includes(name)).map(async (name) => {
-      const { items } = await chat.rookery.rest.findUsers(name.replace(/[._-]+$/, ""));
-      return personIn(`@${name}`, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
-    }));
+    const found = await Promise.all(
+      this.unknownIn(text)
+        .filter((name) => asked.includes(name))
+        .map(async (name) => {
+          const { items } = await chat.rookery.rest.findUsers(name.replace(/[._-]+$/, ""));
+          return personIn(`@${name}`, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
+        }),
+    );
     return [...new Map(found.flat().map((profile) => [profile.id, profile])).values()];
   }
 
@@ -224,7 +265,10 @@ export class RoomPeople {
   /** Everybody but the user, each once. */
   #all(): Profile[] {
     const { entries } = chat.rookery.timeline(this.room().id);
-    const recent = entries.slice(-RECENT_ENTRIES).reverse().flatMap(({ kind, from, body }) => chat.profiles.get(kind === "membership" ? String(body?.["user"]) : from) ?? []);
+    const recent = entries
+      .slice(-RECENT_ENTRIES)
+      .reverse()
+      .flatMap(({ kind, from, body }) => chat.profiles.get(kind === "membership" ? String(body?.["user"]) : from) ?? []);
     const all = new Map([...recent, ...this.#members.values()].map((profile) => [profile.id, chat.profiles.get(profile.id) ?? profile]));
     const isOutside = new Map<Id, boolean>();
     for (const { user, change } of entries.flatMap((entry) => bodyOf(entry, "membership") ?? [])) {

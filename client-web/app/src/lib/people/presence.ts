@@ -25,7 +25,8 @@ class Presence {
   #toldAt = 0;
 
   begin(): void {
-    for (const type of ["pointerdown", "pointermove", "keydown", "wheel"]) addEventListener(type, () => this.#used(), { capture: true, passive: true });
+    for (const type of ["pointerdown", "pointermove", "keydown", "wheel"])
+      addEventListener(type, () => this.#used(), { capture: true, passive: true });
     this.#channel?.addEventListener("message", ({ data: { chosen } }: MessageEvent<Told>) => {
       if (chosen) this.#take(chosen);
       else this.#idle.input(steadyNow());

@@ -5,7 +5,8 @@ import type { Id, Profile, RestRoom } from "@rookery/sdk";
 export const hasUserName = ({ external, system }: Pick<Profile, "external" | "system">): boolean => !external && !system;
 
 /** Such as `@ada`; empty for a generated name. */
-export const handleOf = (profile: Pick<Profile, "name" | "external" | "system"> | undefined): string => (profile && hasUserName(profile) ? `@${profile.name}` : "");
+export const handleOf = (profile: Pick<Profile, "name" | "external" | "system"> | undefined): string =>
+  profile && hasUserName(profile) ? `@${profile.name}` : "";
 
 /** What is said beside a name. Ordinary accounts and the users of a backend have no label. */
 export const kindOf = (profile: Pick<Profile, "bot" | "guest" | "external" | "system"> | undefined): "system" | "bot" | "guest" | null =>
@@ -14,7 +15,8 @@ export const kindOf = (profile: Pick<Profile, "bot" | "guest" | "external" | "sy
 type State = Pick<Profile, "disabled" | "suspended">;
 
 /** Why a user reads nothing at present. Lists say so beside the name. */
-export const absenceOf = (profile: State | undefined): "disabled" | "suspended" | null => (profile?.disabled ? "disabled" : profile?.suspended ? "suspended" : null);
+export const absenceOf = (profile: State | undefined): "disabled" | "suspended" | null =>
+  profile?.disabled ? "disabled" : profile?.suspended ? "suspended" : null;
 
 /** Only active users are suggested. */
 export const isActive = (profile: State | undefined): boolean => !absenceOf(profile);

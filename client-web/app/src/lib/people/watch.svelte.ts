@@ -12,7 +12,12 @@ export const watchOnScreen = (user: Id): Attachment => whileOnScreen(() => visib
 
 /** Watches users for as long as the calling component exists. */
 export function watchUsers(users: () => readonly Id[]): void {
-  const all = $derived([...new Set(users())].filter((user) => user !== OPERATOR).sort().join(" "));
+  const all = $derived(
+    [...new Set(users())]
+      .filter((user) => user !== OPERATOR)
+      .sort()
+      .join(" "),
+  );
   let stop = () => {};
   $effect(() => {
     // The new ones first: those who stay cost no frame.

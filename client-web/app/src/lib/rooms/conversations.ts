@@ -4,7 +4,8 @@ import { bodyOf, NOTICES_BOT, type Entry, type Id, type MyRoom, type Seq } from 
 /** People in one group conversation, besides the user. */
 export const MOST_OTHERS = 19;
 
-export const isConversation = ({ visibility, people }: Pick<MyRoom, "visibility" | "people">): boolean => visibility === "direct" || !!people;
+export const isConversation = ({ visibility, people }: Pick<MyRoom, "visibility" | "people">): boolean =>
+  visibility === "direct" || !!people;
 
 /** Whether this is the direct room in which the server sends its notices. */
 export const isNotices = (room: Pick<MyRoom, "peer"> | undefined): boolean => room?.peer?.id === NOTICES_BOT;
@@ -13,7 +14,8 @@ export const isNotices = (room: Pick<MyRoom, "peer"> | undefined): boolean => ro
 export const isOwnNotes = (room: Pick<MyRoom, "peer">, me: Id | undefined): boolean => !!me && room.peer?.id === me;
 
 /** Whether a reminder is only a note. It is stored in the user's own conversation, but is not about that. */
-export const isOnlyNote = (target: Seq | undefined, room: Pick<MyRoom, "peer"> | undefined, me: Id | undefined): boolean => !target && !!room && isOwnNotes(room, me);
+export const isOnlyNote = (target: Seq | undefined, room: Pick<MyRoom, "peer"> | undefined, me: Id | undefined): boolean =>
+  !target && !!room && isOwnNotes(room, me);
 
 /** Whether the user can't write, react or change messages there. */
 export const isReadOnly = (room: Pick<MyRoom, "peer" | "archived"> | undefined): boolean => !!room?.archived || isNotices(room);
@@ -24,7 +26,15 @@ export const isReadable = (room: Pick<MyRoom, "visibility" | "durability" | "his
 
 /** The sign of a room in lists without faces. The lock is for encrypted rooms alone. */
 export const iconOf = (room: Pick<MyRoom, "visibility" | "people" | "archived">): "archive" | "people" | "message" | "door" | "hash" =>
-  room.archived ? "archive" : room.people ? "people" : room.visibility === "direct" ? "message" : room.visibility === "private" ? "door" : "hash";
+  room.archived
+    ? "archive"
+    : room.people
+      ? "people"
+      : room.visibility === "direct"
+        ? "message"
+        : room.visibility === "private"
+          ? "door"
+          : "hash";
 
 /**
  * The name that somebody has given to a group conversation; empty if nobody has. The server names each one after its first people,

@@ -6,7 +6,9 @@ import { settings } from "../settings/settings.svelte.js";
 
 /** The values whose names begin with `kind`, each with the rest of its name. */
 const valuesOf = (kind: string): [name: string, value: unknown][] =>
-  Object.entries(preferences.values).flatMap(([name, value]) => (name.startsWith(`${kind}.`) ? [[name.slice(kind.length + 1), value]] : []));
+  Object.entries(preferences.values).flatMap(([name, value]) =>
+    name.startsWith(`${kind}.`) ? [[name.slice(kind.length + 1), value]] : [],
+  );
 
 const placeOf = (section: string): number => Number(preferences.values[`section-place.${section}`]) || 0;
 
@@ -15,7 +17,9 @@ class ListLayout implements Layout {
   readonly isUnreadOnly = $derived(preferences.values["list.unread-only"] === true);
   readonly favourites = $derived(settings.favourites);
   readonly sections: readonly OwnSection[] = $derived(
-    valuesOf("section").map(([id, name]) => ({ id, name: String(name) })).sort((a, b) => placeOf(a.id) - placeOf(b.id) || (a.id < b.id ? -1 : 1)),
+    valuesOf("section")
+      .map(([id, name]) => ({ id, name: String(name) }))
+      .sort((a, b) => placeOf(a.id) - placeOf(b.id) || (a.id < b.id ? -1 : 1)),
   );
   readonly sectionOf: ReadonlyMap<Id, string> = $derived(new Map(valuesOf("section-of").map(([room, section]) => [room, String(section)])));
 
@@ -38,7 +42,10 @@ class ListLayout implements Layout {
   /** Adds a section after the user's others, and returns its id. */
   create(name: string): string {
     const id = crypto.getRandomValues(new Uint32Array(1))[0]!.toString(16);
-    preferences.change({ [`section.${id}`]: name, [`section-place.${id}`]: Math.max(0, ...this.sections.map((one) => placeOf(one.id))) + 1 });
+    preferences.change({
+      [`section.${id}`]: name,
+      [`section-place.${id}`]: Math.max(0, ...this.sections.map((one) => placeOf(one.id))) + 1,
+    });
     return id;
   }
 
@@ -57,7 +64,9 @@ class ListLayout implements Layout {
   /** Its rooms return to the built-in sections. */
   remove(section: string): void {
     const rooms = [...this.sectionOf].flatMap(([room, id]) => (id === section ? `section-of.${room}` : []));
-    preferences.change(Object.fromEntries([`section.${section}`, `section-place.${section}`, `folded.${section}`, ...rooms].map((name) => [name, null])));
+    preferences.change(
+      Object.fromEntries([`section.${section}`, `section-place.${section}`, `folded.${section}`, ...rooms].map((name) => [name, null])),
+    );
   }
 
   /** Moves a room into a section of the user, or with null back to its built-in section. It is no favourite afterwards. */

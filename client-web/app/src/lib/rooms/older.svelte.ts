@@ -44,7 +44,14 @@ export async function loadForUser(isEnough: () => boolean): Promise<void> {
 /** Loads a page of the rooms with this text in their names. Returns whether the list may still lack some. */
 export async function loadNamed(text: string): Promise<boolean> {
   const q = text.trim().replace(/^[#@]/, "");
-  return rookery.hasMoreRooms && (!q || rookery.findRooms({ q }).then(({ next }) => !!next, () => true));
+  return (
+    rookery.hasMoreRooms &&
+    (!q ||
+      rookery.findRooms({ q }).then(
+        ({ next }) => !!next,
+        () => true,
+      ))
+  );
 }
 
 /** Calls `loadNamed` while the user types into the calling component. */
@@ -53,7 +60,10 @@ export function searchRooms(text: () => string): { isPartial: boolean } {
   $effect(() => {
     const wanted = text();
     search.isPartial = chat.hasMoreRooms;
-    const pause = setTimeout(() => void loadNamed(wanted).then((isPartial) => wanted === text() && (search.isPartial = isPartial)), PAUSE_MS);
+    const pause = setTimeout(
+      () => void loadNamed(wanted).then((isPartial) => wanted === text() && (search.isPartial = isPartial)),
+      PAUSE_MS,
+    );
     return () => clearTimeout(pause);
   });
   return search;
@@ -71,7 +81,10 @@ export function needRooms(rooms: () => readonly Id[]): void {
 /** Loads the rooms that the user has singled out, and those that the badge counts, for as long as the calling component exists. */
 export function needImportantRooms(): void {
   needRooms(() => [
-    ...settings.favourites, ...layout.sectionOf.keys(), ...settings.marks.keys(), ...notifications.roomsWithAll,
+    ...settings.favourites,
+    ...layout.sectionOf.keys(),
+    ...settings.marks.keys(),
+    ...notifications.roomsWithAll,
     ...[...(chat.threads.followed ?? []), ...(chat.overrides?.all.filter(({ unread }) => unread) ?? [])].map(({ room }) => room),
   ]);
   $effect(() => {

@@ -19,11 +19,13 @@ export const repliesAlwaysInRoom = (room: Ruled & Pick<MyRoom, "external_id">): 
 export const mayPin = (room: Ruled): boolean => may(room, "pin", false);
 
 /** An agent moderates a backend's room, but can't let other people or programs into it. */
-export const onlyModerates = (room: Pick<MyRoom, "role" | "external_id">): boolean => room.external_id !== undefined && room.role === "admin";
+export const onlyModerates = (room: Pick<MyRoom, "role" | "external_id">): boolean =>
+  room.external_id !== undefined && room.role === "admin";
 
 /** Directly. Only administrators create links. */
 export const mayInvite = (room: Ruled & Pick<MyRoom, "external_id">): boolean =>
   room.visibility !== "direct" && !onlyModerates(room) && may(room, "invite", false);
 
 /** A reply that stays in its thread never mentions everybody, so this needs `mayPost`, too. */
-export const mayMentionAll = (room: Ruled, isSmall: boolean): boolean => room.visibility !== "direct" && mayPost(room) && may(room, "mention_all", isSmall);
+export const mayMentionAll = (room: Ruled, isSmall: boolean): boolean =>
+  room.visibility !== "direct" && mayPost(room) && may(room, "mention_all", isSmall);

@@ -7,7 +7,10 @@ export class RoomQuery {
   #next: string | null | undefined;
   #running: Promise<void> | undefined;
 
-  constructor(private readonly rookery: Pick<Rookery, "findRooms" | "hasMoreRooms">, private readonly filter: RoomFilter) {}
+  constructor(
+    private readonly rookery: Pick<Rookery, "findRooms" | "hasMoreRooms">,
+    private readonly filter: RoomFilter,
+  ) {}
 
   get isComplete(): boolean {
     return this.#next === null || !this.rookery.hasMoreRooms;

@@ -17,7 +17,9 @@ export interface Layout {
   sectionOf: ReadonlyMap<Id, string>;
 }
 
-export type Section<Room> = { rooms: Room[] } & ({ id: "invitations" | "favourites" | "rooms" | "directMessages"; name?: never } | OwnSection);
+export type Section<Room> = { rooms: Room[] } & (
+  { id: "invitations" | "favourites" | "rooms" | "directMessages"; name?: never } | OwnSection
+);
 
 type Listed = Pick<MyRoom, "id" | "role" | "visibility" | "people">;
 
@@ -42,11 +44,19 @@ export function arrange<Room extends Listed>(rooms: readonly Room[], { favourite
 /** "Room 2" comes before "Room 10". Rooms with equal names keep their order, too. */
 export function byName<Room extends { id: Id }>(rooms: readonly Room[], nameOf: (room: Room) => string, locale?: string): Room[] {
   const { compare } = new Intl.Collator(locale, { numeric: true });
-  return rooms.map((room) => ({ room, name: nameOf(room) })).sort((a, b) => compare(a.name, b.name) || (a.room.id < b.room.id ? -1 : 1)).map(({ room }) => room);
+  return rooms
+    .map((room) => ({ room, name: nameOf(room) }))
+    .sort((a, b) => compare(a.name, b.name) || (a.room.id < b.room.id ? -1 : 1))
+    .map(({ room }) => room);
 }
 
 /** The first room after (1) or before (-1) the current one that `fits`. The search continues at the other end of the list. */
-export function nextRoom<Room extends { id: Id }>(rooms: readonly Room[], current: Id | null, by: 1 | -1, fits: (room: Room) => boolean): Room | undefined {
+export function nextRoom<Room extends { id: Id }>(
+  rooms: readonly Room[],
+  current: Id | null,
+  by: 1 | -1,
+  fits: (room: Room) => boolean,
+): Room | undefined {
   const all = by > 0 ? rooms : [...rooms].reverse();
   const at = all.findIndex(({ id }) => id === current);
   return [...all.slice(at + 1), ...all.slice(0, Math.max(at, 0))].find(fits);

@@ -21,22 +21,28 @@ export function mutedMentions(room: ListedRoom): number {
 /** The threads of a muted room with an unread mention. Its row adds them to its mentions, because nothing else tells the user of them. */
 export function mutedThreadMentions({ id }: ListedRoom): number {
   if (!notifications.isMuted(id)) return 0;
-  return chat.threads.followed?.filter((thread) => {
-    const seq = thread.room === id && chat.threads.mentionIn(thread);
-    return seq && (chat.overrides?.get(id, seq)?.unread ?? (thread.unread > 0 && seq > thread.read_seq));
-  }).length ?? 0;
+  return (
+    chat.threads.followed?.filter((thread) => {
+      const seq = thread.room === id && chat.threads.mentionIn(thread);
+      return seq && (chat.overrides?.get(id, seq)?.unread ?? (thread.unread > 0 && seq > thread.read_seq));
+    }).length ?? 0
+  );
 }
 
 /** Whether a followed thread in a room has unread replies, also if the room is muted. */
 export function hasUnreadReplies(room: ListedRoom): boolean {
   if (!notifications.isMuted(room.id)) return chat.unreadThreadsIn(room) > 0;
-  return !!chat.threads.followed?.some((thread) => thread.room === room.id && isThreadWanted(chat.overrides?.withoutDone(thread) ?? thread, room, chat.me?.id ?? ""));
+  return !!chat.threads.followed?.some(
+    (thread) => thread.room === room.id && isThreadWanted(chat.overrides?.withoutDone(thread) ?? thread, room, chat.me?.id ?? ""),
+  );
 }
 
 /** Whether a room has an invitation or unread messages, not counting its threads. In a muted room, only mentions count. */
-export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (notifications.isMuted(room.id) ? mutedMentions(room) : chat.unreadOf(room)) > 0;
+export const hasUnreadMessages = (room: ListedRoom): boolean =>
+  !room.role || (notifications.isMuted(room.id) ? mutedMentions(room) : chat.unreadOf(room)) > 0;
 
-export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) + mutedThreadMentions(room) > 0;
+export const isUnread = (room: ListedRoom): boolean =>
+  hasUnreadMessages(room) || chat.unreadThreadsIn(room) + mutedThreadMentions(room) > 0;
 
 /**
  * Call it before a room and `threads` in it are marked as read. Returns the function that undoes this. The server's read marks never go back,
@@ -59,7 +65,13 @@ export function undoOfReading(room: ListedRoom, threads: readonly FollowedThread
 /** Marks rooms, their threads and their inbox items as read, and then offers to undo that. Messages that arrive meanwhile stay unread. */
 async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead): Promise<void> {
   const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
-  const undos = rooms.map((room) => undoOfReading(room, threads.filter((thread) => thread.room === room.id), rooms.length === 1 || room.mentions > 0));
+  const undos = rooms.map((room) =>
+    undoOfReading(
+      room,
+      threads.filter((thread) => thread.room === room.id),
+      rooms.length === 1 || room.mentions > 0,
+    ),
+  );
   for (const { id, head } of rooms) {
     settings.mark(id, undefined);
     if (rooms.length === 1 || inboxStates.overrides.lastKept(id)) inboxStates.finishRoom(id, head);

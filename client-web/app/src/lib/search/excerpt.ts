@@ -10,7 +10,8 @@ export function partsWithEmoji(found: readonly TextPart[], replace: (text: strin
     const [head, tail] = [/(?<!\S):[\w+-]*$/.exec(before.text)?.[0], /^[\w+-]*:/.exec(after.text)?.[0]];
     if (!head || !tail) continue;
     const name = head + part.text + tail;
-    if (replace(name) !== name) [before.text, part.text, after.text] = [before.text.slice(0, -head.length), name, after.text.slice(tail.length)];
+    if (replace(name) !== name)
+      [before.text, part.text, after.text] = [before.text.slice(0, -head.length), name, after.text.slice(tail.length)];
   }
   return parts.map((part) => ({ ...part, text: replace(part.text) }));
 }

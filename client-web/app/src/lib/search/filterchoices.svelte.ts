@@ -57,7 +57,12 @@ export class FilterChoices {
   }
 }
 
-const author = (person: Profile): FilterChoice => ({ text: `from:@${person.name} `, label: person.display_name, more: `@${person.name}`, person });
+const author = (person: Profile): FilterChoice => ({
+  text: `from:@${person.name} `,
+  label: person.display_name,
+  more: `@${person.name}`,
+  person,
+});
 
 async function requested(filter: OpenFilter): Promise<FilterChoice[]> {
   if (filter.name === "from") return (await chat.rookery.rest.findUsers(filter.value.replace(/^@/, ""), MOST)).items.map(author);
@@ -71,20 +76,34 @@ function known({ name, value }: OpenFilter): FilterChoice[] {
   const fitting = (choices: FilterChoice[], namesOf: (choice: FilterChoice) => string[]) => {
     const rank = (text: string) => (text === wanted ? 0 : text.startsWith(wanted) ? 1 : text.includes(wanted) ? 2 : 3);
     const ranked = choices.map((choice) => ({ choice, rank: Math.min(...namesOf(choice).map((text) => rank(fold(text)))) }));
-    return ranked.filter((one) => one.rank < 3).sort((one, other) => one.rank - other.rank).map((one) => one.choice);
+    return ranked
+      .filter((one) => one.rank < 3)
+      .sort((one, other) => one.rank - other.rank)
+      .map((one) => one.choice);
   };
   if (name === "from") {
     const people = new Map<string, Profile>(chat.profiles);
     if (chat.me) people.set(chat.me.id, chat.me);
-    const choices = [...people.values()].filter((person) => person.name && hasUserName(person) && !person.disabled).map(author).sort((one, other) => one.label.localeCompare(other.label));
+    const choices = [...people.values()]
+      .filter((person) => person.name && hasUserName(person) && !person.disabled)
+      .map(author)
+      .sort((one, other) => one.label.localeCompare(other.label));
     return fitting(choices, ({ label, person }) => [label, person!.name, ...(person!.id === chat.me?.id ? ["me"] : [])]);
   }
   if (name === "in") {
     const rooms = chat.rooms.filter((room) => room.role && room.durability === "durable" && (room.peer || !value.startsWith("@")));
-    return fitting(rooms.map((room) => ({ text: searchIn(room), label: chat.title(room), room })), ({ label, room }) => [label, room!.peer?.name ?? label]);
+    return fitting(
+      rooms.map((room) => ({ text: searchIn(room), label: chat.title(room), room })),
+      ({ label, room }) => [label, room!.peer?.name ?? label],
+    );
   }
   const [today, yesterday] = [new Date(), new Date()];
   yesterday.setDate(today.getDate() - 1);
-  const values = FIXED_VALUES[name]?.map((label) => ({ label, more: "" })) ?? [{ label: dayOf(today), more: t.today }, { label: dayOf(yesterday), more: t.yesterday }];
-  return values.filter(({ label }) => label.startsWith(wanted) && label !== wanted).map((one) => ({ ...one, text: `${name}:${one.label} ` }));
+  const values = FIXED_VALUES[name]?.map((label) => ({ label, more: "" })) ?? [
+    { label: dayOf(today), more: t.today },
+    { label: dayOf(yesterday), more: t.yesterday },
+  ];
+  return values
+    .filter(({ label }) => label.startsWith(wanted) && label !== wanted)
+    .map((one) => ({ ...one, text: `${name}:${one.label} ` }));
 }

@@ -45,11 +45,14 @@ export function askable(query: string): string {
 
 function isUnfinished({ name, value }: OpenFilter): boolean {
   if (name === "from" || name === "in") return /^[@#]?$/.test(value);
-  return FIXED_VALUES[name]?.some((whole) => whole !== value.toLowerCase() && whole.startsWith(value.toLowerCase())) ?? PART_OF_DAY.test(value);
+  return (
+    FIXED_VALUES[name]?.some((whole) => whole !== value.toLowerCase() && whole.startsWith(value.toLowerCase())) ?? PART_OF_DAY.test(value)
+  );
 }
 
 /** A day as filters take it, by the user's clock. */
-export const dayOf = (date: Date): string => [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
+export const dayOf = (date: Date): string =>
+  [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
 
 /** The filter that the user has completed with a space at the end of a query. A name without quotation marks may still go on. */
 export function finishedFilter(query: string): string | undefined {
@@ -71,4 +74,6 @@ export const withLinkedRooms = (query: string, rooms: readonly { id: string; nam
 
 /** The first name that looks like a filter and is none, such as `is:`. */
 export const unknownFilter = (query: string): string | undefined =>
-  new RegExp(`(?<=(?:^|\\s)-?)(?!(?:${FILTER_NAMES}):)[a-z]+:(?=[^\\s:/\\\\])`, "i").exec(query.replace(new RegExp(PHRASE, "gu"), '"'))?.[0];
+  new RegExp(`(?<=(?:^|\\s)-?)(?!(?:${FILTER_NAMES}):)[a-z]+:(?=[^\\s:/\\\\])`, "i").exec(
+    query.replace(new RegExp(PHRASE, "gu"), '"'),
+  )?.[0];

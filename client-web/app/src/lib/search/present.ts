@@ -20,7 +20,9 @@ export function presentHits(hits: readonly FoundMessage[], mark: number): FoundM
 /** Marks the same words as before. */
 function withContent(hit: FoundMessage, entry: Entry): FoundMessage {
   const marked = [...hit.text, ...hit.files.flat()].filter((part) => part.hit);
-  const terms = marked.map(({ text }) => ({ words: wordsOf(text).map(({ folded }) => folded), isPrefix: false })).filter(({ words }) => words.length);
+  const terms = marked
+    .map(({ text }) => ({ words: wordsOf(text).map(({ folded }) => folded), isPrefix: false }))
+    .filter(({ words }) => words.length);
   const { text, files } = contentOf(entry);
   return { ...hit, edited: !!entry.edited_at, text: excerpt(text, terms), files: files.map((name) => excerpt(name, terms)) };
 }

@@ -8,7 +8,8 @@ import { formatTime, t } from "../settings/language.svelte.js";
 export function worded(filter: string): string {
   const [, name = "", value = ""] = /^(\w+):"?(.*?)"?$/s.exec(filter) ?? [];
   if (name === "in") return words.chosen.in(isolated(roomName(value)));
-  if (name === "from") return value === "me" || value === `@${chat.me?.name}` ? words.fromMe : words.chosen.from(isolated(personName(value)));
+  if (name === "from")
+    return value === "me" || value === `@${chat.me?.name}` ? words.fromMe : words.chosen.from(isolated(personName(value)));
   if (name !== "before" && name !== "after" && name !== "on") return filter;
   return words.chosen[name](formatTime(new Date(`${value}T12:00`).getTime(), { dateStyle: "medium" }));
 }

@@ -19,7 +19,14 @@ export interface Accent {
   wash: string;
 }
 
-export const hex = (channels: number[]): string => `#${channels.map((value) => Math.round(value * 255).toString(16).padStart(2, "0")).join("")}`;
+export const hex = (channels: number[]): string =>
+  `#${channels
+    .map((value) =>
+      Math.round(value * 255)
+        .toString(16)
+        .padStart(2, "0"),
+    )
+    .join("")}`;
 
 export function mix(base: string, colour: string, share: number): string {
   const added = channelsOf(colour);

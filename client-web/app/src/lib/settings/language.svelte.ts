@@ -38,7 +38,9 @@ class Language {
     this.locale = locale ?? localeFor(code, navigator.languages);
     if (isEmbedded) return;
     document.documentElement.lang = code;
-    void openCache(FOR_WORKER).then((cache) => cache?.put("/language", new Response(code))).catch(() => {});
+    void openCache(FOR_WORKER)
+      .then((cache) => cache?.put("/language", new Response(code)))
+      .catch(() => {});
   }
 }
 
@@ -88,7 +90,12 @@ export function formatTime(at: number, options: Intl.DateTimeFormatOptions): str
 export const clockTime = (at: number): string => formatted("time", at);
 /** Without "AM" or "PM", where there is little room. */
 export const bareTime = (at: number): string =>
-  format("time").formatToParts(at).filter((part) => part.type !== "dayPeriod").map((part) => part.value).join("").trim();
+  format("time")
+    .formatToParts(at)
+    .filter((part) => part.type !== "dayPeriod")
+    .map((part) => part.value)
+    .join("")
+    .trim();
 export const moment = (at: number): string => formatted("moment", at);
 export const wholeMoment = (at: number): string => formatted("wholeMoment", at);
 

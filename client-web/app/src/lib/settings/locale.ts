@@ -5,7 +5,9 @@
 export function localeFor(code: string, preferred: readonly string[]): string {
   const locale = preferred.find((one) => one.toLowerCase().startsWith(code)) ?? code;
   try {
-    return new Intl.DateTimeFormat(preferred[0], { hour: "numeric" }).resolvedOptions().hour12 ? locale : `${new Intl.Locale(locale, { hourCycle: "h23" })}`;
+    return new Intl.DateTimeFormat(preferred[0], { hour: "numeric" }).resolvedOptions().hour12
+      ? locale
+      : `${new Intl.Locale(locale, { hourCycle: "h23" })}`;
   } catch {
     // Some systems report a malformed tag, such as `en-US@posix`.
     return code;

@@ -14,7 +14,9 @@ export const TEXT_SIZES = ["small", "normal", "large", "largest"] as const;
 function numbers(kind: string): [name: string, value: number][] {
   const prefix = `${kind}.`;
   return Object.entries(preferences.values)
-    .flatMap(([name, value]): [string, number][] => (name.startsWith(prefix) && typeof value === "number" ? [[name.slice(prefix.length), value]] : []))
+    .flatMap(([name, value]): [string, number][] =>
+      name.startsWith(prefix) && typeof value === "number" ? [[name.slice(prefix.length), value]] : [],
+    )
     .sort(([a, first], [b, second]) => first - second || (a < b ? -1 : 1));
 }
 
@@ -35,10 +37,14 @@ class Settings {
   /** In the order of the list. */
   readonly favourites: readonly Id[] = $derived(numbers("favourite").map(([room]) => room));
   /** Messages for later, newest first. Only where they are: their text stays in their room. */
-  readonly saved = $derived(numbers("saved").reverse().map(([name]) => {
-    const [room = "", seq] = name.split(".");
-    return { room, seq: Number(seq) };
-  }));
+  readonly saved = $derived(
+    numbers("saved")
+      .reverse()
+      .map(([name]) => {
+        const [room = "", seq] = name.split(".");
+        return { room, seq: Number(seq) };
+      }),
+  );
   /** Rooms that the user wants to continue reading behind this entry, though the server has them as read. */
   readonly marks: ReadonlyMap<Id, Seq> = $derived(new Map(numbers("unread")));
 
@@ -83,6 +89,14 @@ class Settings {
 
 export const settings = new Settings();
 
-if (!isEmbedded) $effect.root(() => {
-  $effect(() => void Object.assign(document.documentElement.dataset, { theme: settings.theme, density: settings.density, textSize: settings.textSize }));
-});
+if (!isEmbedded)
+  $effect.root(() => {
+    $effect(
+      () =>
+        void Object.assign(document.documentElement.dataset, {
+          theme: settings.theme,
+          density: settings.density,
+          textSize: settings.textSize,
+        }),
+    );
+  });

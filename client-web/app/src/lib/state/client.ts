@@ -4,9 +4,19 @@ import { host, isEmbedded, isInbox } from "../page/host.js";
 import { server } from "../page/place.js";
 import { loadShell } from "../page/shell.js";
 
-export const rookery = new Rookery(isEmbedded ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
-  : { server, rooms: "recent", previews: true, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption(),
-    resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names) });
+export const rookery = new Rookery(
+  isEmbedded
+    ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
+    : {
+        server,
+        rooms: "recent",
+        previews: true,
+        deviceLabel: deviceLabel(),
+        spread: true,
+        encryption: async () => (await loadShell()).loadEncryption(),
+        resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names),
+      },
+);
 
 /** Such as "Firefox on Linux", for the list of signed-in devices. */
 function deviceLabel(): string {

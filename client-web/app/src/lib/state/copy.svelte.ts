@@ -52,12 +52,15 @@ export function restore(copy: Copy): void {
 
 function listsNow(): Lists {
   const reminded = kept.scheduled?.flatMap(({ type, room, target }) => (type === "reminder" && target ? { room, seq: target } : [])) ?? [];
-  const quoted = [...reminded, ...settings.saved].filter(({ room }) => roomList.room(room)?.role).slice(0, MOST_KEPT).flatMap(({ room, seq }) => {
-    const entry = messages.known(room, seq);
-    // It is requested once, and is in the next copy.
-    if (entry === undefined) messages.get(room, seq);
-    return entry === undefined ? [] : { room, seq, entry };
-  });
+  const quoted = [...reminded, ...settings.saved]
+    .filter(({ room }) => roomList.room(room)?.role)
+    .slice(0, MOST_KEPT)
+    .flatMap(({ room, seq }) => {
+      const entry = messages.known(room, seq);
+      // It is requested once, and is in the next copy.
+      if (entry === undefined) messages.get(room, seq);
+      return entry === undefined ? [] : { room, seq, entry };
+    });
   return listsToStore(
     { inbox: kept.inbox, threads: unread.threads.toKeep, scheduled: kept.scheduled, quoted },
     { room: (id) => roomList.room(id), present: (room, entry) => messages.lastKnown(room, entry) },
@@ -74,6 +77,9 @@ function copyFor(me: OwnProfile): Copy {
     const past = log.newest(COPIED.entries);
     return past && roomList.room(room) ? [[room, past] as [Id, typeof past]] : [];
   });
-  const users = new Set([...rooms.flatMap((room) => [room.peer?.id, room.last?.from]), ...[...listed, ...pasts.flatMap(([, past]) => past.entries)].map((entry) => entry?.from)]);
+  const users = new Set([
+    ...rooms.flatMap((room) => [room.peer?.id, room.last?.from]),
+    ...[...listed, ...pasts.flatMap(([, past]) => past.entries)].map((entry) => entry?.from),
+  ]);
   return { me, rooms, logs: pasts, lists, profiles: [...users].flatMap((user) => (user && profiles.get(user)) || []) };
 }

@@ -1,6 +1,14 @@
 /** What is loaded of the rooms' messages: timelines, pages, pins, and messages that are being sent or written. */
 import {
-  isImported, isMessage, isOnlyInThread, keepsReadMark, reactionKey, type Entry, type Id, type PendingMessage, type Timeline,
+  isImported,
+  isMessage,
+  isOnlyInThread,
+  keepsReadMark,
+  reactionKey,
+  type Entry,
+  type Id,
+  type PendingMessage,
+  type Timeline,
 } from "@rookery/sdk";
 import { streamsOf, type Unfinished } from "@rookery/sdk/streamed";
 import { SvelteMap } from "svelte/reactivity";
@@ -38,7 +46,16 @@ function readOwn(room: Id, entries: readonly Entry[]): void {
   for (const entry of entries) {
     const { read_seq = Infinity } = rookery.room(room) ?? {};
     // A deleted reply does not say whether it was in a thread.
-    if (isMessage(entry) && !isOnlyInThread(entry) && !keepsReadMark(entry) && !isImported(entry) && !entry.masked && entry.from === session.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
+    if (
+      isMessage(entry) &&
+      !isOnlyInThread(entry) &&
+      !keepsReadMark(entry) &&
+      !isImported(entry) &&
+      !entry.masked &&
+      entry.from === session.me?.id &&
+      entry.seq > read_seq
+    )
+      rookery.markRead(room, entry.seq);
   }
 }
 

@@ -34,5 +34,8 @@ rookery.connection.on("frame", (frame) => {
 });
 // The inbox and the list of threads show these.
 rookery.on("news", ({ room, entries }) => {
-  messages.learnNews(room, entries.filter((entry) => threadOf(entry) !== null || mentionsOf(entry).room || mentionsOf(entry).users.includes(rookery.me)));
+  messages.learnNews(
+    room,
+    entries.filter((entry) => threadOf(entry) !== null || mentionsOf(entry).room || mentionsOf(entry).users.includes(rookery.me)),
+  );
 });

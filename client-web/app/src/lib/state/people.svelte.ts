@@ -9,7 +9,15 @@ import { rookery } from "./client.js";
 import { session } from "./session.svelte.js";
 
 /** The getter follows a change of the language. */
-const translated = (profile: Profile): Profile => (profile.display_name === ERASED_NAME ? { ...profile, get display_name() { return t.erased; } } : profile);
+const translated = (profile: Profile): Profile =>
+  profile.display_name === ERASED_NAME
+    ? {
+        ...profile,
+        get display_name() {
+          return t.erased;
+        },
+      }
+    : profile;
 
 export const profiles = new SvelteMap<Id, Profile>();
 export const presence = new SvelteMap<Id, PresenceStatus>();

@@ -47,7 +47,8 @@ export const roomList = new RoomList();
 export function title(room: MyRoom): string {
   if (isNotices(room)) return t.serverNotices;
   if (isOwnNotes(room, session.me?.id)) return `${session.me!.display_name}${t.isYou}`;
-  if (room.people) return chosenName(room, session.me?.display_name ?? "") || room.people.map((one) => one.display_name).join(", ") || t.unnamedRoom;
+  if (room.people)
+    return chosenName(room, session.me?.display_name ?? "") || room.people.map((one) => one.display_name).join(", ") || t.unnamedRoom;
   if (room.visibility !== "direct") return room.name || t.unnamedRoom;
   return room.peer ? (profiles.get(room.peer.id) ?? room.peer).display_name : t.directMessages;
 }

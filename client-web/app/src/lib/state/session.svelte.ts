@@ -2,7 +2,17 @@
  * Who is signed in, from the sign-in page to the sign-out. This is all the state of the first page: the rest is loaded with the shell.
  * The element signs its user in with `embed/session.svelte.ts` instead.
  */
-import type { AccountOptions, ConnectionState, Id, ListedRoom, OwnProfile, Permissions, Refusal, Registration, ServerInfo } from "@rookery/sdk";
+import type {
+  AccountOptions,
+  ConnectionState,
+  Id,
+  ListedRoom,
+  OwnProfile,
+  Permissions,
+  Refusal,
+  Registration,
+  ServerInfo,
+} from "@rookery/sdk";
 import { deleteDraftFiles } from "../files/draftfiles.js";
 import { isForServer, roomHref, router } from "../navigation/route.svelte.js";
 import { forgetSubscription } from "../notifications/push.js";

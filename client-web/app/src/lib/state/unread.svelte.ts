@@ -21,10 +21,11 @@ class Unread {
   overrides = $state.raw<Overrides>();
   /** The threads with unread replies or new inbox items, except those in muted rooms. */
   readonly unreadThreads: readonly { room: Id }[] = $derived.by(() => {
-    const wanted = this.threads.followed?.filter((thread) => {
-      const room = roomList.room(thread.room);
-      return room && isThreadWanted(this.overrides?.withoutDone(thread) ?? thread, room, session.me?.id ?? "");
-    }) ?? [];
+    const wanted =
+      this.threads.followed?.filter((thread) => {
+        const room = roomList.room(thread.room);
+        return room && isThreadWanted(this.overrides?.withoutDone(thread) ?? thread, room, session.me?.id ?? "");
+      }) ?? [];
     return (this.overrides?.withKeptThreads(wanted) ?? wanted).filter(({ room }) => roomList.room(room) && !notifications.isMuted(room));
   });
   /** All that concerns the user, with each thread once: the number of the inbox, in the title and on the application's icon. */

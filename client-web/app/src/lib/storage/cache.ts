@@ -25,7 +25,14 @@ export interface Copy {
 }
 
 /** Null without a copy. A browser may refuse storage: then there is none. */
-export const readCopy = (): Promise<Copy | null> => within(DATABASE, "readonly", (table) => table.get(KEY) as IDBRequest<Copy | undefined>).then((copy) => copy ?? null, () => null);
+export const readCopy = (): Promise<Copy | null> =>
+  within(DATABASE, "readonly", (table) => table.get(KEY) as IDBRequest<Copy | undefined>).then(
+    (copy) => copy ?? null,
+    () => null,
+  );
 export const writeCopy = (copy: Copy): Promise<unknown> => within(DATABASE, "readwrite", (table) => table.put(copy, KEY)).catch(() => null);
 export const deleteCopy = (): Promise<unknown> =>
-  Promise.allSettled([within(DATABASE, "readwrite", (table) => table.clear()), openCache(THUMBNAILS).then(() => caches.delete(THUMBNAILS))]);
+  Promise.allSettled([
+    within(DATABASE, "readwrite", (table) => table.clear()),
+    openCache(THUMBNAILS).then(() => caches.delete(THUMBNAILS)),
+  ]);

@@ -32,8 +32,11 @@ function earlierPreferences(): Record<string, unknown> {
   const list = <T>(value: T[] | undefined): T[] => (Array.isArray(value) ? value : []);
   const all = [
     // A default was no choice, and must not replace that of another device.
-    ["theme", theme !== "system" && theme], ["density", density !== "comfortable" && density], ["language", language],
-    ["emoji.recent", browser.get("emoji")], ["emoji.tone", browser.get("tone")],
+    ["theme", theme !== "system" && theme],
+    ["density", density !== "comfortable" && density],
+    ["language", language],
+    ["emoji.recent", browser.get("emoji")],
+    ["emoji.tone", browser.get("tone")],
     ...list(favourites).map((room, at) => [`favourite.${room}`, at + 1]),
     ...list(saved).map(({ room, seq }, at, { length }) => [`saved.${room}.${seq}`, length - at]),
     ...Object.entries(marks ?? {}).map(([room, seq]) => [`unread.${room}`, seq]),

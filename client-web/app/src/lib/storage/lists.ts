@@ -28,8 +28,15 @@ export function listsToStore({ inbox, threads, scheduled, quoted }: Lists, { roo
   };
   const items = scheduled?.filter(({ room, body, note }) => (body || note ? roomOf(room) && !roomOf(room)!.encrypted : true));
   return {
-    inbox: inOwnRooms(inbox).map(({ kind, room, entry, target }) => ({ kind, room, entry: stored(room, entry), ...(target && { target: stored(room, target) }) })),
-    threads: threads && inOwnRooms(threads).map((thread) => ({ ...thread, root: stored(thread.room, thread.root), last: stored(thread.room, thread.last) })),
+    inbox: inOwnRooms(inbox).map(({ kind, room, entry, target }) => ({
+      kind,
+      room,
+      entry: stored(room, entry),
+      ...(target && { target: stored(room, target) }),
+    })),
+    threads:
+      threads &&
+      inOwnRooms(threads).map((thread) => ({ ...thread, root: stored(thread.room, thread.root), last: stored(thread.room, thread.last) })),
     scheduled: items?.length ? items : null,
     quoted: inOwnRooms(quoted).map(({ room, seq, entry }) => ({ room, seq, entry: entry && stored(room, entry) })),
   };

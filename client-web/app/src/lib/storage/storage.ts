@@ -96,4 +96,7 @@ export async function openCache(name: string): Promise<Cache | undefined> {
 /** The service worker. Undefined while developing, on pages without encryption, and where the browser blocks it. */
 export const serviceWorker = (): ServiceWorkerContainer | undefined => (browser.isKept ? navigator.serviceWorker : undefined);
 
-export const workerRegistration = async (): Promise<ServiceWorkerRegistration | undefined> => serviceWorker()?.getRegistration().catch(() => undefined);
+export const workerRegistration = async (): Promise<ServiceWorkerRegistration | undefined> =>
+  serviceWorker()
+    ?.getRegistration()
+    .catch(() => undefined);

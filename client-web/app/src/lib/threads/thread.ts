@@ -2,7 +2,8 @@
 import { lastSeq, threadOf, type Entry, type Seq, type Timeline } from "@rookery/sdk";
 import { belongsTo, NOTHING_SHOWN, type Past, type Shown } from "../timeline/past.js";
 
-const repliesAfter = (after: Seq, root: Seq, entries: readonly Entry[]): Entry[] => entries.filter((entry) => entry.seq > after && threadOf(entry) === root);
+const repliesAfter = (after: Seq, root: Seq, entries: readonly Entry[]): Entry[] =>
+  entries.filter((entry) => entry.seq > after && threadOf(entry) === root);
 
 /** The timeline's replies continue the pages only if none can be missing between them. */
 export function showThread(past: Past | null, timeline: Timeline): Shown {
@@ -10,7 +11,18 @@ export function showThread(past: Past | null, timeline: Timeline): Shown {
   const { root, base, end, changes, counts } = past;
   const [hasOlder, hasNewer] = [base > 0, end < Math.max(past.since, timeline.base)];
   const entries = [...(hasOlder ? [] : [root]), ...past.entries, ...(hasNewer ? [] : repliesAfter(end, root.seq, timeline.entries))];
-  return { ...NOTHING_SHOWN, base, end: hasNewer ? end : Math.max(end, lastSeq(timeline)), entries, changes, counts, later: timeline.entries, hasOlder, hasNewer, blank: false };
+  return {
+    ...NOTHING_SHOWN,
+    base,
+    end: hasNewer ? end : Math.max(end, lastSeq(timeline)),
+    entries,
+    changes,
+    counts,
+    later: timeline.entries,
+    hasOlder,
+    hasNewer,
+    blank: false,
+  };
 }
 
 /** The part of a thread that its room has loaded, for when the server can't be reached. */

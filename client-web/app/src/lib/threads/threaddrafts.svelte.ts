@@ -7,12 +7,16 @@ import { router } from "../navigation/route.svelte.js";
 class ThreadDrafts {
   /** A string, so that typing in a draft changes nothing that depends on it. */
   readonly #places = $derived([...new Set([...drafts.places, ...attachments.places])].join());
-  readonly all: readonly { room: Id; root: Seq }[] = $derived([...this.#places.matchAll(/(\w+)\.(\d+)/g)].map(([, room, root]) => ({ room: room!, root: Number(root) })));
+  readonly all: readonly { room: Id; root: Seq }[] = $derived(
+    [...this.#places.matchAll(/(\w+)\.(\d+)/g)].map(([, room, root]) => ({ room: room!, root: Number(root) })),
+  );
   /** Without the open thread, whose draft is in sight. */
-  readonly hidden = $derived(this.all.filter(({ room, root }) => {
-    const route = router.current;
-    return route.page !== "room" || route.room !== room || route.thread !== root;
-  }));
+  readonly hidden = $derived(
+    this.all.filter(({ room, root }) => {
+      const route = router.current;
+      return route.page !== "room" || route.room !== room || route.thread !== root;
+    }),
+  );
 
   /** Whether a thread that is not open has a draft; without `root`, any thread of the room. */
   has(room: Id, root?: Seq): boolean {

@@ -5,7 +5,12 @@ import type { Shown } from "../timeline/past.js";
 import { showThread } from "./thread.js";
 
 export class ThreadPages extends Pages {
-  constructor(rookery: Rookery, room: Id, readonly root: Seq, private readonly onpage?: (page: TimelinePage) => void) {
+  constructor(
+    rookery: Rookery,
+    room: Id,
+    readonly root: Seq,
+    private readonly onpage?: (page: TimelinePage) => void,
+  ) {
     super(rookery, room, { thread: root });
   }
 

@@ -1,5 +1,15 @@
 /** The threads that the user follows: always those with unread replies, and the others when the user looks at them. */
-import { isOnlyInThread, keepsReadMark, mentionsOf, threadOf, type Entry, type FollowedThread, type Id, type Rookery, type Seq } from "@rookery/sdk";
+import {
+  isOnlyInThread,
+  keepsReadMark,
+  mentionsOf,
+  threadOf,
+  type Entry,
+  type FollowedThread,
+  type Id,
+  type Rookery,
+  type Seq,
+} from "@rookery/sdk";
 import { untrack } from "svelte";
 import { SvelteMap } from "svelte/reactivity";
 import { isEmbedded } from "../page/host.js";
@@ -26,10 +36,12 @@ export class Threads {
   /** As the server has them. */
   #followed = $state.raw<readonly FollowedThread[] | null>(null);
   /** The latest reply first. Until they are loaded, those of the last visit. Null without these, and where the server has no threads. */
-  readonly followed: readonly FollowedThread[] | null = $derived((this.#followed ?? kept.threads)?.map((thread) => {
-    const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
-    return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
-  }) ?? null);
+  readonly followed: readonly FollowedThread[] | null = $derived(
+    (this.#followed ?? kept.threads)?.map((thread) => {
+      const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
+      return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
+    }) ?? null,
+  );
   /** Whether the user follows threads, as far as this browser knows. */
   readonly hasAny: boolean = $derived(!!this.followed && (this.followed.length > 0 || account.get(HAS_ANY) === true));
   /** The cursor for `loadMore`. */
@@ -58,9 +70,18 @@ export class Threads {
       if (state === "ready") this.#soon("unread", () => this.#loadUnread());
     });
     rookery.on("news", ({ room, entries }) => this.#heard(room, entries));
-    rookery.timelines.on("entries", ({ room, entries }) => this.#heard(room, entries.filter(({ from }) => from === rookery.me)));
+    rookery.timelines.on("entries", ({ room, entries }) =>
+      this.#heard(
+        room,
+        entries.filter(({ from }) => from === rookery.me),
+      ),
+    );
     rookery.connection.on("frame", (frame) => {
-      if (frame.type === "latest") this.#heard(frame.room, frame.entries.filter((entry) => this.#isScheduled(entry)));
+      if (frame.type === "latest")
+        this.#heard(
+          frame.room,
+          frame.entries.filter((entry) => this.#isScheduled(entry)),
+        );
     });
     rookery.on("threads", (heads) => {
       for (const { room, root, head, read } of heads) {
@@ -103,7 +124,13 @@ export class Threads {
 
   /** Loads the threads that the user has marked as unread, for as long as the calling component exists. */
   needMarked(): void {
-    const names = $derived(this.#followed ? Object.keys(preferences.values).filter((name) => name.startsWith("thread_unread.")).join() : "");
+    const names = $derived(
+      this.#followed
+        ? Object.keys(preferences.values)
+            .filter((name) => name.startsWith("thread_unread."))
+            .join()
+        : "",
+    );
     $effect(() => {
       for (const [, room, root] of names.matchAll(/\.(\w+)\.(\d+)/g)) untrack(() => this.need(room!, Number(root)));
     });
@@ -214,11 +241,15 @@ export class Threads {
     this.#isEstimated = false;
     await this.#update(async () => {
       const told = new Map((await requestUnread(this.rookery.rest)).map((thread) => [keyOf(thread), thread]));
-      return (known) => merged(known, known.flatMap((thread) => {
-        const counted = told.get(keyOf(thread));
-        // The read mark of an open thread reaches the server up to a second late.
-        return counted && counted.read_seq >= thread.read_seq ? counted : [];
-      }));
+      return (known) =>
+        merged(
+          known,
+          known.flatMap((thread) => {
+            const counted = told.get(keyOf(thread));
+            // The read mark of an open thread reaches the server up to a second late.
+            return counted && counted.read_seq >= thread.read_seq ? counted : [];
+          }),
+        );
     }).catch(() => (this.#isEstimated = true));
   }
 
@@ -246,20 +277,30 @@ export class Threads {
   #loadOne(room: Id, root: Seq): Promise<void> {
     return this.#update(async () => {
       const told = await requestOne(this.rookery.rest, room, root);
-      return (known) => merged(known.filter((thread) => thread.room !== room || thread.root.seq !== root), told ? [told] : []);
+      return (known) =>
+        merged(
+          known.filter((thread) => thread.room !== room || thread.root.seq !== root),
+          told ? [told] : [],
+        );
     });
   }
 
   /** `request` returns the change of the list. */
   #update(request: () => Promise<(known: readonly FollowedThread[]) => FollowedThread[]>): Promise<void> {
-    const done = this.#queue.then(() => messages.loading(async (learn) => {
-      const change = await request();
-      const before = new Set(this.#followed?.flatMap(({ root, last }) => [root, last]));
-      this.#followed = change(this.#followed ?? []);
-      for (const { room, root, last } of this.#followed) learn(room, [root, last].filter((entry) => !before.has(entry)));
-      for (const { room, last } of this.#followed) if (!before.has(last)) this.#noteMention(room, last);
-      if (this.#followed.length) account.set(HAS_ANY, true);
-    }));
+    const done = this.#queue.then(() =>
+      messages.loading(async (learn) => {
+        const change = await request();
+        const before = new Set(this.#followed?.flatMap(({ root, last }) => [root, last]));
+        this.#followed = change(this.#followed ?? []);
+        for (const { room, root, last } of this.#followed)
+          learn(
+            room,
+            [root, last].filter((entry) => !before.has(entry)),
+          );
+        for (const { room, last } of this.#followed) if (!before.has(last)) this.#noteMention(room, last);
+        if (this.#followed.length) account.set(HAS_ANY, true);
+      }),
+    );
     this.#queue = done.catch(() => {});
     return done;
   }
@@ -272,9 +313,16 @@ export class Threads {
 
   #soon(what: string, load: () => Promise<void>, delayMs = LOAD_AFTER_MS): void {
     if (this.#timers.has(what)) return;
-    this.#timers.set(what, setTimeout(() => void this.#queue.then(() => {
-      // Without threads on the server, the list stays away.
-      if (this.#timers.delete(what)) load().catch(() => {});
-    }), delayMs));
+    this.#timers.set(
+      what,
+      setTimeout(
+        () =>
+          void this.#queue.then(() => {
+            // Without threads on the server, the list stays away.
+            if (this.#timers.delete(what)) load().catch(() => {});
+          }),
+        delayMs,
+      ),
+    );
   }
 }

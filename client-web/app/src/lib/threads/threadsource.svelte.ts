@@ -31,7 +31,11 @@ export class ThreadSource implements Source {
   readonly #replies = $derived.by(() => this.shown.entries.filter(({ seq }) => seq !== this.root));
   readonly #measured = $derived.by(() => measureThread(this.root, this.pages.past, this.shown));
 
-  constructor(private readonly room: Id, readonly root: Seq, private readonly timeline: () => Timeline) {
+  constructor(
+    private readonly room: Id,
+    readonly root: Seq,
+    private readonly timeline: () => Timeline,
+  ) {
     this.key = `${room}.${root}`;
     this.pages = new ThreadPages(chat.rookery, room, root, ({ following = false, read_seq = 0 }) => {
       this.following = following;

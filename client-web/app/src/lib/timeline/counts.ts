@@ -20,7 +20,11 @@ interface CountedReaction {
  * not known is taken to change that user's reaction.
  */
 export function countReactions({ head, reactions }: ReactionCounts, changes: readonly Entry[], me: Id): CountedReaction[] {
-  const tallyOf = (emoji: string, count: number, users: { user: Id }[]) => ({ emoji, others: count - users.length, known: new Map(users.map(({ user }) => [user, true])) });
+  const tallyOf = (emoji: string, count: number, users: { user: Id }[]) => ({
+    emoji,
+    others: count - users.length,
+    known: new Map(users.map(({ user }) => [user, true])),
+  });
   const all = new Map(reactions.map(({ emoji, count, users }) => [reactionKey(emoji), tallyOf(emoji, count, users)]));
   /** Whether a user had a reaction at the head, as far as earlier entries tell. */
   const before = new Map<string, boolean>();

@@ -5,7 +5,8 @@ const MOST_PAGES = 10;
 
 /** The position before the room's first unread message, found by counting back from its head. The read mark if that is too far. */
 export async function beforeUnread(
-  { head, unread, read_seq }: Pick<ListedRoom, "head" | "unread" | "read_seq">, read: (before: Seq) => Promise<{ entries: readonly Entry[] }>,
+  { head, unread, read_seq }: Pick<ListedRoom, "head" | "unread" | "read_seq">,
+  read: (before: Seq) => Promise<{ entries: readonly Entry[] }>,
 ): Promise<Seq> {
   let [position, left] = [head, unread];
   for (let pages = 0; left > 0 && position > read_seq && pages < MOST_PAGES; pages++) {

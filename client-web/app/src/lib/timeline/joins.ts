@@ -6,7 +6,8 @@ const LISTED = 3;
 /** A series that changes more often between joins and leaves is counted. */
 const MAX_TURNS = 4;
 
-const changeOf = ({ what }: RoomEvent) => (what.type === "membership" && (what.change === "joined" || what.change === "left") ? what.change : null);
+const changeOf = ({ what }: RoomEvent) =>
+  what.type === "membership" && (what.change === "joined" || what.change === "left") ? what.change : null;
 
 export function countJoins(events: readonly RoomEvent[]): RoomEvent[] {
   const series: RoomEvent[][] = [];

@@ -1,8 +1,30 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
 import {
-  filesOf, isChange, isImported, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, writtenAt, type Body, type Entry, type FileInfo,
-  type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
-  type MemberRun, type TimelineItem,
+  filesOf,
+  isChange,
+  isImported,
+  isMessage,
+  isOnlyInThread,
+  mentionsOf,
+  MessageFold,
+  OPERATOR,
+  textOf,
+  threadOf,
+  writtenAt,
+  type Body,
+  type Entry,
+  type FileInfo,
+  type FoldedReaction,
+  type Hole,
+  type Id,
+  type MembershipChange,
+  type Mentions,
+  type PendingMessage,
+  type Role,
+  type RoomChange,
+  type Seq,
+  type MemberRun,
+  type TimelineItem,
 } from "@rookery/sdk";
 import { streamedKey, streamedMarkOf, type Unfinished } from "@rookery/sdk/streamed";
 import { maskErased } from "../../../../sdk/src/protocol/erasure.js";
@@ -274,8 +296,15 @@ export class Lines {
     const before = this.#shown;
     const continues = (old: readonly Entry[], all: readonly Entry[]) =>
       old.every((entry, at) => all[at] === entry) && !all.slice(old.length).some((entry) => this.#addsOrRemovesEarlierLine(entry));
-    return before.entries.length > 0 && shown.hasOlder === before.hasOlder && !shown.hole && !before.hole && shown.changes === before.changes
-      && continues(before.entries, shown.entries) && continues(before.later, shown.later);
+    return (
+      before.entries.length > 0 &&
+      shown.hasOlder === before.hasOlder &&
+      !shown.hole &&
+      !before.hole &&
+      shown.changes === before.changes &&
+      continues(before.entries, shown.entries) &&
+      continues(before.later, shown.later)
+    );
   }
 
   #addsOrRemovesEarlierLine(entry: Entry): boolean {
@@ -294,7 +323,9 @@ export class Lines {
     for (const change of changes) if (!this.#isLeftOut(change)) this.#fold.add(change);
     this.#counts.clear();
     for (const { head, items } of counts) {
-      for (const { seq, reactions } of items) if (reactions?.some(({ count, users }) => count > users.length)) this.#counts.set(seq, { head, reactions: withoutReactors(reactions, this.#options.blocked) });
+      for (const { seq, reactions } of items)
+        if (reactions?.some(({ count, users }) => count > users.length))
+          this.#counts.set(seq, { head, reactions: withoutReactors(reactions, this.#options.blocked) });
     }
     this.#runEnd = 0;
     this.#group = null;
@@ -332,8 +363,14 @@ export class Lines {
     const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
     const counts = this.#counts.get(entry.seq);
     return {
-      body, text, files, masked, isEdited: edited,
-      reactions: masked ? [] : (counts ? countReactions(counts, this.#fold.changes(entry.seq), this.#options.me) : shownReactions(reactions)).filter(isEmoji),
+      body,
+      text,
+      files,
+      masked,
+      isEdited: edited,
+      reactions: masked
+        ? []
+        : (counts ? countReactions(counts, this.#fold.changes(entry.seq), this.#options.me) : shownReactions(reactions)).filter(isEmoji),
       ...(!!(entry.original ?? entry.body)?.["poll"] && { votes: { changes: this.#fold.changes(entry.seq), counts } }),
       versions: versions.map((version) => ({ at: writtenAt(version), text: textOf(version), files: filesOf(version) })),
     };
@@ -347,7 +384,8 @@ export class Lines {
     if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
     if (entry.sealed) return;
     this.#countReply(entry);
-    if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(this.#options.erased?.has(entry.from) ? maskErased(entry) : entry);
+    if (isMessage(entry))
+      return this.#isElsewhere(entry) ? undefined : this.#say(this.#options.erased?.has(entry.from) ? maskErased(entry) : entry);
     if (entry.kind === "deletion") this.#uncountReply(entry.target!);
     // An import does not know when people joined or pinned.
     const what = isImported(entry) && entry.kind !== "room" ? null : happening(entry);
@@ -359,9 +397,14 @@ export class Lines {
     // A run has no order of its own. After a leave, its leaves come first, so that they share a sentence.
     const last = this.list.at(-1);
     const before = last?.type === "events" ? last.events.at(-1)!.what : null;
-    const [first, second] = before?.type === "membership" && before.change === "left" ? (["left", "joined"] as const) : (["joined", "left"] as const);
-    for (const [change, seq] of [[first, run.seq], [second, run.last_seq]] as const) {
-      if (run[change] && !run.imported) this.#tell({ seq, at: run.at, from: "", what: { type: "membership", change, user: "" }, count: run[change] });
+    const [first, second] =
+      before?.type === "membership" && before.change === "left" ? (["left", "joined"] as const) : (["joined", "left"] as const);
+    for (const [change, seq] of [
+      [first, run.seq],
+      [second, run.last_seq],
+    ] as const) {
+      if (run[change] && !run.imported)
+        this.#tell({ seq, at: run.at, from: "", what: { type: "membership", change, user: "" }, count: run[change] });
     }
   }
 
@@ -385,7 +428,8 @@ export class Lines {
   /** Counts a reply in its thread, unless the page of the first message has. */
   #countReply(entry: Entry): void {
     const root = threadOf(entry);
-    if (root === null || this.#options.thread || this.#options.isFlat || entry.seq <= (this.message(root)?.entry.thread?.last_seq ?? 0)) return;
+    if (root === null || this.#options.thread || this.#options.isFlat || entry.seq <= (this.message(root)?.entry.thread?.last_seq ?? 0))
+      return;
     this.#threads.set(entry.seq, entry);
     this.#amend(root, (line) => {
       const { replies = 0, users = [] } = line.thread ?? {};
@@ -398,10 +442,16 @@ export class Lines {
     if (!reply) return;
     this.#threads.delete(seq);
     const root = threadOf(reply)!;
-    const authors = [...this.#threads.values()].filter((other) => threadOf(other) === root).map(({ from }) => from).reverse();
+    const authors = [...this.#threads.values()]
+      .filter((other) => threadOf(other) === root)
+      .map(({ from }) => from)
+      .reverse();
     this.#amend(root, (line) => {
       const users = firstUsers([...authors, ...usersOf(line.entry.thread)]);
-      return { ...line, thread: line.thread && line.thread.replies > 1 ? { ...line.thread, replies: line.thread.replies - 1, users } : null };
+      return {
+        ...line,
+        thread: line.thread && line.thread.replies > 1 ? { ...line.thread, replies: line.thread.replies - 1, users } : null,
+      };
     });
   }
 
@@ -411,11 +461,21 @@ export class Lines {
     const isRoot = !!thread || this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
     if (content.masked === "deleted" && !isRoot) return void this.#hidden.add(entry.seq);
     const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
-    if (this.#options.isManaged && hasOnlyData && !isRoot && !this.#options.isDrawn?.(this.#lineOf(entry, content, true))) return void this.#hidden.add(entry.seq);
+    if (this.#options.isManaged && hasOnlyData && !isRoot && !this.#options.isDrawn?.(this.#lineOf(entry, content, true)))
+      return void this.#hidden.add(entry.seq);
     const at = writtenAt(entry);
     this.#date(entry.seq, at);
     const { unread, me } = this.#options;
-    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && !content.masked && !isImported(entry) && entry.seq !== this.#options.thread) {
+    if (
+      !this.#marked &&
+      unread &&
+      entry.seq > unread.after &&
+      entry.seq <= unread.upto &&
+      entry.from !== me &&
+      !content.masked &&
+      !isImported(entry) &&
+      entry.seq !== this.#options.thread
+    ) {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }
@@ -440,9 +500,22 @@ export class Lines {
   #lineOf(entry: TimelineItem, content: Content, heading: boolean): MessageLine {
     const { thread, original: sent = entry.body } = entry;
     return {
-      type: "message", key: `e${entry.seq}`, entry, sent, seq: entry.seq, at: writtenAt(entry), from: entry.from, ...content, mentions: mentionsOf(entry),
-      heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry),
-      thread: thread && !this.#options.thread && !this.#options.isFlat ? { replies: thread.replies, at: thread.last_at, users: usersOf(thread) } : null,
+      type: "message",
+      key: `e${entry.seq}`,
+      entry,
+      sent,
+      seq: entry.seq,
+      at: writtenAt(entry),
+      from: entry.from,
+      ...content,
+      mentions: mentionsOf(entry),
+      heading,
+      replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null,
+      root: threadOf(entry),
+      thread:
+        thread && !this.#options.thread && !this.#options.isFlat
+          ? { replies: thread.replies, at: thread.last_at, users: usersOf(thread) }
+          : null,
     };
   }
 
@@ -481,14 +554,27 @@ function shownReactions(reactions: FoldedReaction[]): Reaction[] {
 const isEmoji = ({ emoji }: Reaction): boolean => !!emoji && emoji.length <= REACTION_UNITS;
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
-  a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
-  && a.zone === b.zone && a.blocked === b.blocked && a.erased === b.erased && a.isDrawn === b.isDrawn
-  && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+  a.me === b.me &&
+  a.direct === b.direct &&
+  a.group === b.group &&
+  a.isManaged === b.isManaged &&
+  a.remarkOn === b.remarkOn &&
+  a.zone === b.zone &&
+  a.blocked === b.blocked &&
+  a.erased === b.erased &&
+  a.isDrawn === b.isDrawn &&
+  a.unread?.after === b.unread?.after &&
+  a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
   const appearance = appearanceOf(next.body);
-  const fits = group !== null && group.from === next.from && group.appearance === appearance && Math.abs(next.at - group.since) < TOGETHER_MS && group.size < TOGETHER_MOST;
+  const fits =
+    group !== null &&
+    group.from === next.from &&
+    group.appearance === appearance &&
+    Math.abs(next.at - group.since) < TOGETHER_MS &&
+    group.size < TOGETHER_MOST;
   if (!fits) return { from: next.from, appearance, since: next.at, size: 1 };
   group.size += 1;
   return group;
@@ -526,11 +612,19 @@ const isRun = (entry: Entry): entry is Entry & MemberRun => entry.kind === RUN;
 function happening(entry: Entry): Happening | null {
   if (entry.kind === "membership" && entry.body) {
     const { user, change, role, by_administrator } = entry.body as unknown as MembershipChange;
-    return { type: "membership", user, change, role, ...(by_administrator && { authority: entry.from === OPERATOR ? "operator" : "administrator" }) };
+    return {
+      type: "membership",
+      user,
+      change,
+      role,
+      ...(by_administrator && { authority: entry.from === OPERATOR ? "operator" : "administrator" }),
+    };
   }
   if (entry.kind === "pins" && entry.body) {
     const { pins, changed } = entry.body;
-    return Array.isArray(pins) && typeof changed === "number" && changed > 0 ? { type: "pin", seq: changed, isPinned: pins.includes(changed) } : null;
+    return Array.isArray(pins) && typeof changed === "number" && changed > 0
+      ? { type: "pin", seq: changed, isPinned: pins.includes(changed) }
+      : null;
   }
   if (entry.kind === "ban_reason") {
     const reason = entry.body?.["reason"];

@@ -1,5 +1,17 @@
 /** What the message list of a room shows besides the SDK's live timeline: its pages and quoted messages. */
-import { filesOf, isOnlyInThread, textOf, threadOf, type Entry, type FileInfo, type Id, type Rookery, type Seq, type Timeline, type TimelinePage } from "@rookery/sdk";
+import {
+  filesOf,
+  isOnlyInThread,
+  textOf,
+  threadOf,
+  type Entry,
+  type FileInfo,
+  type Id,
+  type Rookery,
+  type Seq,
+  type Timeline,
+  type TimelinePage,
+} from "@rookery/sdk";
 import { withoutHint } from "../../polls/hint.js";
 import { isEmbedded } from "../page/host.js";
 import { whyUnreadable } from "../messages/unreadable.js";
@@ -30,8 +42,14 @@ export class RoomLog extends Pages {
 
   protected loaded({ quoted, head }: TimelinePage): void {
     // An encrypted message comes without its edit applied.
-    messages.learn(this.room, quoted.filter(({ changes }) => !changes));
-    messages.heard(this.room, this.rookery.timeline(this.room).entries.filter(({ seq }) => seq > head));
+    messages.learn(
+      this.room,
+      quoted.filter(({ changes }) => !changes),
+    );
+    messages.heard(
+      this.room,
+      this.rookery.timeline(this.room).entries.filter(({ seq }) => seq > head),
+    );
   }
 
   /** The last entries, for the next visit. */
@@ -56,13 +74,21 @@ export class RoomLog extends Pages {
   quotation(seq: Seq): Quotation | null | undefined {
     const entry = messages.get(this.room, seq);
     if (entry && this.rookery.people.filter?.hides(entry.from)) return null;
-    return entry && { from: entry.from, text: entry.sealed ? whyUnreadable(entry.sealed) : withoutHint(textOf(entry), entry.body), files: filesOf(entry), masked: !!entry.masked };
+    return (
+      entry && {
+        from: entry.from,
+        text: entry.sealed ? whyUnreadable(entry.sealed) : withoutHint(textOf(entry), entry.body),
+        files: filesOf(entry),
+        masked: !!entry.masked,
+      }
+    );
   }
 
   /** The first message of the thread that shows a reply instead of the room; otherwise null. */
   async threadWith(seq: Seq): Promise<Seq | null> {
-    const entry = this.shown(this.rookery.timeline(this.room)).entries.find((one) => one.seq === seq)
-      ?? (await this.rookery.rest.messages(this.room, [seq]).catch(() => null))?.items[0];
+    const entry =
+      this.shown(this.rookery.timeline(this.room)).entries.find((one) => one.seq === seq) ??
+      (await this.rookery.rest.messages(this.room, [seq]).catch(() => null))?.items[0];
     return entry && isOnlyInThread(entry) ? threadOf(entry) : null;
   }
 }

@@ -1,5 +1,15 @@
 /** Loads the pages of a room or thread, one request at a time, and loads them again when the timeline can't keep them current. */
-import { maskDeleted, outdatesPage, type Entry, type HistoryFrom, type Id, type Rookery, type Seq, type Timeline, type TimelinePage } from "@rookery/sdk";
+import {
+  maskDeleted,
+  outdatesPage,
+  type Entry,
+  type HistoryFrom,
+  type Id,
+  type Rookery,
+  type Seq,
+  type Timeline,
+  type TimelinePage,
+} from "@rookery/sdk";
 import { entriesIn, fromPage, grow, isLost, withEntries, type Past, type Shown } from "./past.js";
 import { readPage, type Scope } from "./readpage.js";
 
@@ -18,7 +28,12 @@ export abstract class Pages {
   #copied: Entry | undefined;
 
   /** `copy`: what was shown at the last visit. */
-  constructor(protected readonly rookery: Rookery, readonly room: Id, private readonly scope: Scope, copy: Past | null = null) {
+  constructor(
+    protected readonly rookery: Rookery,
+    readonly room: Id,
+    private readonly scope: Scope,
+    copy: Past | null = null,
+  ) {
     this.past = copy;
     this.#isOutdated = copy !== null;
     this.#copied = copy?.entries.at(-1);
@@ -88,14 +103,17 @@ export abstract class Pages {
 
   #load(from: HistoryFrom | undefined, replaces = false): Promise<void> {
     this.#loading = readPage(this.rookery.rest, this.room, this.scope, from)
-      .then((page) => {
-        this.rookery.people.learn(page.users);
-        this.loaded(page);
-        this.past = grow(replaces ? null : this.past, fromPage(page));
-        if (replaces) this.#copied = undefined;
-        this.#isOutdated &&= this.past.since < page.head;
-        this.failed = false;
-      }, (error: unknown) => void ([this.failure, this.failed] = [error, true]))
+      .then(
+        (page) => {
+          this.rookery.people.learn(page.users);
+          this.loaded(page);
+          this.past = grow(replaces ? null : this.past, fromPage(page));
+          if (replaces) this.#copied = undefined;
+          this.#isOutdated &&= this.past.since < page.head;
+          this.failed = false;
+        },
+        (error: unknown) => void ([this.failure, this.failed] = [error, true]),
+      )
       .finally(() => (this.#loading = null));
     return this.#loading;
   }

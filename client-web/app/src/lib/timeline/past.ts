@@ -2,7 +2,17 @@
  * What the message list of a room shows: the SDK's live timeline, with pages of messages before it. After a jump to an old message,
  * the pages are apart from the timeline until they have grown up to it. Functions without side effects.
  */
-import { changesOf, lastSeq, type Entry, type Hole, type Id, type Seq, type Timeline, type TimelineItem, type TimelinePage } from "@rookery/sdk";
+import {
+  changesOf,
+  lastSeq,
+  type Entry,
+  type Hole,
+  type Id,
+  type Seq,
+  type Timeline,
+  type TimelineItem,
+  type TimelinePage,
+} from "@rookery/sdk";
 
 /** Consecutive entries of the log, `base + 1`, `base + 2`, …, as the copy for the next visit stores them. */
 export interface Excerpt {
@@ -59,7 +69,18 @@ export interface Shown {
   readonly blank: boolean;
 }
 
-export const NOTHING_SHOWN: Shown = { base: 0, end: 0, entries: [], changes: [], later: [], hole: null, ahead: [], hasOlder: false, hasNewer: false, blank: true };
+export const NOTHING_SHOWN: Shown = {
+  base: 0,
+  end: 0,
+  entries: [],
+  changes: [],
+  later: [],
+  hole: null,
+  ahead: [],
+  hasOlder: false,
+  hasNewer: false,
+  blank: true,
+};
 
 /** Whether the pages are of the same log as the timeline. */
 export const belongsTo = (past: Past, { incarnation }: Timeline): boolean => incarnation === null || past.incarnation === incarnation;
@@ -77,9 +98,18 @@ export function isLost({ seq, at }: Entry, { live, head, base, entries }: Timeli
 export function show(past: Past | null, timeline: Timeline): Shown {
   const { base, entries, hole, ahead } = timeline;
   const [known, end] = [timeline.incarnation !== null, lastSeq(timeline)];
-  if (!past || !belongsTo(past, timeline)) return { ...NOTHING_SHOWN, base, end, entries, hole, ahead, hasOlder: known && base > 0, blank: entries.length === 0 };
+  if (!past || !belongsTo(past, timeline))
+    return { ...NOTHING_SHOWN, base, end, entries, hole, ahead, hasOlder: known && base > 0, blank: entries.length === 0 };
   const hasNewer = Math.max(past.head, timeline.head, end) > past.end;
-  const from = (base: Seq) => ({ ...NOTHING_SHOWN, base, end: past.end, changes: past.changes, counts: past.counts, hasOlder: base > 0 && base >= past.first, blank: false });
+  const from = (base: Seq) => ({
+    ...NOTHING_SHOWN,
+    base,
+    end: past.end,
+    changes: past.changes,
+    counts: past.counts,
+    hasOlder: base > 0 && base >= past.first,
+    blank: false,
+  });
   if (!known || past.end < base || past.base > end) return { ...from(past.base), entries: past.entries, later: entries, hasNewer };
   const all = [...past.entries.filter(({ seq }) => seq <= base), ...entries, ...past.entries.filter(({ seq }) => seq > end)];
   const joined = { ...from(Math.min(base, past.base)), entries: all };
@@ -98,12 +128,20 @@ export function fromExcerpt(excerpt: Excerpt): Past {
 export function fromPage({ incarnation, head, first, older, newer, items, root, runs = [], participants = [] }: TimelinePage): Past {
   const users = new Map(participants.map(({ root, users }) => [root, users]));
   const bare = ({ changes: _, reactions: __, ...item }: TimelineItem): TimelineItem & { thread?: PageThread } =>
-    (item.thread ? { ...item, thread: { ...item.thread, users: users.get(item.seq) } } : item);
+    item.thread ? { ...item, thread: { ...item.thread, users: users.get(item.seq) } } : item;
   const all = root ? [root, ...items] : items;
   const entries = [...items.map(bare), ...runs.map((run) => ({ ...run, from: "", kind: RUN }))].sort((a, b) => a.seq - b.seq);
   return {
-    incarnation, first, head, since: head, base: (older ?? 1) - 1, end: newer ?? head,
-    entries, root: root && bare(root), changes: all.flatMap(changesOf), counts: [{ head, items: all }],
+    incarnation,
+    first,
+    head,
+    since: head,
+    base: (older ?? 1) - 1,
+    end: newer ?? head,
+    entries,
+    root: root && bare(root),
+    changes: all.flatMap(changesOf),
+    counts: [{ head, items: all }],
   };
 }
 
@@ -111,11 +149,20 @@ export function fromPage({ incarnation, head, first, older, newer, items, root, 
 export function grow(past: Past | null, page: Past): Past {
   if (!past || past.incarnation !== page.incarnation || page.end < past.base || page.base > past.end) return page;
   // A run can't be divided where the two overlap.
-  if (page.entries.some(({ seq, last_seq = 0 }: Entry & { last_seq?: Seq }) => [past.base, past.end].some((edge) => seq <= edge && edge < last_seq))) return page;
+  if (
+    page.entries.some(({ seq, last_seq = 0 }: Entry & { last_seq?: Seq }) =>
+      [past.base, past.end].some((edge) => seq <= edge && edge < last_seq),
+    )
+  )
+    return page;
   return {
-    ...page, since: Math.min(past.since, page.since), base: Math.min(past.base, page.base), end: Math.max(past.end, page.end),
+    ...page,
+    since: Math.min(past.since, page.since),
+    base: Math.min(past.base, page.base),
+    end: Math.max(past.end, page.end),
     entries: [...page.entries.filter(({ seq }) => seq <= past.base), ...past.entries, ...page.entries.filter(({ seq }) => seq > past.end)],
-    changes: [...past.changes, ...page.changes], counts: [...(past.counts ?? []), ...(page.counts ?? [])],
+    changes: [...past.changes, ...page.changes],
+    counts: [...(past.counts ?? []), ...(page.counts ?? [])],
   };
 }
 
@@ -123,5 +170,9 @@ export function grow(past: Past | null, page: Past): Past {
 export const entriesIn = ({ root, entries, changes }: Past): Entry[] => [...(root ? [root] : []), ...entries, ...changes];
 
 /** A past with other forms of its entries, such as masked or decrypted ones. */
-export const withEntries = (past: Past, replace: (entries: readonly Entry[]) => readonly Entry[]): Past =>
-  ({ ...past, root: past.root && replace([past.root])[0], entries: replace(past.entries), changes: replace(past.changes) });
+export const withEntries = (past: Past, replace: (entries: readonly Entry[]) => readonly Entry[]): Past => ({
+  ...past,
+  root: past.root && replace([past.root])[0],
+  entries: replace(past.entries),
+  changes: replace(past.changes),
+});

@@ -12,5 +12,6 @@ export const seqAt = (target: EventTarget | null): Seq | null => Number(messageA
 /** On a touch screen, a message has its buttons after a tap. */
 export function focusTapped(event: MouseEvent): void {
   const target = event.target as Element;
-  if (event instanceof PointerEvent && event.pointerType === "touch" && !target.closest(`a, button, ${PAGE_CONTENT}`)) messageAt(target)?.focus({ preventScroll: true });
+  if (event instanceof PointerEvent && event.pointerType === "touch" && !target.closest(`a, button, ${PAGE_CONTENT}`))
+    messageAt(target)?.focus({ preventScroll: true });
 }

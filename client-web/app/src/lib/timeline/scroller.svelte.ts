@@ -309,14 +309,22 @@ export class Scroller<T extends Keyed> {
   #isEnough(top: number, height: number): boolean {
     const { first, last } = this.#range;
     const { count } = this.#heights;
-    return last <= count && (first === 0 || this.#heights.top(first) <= top - RESERVE) && (last === count || this.#heights.top(last) >= top + height + RESERVE);
+    return (
+      last <= count &&
+      (first === 0 || this.#heights.top(first) <= top - RESERVE) &&
+      (last === count || this.#heights.top(last) >= top + height + RESERVE)
+    );
   }
 
   /** Renders the lines from `top` on, if too few are. */
   #render(top: number, height: number, changed: boolean): boolean {
     const enough = this.#isEnough(top, height);
     if (enough && !changed) return false;
-    if (!enough) this.#range = { first: this.#heights.at(top - MARGIN), last: Math.min(this.#heights.count, this.#heights.at(top + height + MARGIN) + 1) };
+    if (!enough)
+      this.#range = {
+        first: this.#heights.at(top - MARGIN),
+        last: Math.min(this.#heights.count, this.#heights.at(top + height + MARGIN) + 1),
+      };
     const lines: T[] = [];
     for (let at = this.#range.first; at < this.#range.last; at++) lines.push(this.#line(at)!);
     flushSync(() => (this.rendered = lines));

@@ -57,7 +57,10 @@ export class RoomSource implements Source {
   readonly #log: RoomLog;
   #room: ListedRoom;
 
-  constructor(private readonly listed: () => ListedRoom, private readonly timeline: () => Timeline) {
+  constructor(
+    private readonly listed: () => ListedRoom,
+    private readonly timeline: () => Timeline,
+  ) {
     this.#room = listed();
     this.key = this.#room.id;
     this.#log = chat.log(this.key);
