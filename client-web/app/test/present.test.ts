@@ -288,11 +288,12 @@ describe("no component has a source of its own", () => {
 
   test("for messages: use `chat.messages`", () => {
     expect(filesWith(/\bapplyChange\(/)).toEqual(["lib/messages/present.svelte.ts"]);
-    expect(filesWith(/\brest\.messages\(/).filter((name) => name.endsWith(".svelte"))).toEqual([]);
+    expect(filesWith(/\brest\s*\.messages\(/).filter((name) => name.endsWith(".svelte"))).toEqual([]);
   });
 
   test("for times: use `formatTime`", () => {
-    const ownFormat = /toLocale(Date|Time)String\(|new Date\(.*\)\.toLocaleString\(|Intl\.DateTimeFormat\((?!.*(timeZone|resolvedOptions))/;
+    const ownFormat =
+      /toLocale(Date|Time)String\(|new Date\(.*\)\s*\.toLocaleString\(|Intl\.DateTimeFormat\((?!.*(timeZone|resolvedOptions))/;
     expect(filesWith(ownFormat)).toEqual(["lib/settings/language.svelte.ts"]);
   });
 });

@@ -145,13 +145,14 @@ test("older messages are loaded, and loaded ones are marked as read", async () =
   order.append(id("bob"), "Newer");
   order.fields.read_seq = 0;
   shop.server.resumeEntries = 1;
-  const page = Promise.withResolvers<Response>();
-  shop.intercept = (path) => (path.includes("/timeline") ? page.promise : undefined);
+  let respond!: (page: Response) => void;
+  const page = new Promise<Response>((resolve) => (respond = resolve));
+  shop.intercept = (path) => (path.includes("/timeline") ? page : undefined);
   render(app("order-17"));
   await shop.clock.until(() => now().hasOlder && texts().length === 1);
   void now().loadOlder();
   const items = order.log.slice(0, 1);
-  page.resolve(Response.json({ room: order.id, incarnation: 1, head: 2, first: 1, older: null, newer: 1, items, quoted: [], users: [] }));
+  respond(Response.json({ room: order.id, incarnation: 1, head: 2, first: 1, older: null, newer: 1, items, quoted: [], users: [] }));
   now().markRead();
   await shop.clock.until(() => !now().hasOlder && texts().length === 2 && shop.server.of("read")[0]?.seq === 2);
 });

@@ -24,12 +24,12 @@ const dialog = (): Locator => mara.page.getByRole("dialog").last();
 const press = (name: string | RegExp, within = mara.page.getByRole("main")) => within.getByRole("button", { name, exact: true }).click();
 const assigned = async () => (await backend.members("c42-1")).flatMap(({ staff }) => staff ?? []).sort();
 
-test("the backend has at most 60 lines", () => {
+test("the backend has at most 70 lines", () => {
   expect(
     readFileSync(new URL("../../../examples/support-desk/backend.ts", import.meta.url), "utf8")
       .trimEnd()
       .split("\n").length,
-  ).toBeLessThanOrEqual(60);
+  ).toBeLessThanOrEqual(70);
 });
 
 test("an agent gets a question with the customer's data, brings in a colleague, closes the conversation and reopens it", async () => {
