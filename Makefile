@@ -95,7 +95,7 @@ bench-peers: rust
 # Built with the features of the whole workspace, like `make test`.
 surface: rust web
 	ROOKERY_SURFACE=write cargo test --workspace --locked --quiet --bin rookery --bin rookery-load --test api --test public_surface public_surface
-	cd client-web && ROOKERY_SURFACE=write npx vitest run surface
+	cd client-web && ROOKERY_SURFACE=write npx vitest run element-surface
 
 clean:
 	cargo clean
@@ -126,7 +126,7 @@ lint: rust web shellcheck python-tools
 	patch --dry-run --silent --fuzz 0 --strip 1 <tests/chaos/bugs.patch
 	PATH="$$(scripts/python-tools)/bin:$$PATH" && ruff check && ruff format --check && cd client-python && mypy
 	cargo clippy --workspace --all-targets --locked -- -D warnings
-	cd client-web && npm run check
+	cd client-web && npm run format:check && npm run check
 
 # === Checks: CI ===
 

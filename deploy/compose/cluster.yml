@@ -122,7 +122,7 @@ services:
     restart: unless-stopped
 
   jaeger:
-    # Jaeger 2.21 removes routes that Grafana's data source uses.
+    # Jaeger 2.21 is reported to lack routes that Grafana's data source uses.
     image: docker.io/jaegertracing/jaeger:2.20.0
     ports: ["127.0.0.1:16686:16686"]
     restart: unless-stopped

@@ -12,7 +12,7 @@
 //! * `build.rs`: the names of spans, read from the sources.
 //!
 //! The tests are named `public_surface` and stand where they can reach their subject: in this crate, `tests/api/`, `tests/load/` and
-//! `node/`. A test in `client-web/` does the same for the HTML elements.
+//! `node/`. `client-web/app/test/element-surface.test.ts` does the same for the HTML elements.
 
 pub mod commands;
 pub mod documents;
