@@ -1,10 +1,11 @@
 //! Released versions' data stays readable, and today's code writes the same data as they did.
 //!
-//! * [`contents`], [`additions`], [`later_additions`], [`own_columns`]: some of everything that each [`Release`] stores;
+//! * [`contents`], [`additions`], [`later_additions`], [`own_columns`], [`all_kinds`]: some of everything that each [`Release`] stores;
 //! * [`sqlite`], [`cql`]: compare it, row by row, with the fixtures in `store/fixtures`;
 //! * [`released`]: whole data folders.
 
 mod additions;
+mod all_kinds;
 mod contents;
 mod cql;
 mod later_additions;
@@ -29,6 +30,8 @@ enum Release {
     R1d93bf12,
     /// 0.3.0.
     Bf25a94f,
+    /// 0.4.0.
+    R652ede7e,
 }
 
 impl Release {
@@ -53,6 +56,9 @@ impl Release {
         if self >= Self::Bf25a94f {
             own_columns::write(store).await;
         }
+        if self >= Self::R652ede7e {
+            all_kinds::write(store).await;
+        }
     }
 
     /// Checks all of that, and continues with it.
@@ -70,6 +76,10 @@ impl Release {
         if self >= Self::Bf25a94f {
             own_columns::assert_read(store).await;
             own_columns::go_on(store).await;
+        }
+        if self >= Self::R652ede7e {
+            all_kinds::assert_read(store).await;
+            all_kinds::go_on(store).await;
         }
     }
 }

@@ -48,7 +48,7 @@ pub struct DraftPlace {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct RoomDrafts {
+pub(crate) struct RoomDrafts {
     user: UserId,
     room: RoomId,
     drafts: Vec<Draft>,

@@ -3,7 +3,7 @@
 use store::{
     rules::{
         encryption::{KeyCheck, KeyOwner, OwedKeys},
-        notifications::inbox::InboxRecord,
+        notifications::{fcm::FcmCredentials, inbox::InboxRecord, quiet_times::QuietTimes},
         people::{account_policy::Exemption, evidence::ReportedFiles},
         programs::{
             backends::{Backend, ExternalIdentity, RoomDetails, UserDetails},
@@ -16,20 +16,27 @@ use store::{
             staff::Staff,
             streamed::UnfinishedMessage,
         },
-        read_marks::{receipts::ReceiptConsent, unread::erased::ErasedMessages},
+        read_marks::{item_states::ItemStates, receipts::ReceiptConsent, unread::erased::ErasedMessages},
         recovery::restores::{Restore, ResumedSession},
     },
     traits::documents::Record,
 };
 
 use crate::{
-    accounts::{claims::UnclaimedAccount, server_invites::InviteDetails},
+    accounts::{
+        claims::UnclaimedAccount, imported::ImportedAddress, profile_details::ProfileDetails,
+        server_invites::InviteDetails,
+    },
     administration::{
         evidence::ReportedKeys, reset_links::ResetLink, rooms::ArchiveLock, storage::StorageUsage,
         usage::DailyUsage,
     },
-    archives::import::ids::ImportedId,
+    archives::import::{
+        corrections::ImportedUser,
+        ids::{ImportExclusion, ImportedId},
+    },
     deletion::purge::PendingPurge,
+    drafts::RoomDrafts,
     jobs::job::StoredJob,
     key_service::records::{
         CommitRecord, DevicePackages, GroupRecord, PendingApproval, RoomBackup, SummaryRecord, UserKeys,
@@ -45,14 +52,20 @@ use crate::{
         sso::{Authorization, access::ProviderAccess, grace::ProviderUptime, identities::IdentityOwner},
         tokens::SignInToken,
     },
+    team::{CustomEmoji, EmojiPicture, UserGroup},
 };
 
 /// A line for each document: its kind, parent, id and content.
-const DOCUMENTS: [&str; 3] = [
+const DOCUMENTS: [&str; 4] = [
     include_str!("../../../store/fixtures/8844b0a6/documents.txt"),
     include_str!("../../../store/fixtures/1d93bf12/documents.txt"),
     include_str!("../../../store/fixtures/bf25a94f/documents.txt"),
+    include_str!("../../../store/fixtures/652ede7e/documents.txt"),
 ];
+
+/// The kinds whose types are private to other crates, which test them: `rookery`, `rookery-push` and `rookery-store`.
+const TESTED_ELSEWHERE: [&str; 4] =
+    ["server_heartbeat", "unsent_notifications", "push_devices", "push_device_owner"];
 
 /// Whether a line can be read as this type, and is then written the same.
 fn is_unchanged<R: Record>(line: &str) -> bool {
@@ -75,22 +88,29 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<CommandRun>,
         is_unchanged::<CommitRecord>,
         is_unchanged::<Confirmation>,
+        is_unchanged::<CustomEmoji>,
         is_unchanged::<DailyUsage>,
         is_unchanged::<DeletedBot>,
         is_unchanged::<DevicePackages>,
+        is_unchanged::<EmojiPicture>,
         is_unchanged::<ErasedMessages>,
         is_unchanged::<Exemption>,
         is_unchanged::<ExternalIdentity>,
+        is_unchanged::<FcmCredentials>,
         is_unchanged::<FeedEnd>,
         is_unchanged::<FeedPage>,
         is_unchanged::<FeedRoom>,
         is_unchanged::<FeedWebhook>,
         is_unchanged::<GroupRecord>,
         is_unchanged::<IdentityOwner>,
+        is_unchanged::<ImportExclusion>,
+        is_unchanged::<ImportedAddress>,
         is_unchanged::<ImportedId>,
+        is_unchanged::<ImportedUser>,
         is_unchanged::<InboxRecord>,
         is_unchanged::<IncomingHook>,
         is_unchanged::<InviteDetails>,
+        is_unchanged::<ItemStates>,
         is_unchanged::<KeyCheck>,
         is_unchanged::<KeyOwner>,
         is_unchanged::<ListedBot>,
@@ -109,8 +129,10 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<Position>,
         is_unchanged::<PreviewPicture>,
         is_unchanged::<PreviewSetting>,
+        is_unchanged::<ProfileDetails>,
         is_unchanged::<ProviderAccess>,
         is_unchanged::<ProviderUptime>,
+        is_unchanged::<QuietTimes>,
         is_unchanged::<ReceiptConsent>,
         is_unchanged::<ReportReason>,
         is_unchanged::<ReportedFiles>,
@@ -120,6 +142,7 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<ResumedSession>,
         is_unchanged::<RoomBackup>,
         is_unchanged::<RoomDetails>,
+        is_unchanged::<RoomDrafts>,
         is_unchanged::<Scheduled>,
         is_unchanged::<SecondFactors>,
         is_unchanged::<Staff>,
@@ -130,11 +153,11 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<UnclaimedAccount>,
         is_unchanged::<UnfinishedMessage>,
         is_unchanged::<UserDetails>,
+        is_unchanged::<UserGroup>,
         is_unchanged::<UserGuesses>,
         is_unchanged::<UserKeys>,
     ];
-    // The crate `rookery` has the type of heartbeats, and tests it.
-    let is_here = |line: &&str| !line.starts_with("server_heartbeat ");
+    let is_here = |line: &&str| !TESTED_ELSEWHERE.contains(&line.split_once(' ').unwrap().0);
     let lines = || DOCUMENTS.into_iter().flat_map(str::lines).filter(is_here);
     for line in lines() {
         assert!(types.iter().any(|is_unchanged| is_unchanged(line)), "{line}");

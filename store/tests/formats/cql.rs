@@ -148,7 +148,9 @@ async fn rows(session: &Session, keyspace: &str, columns: &Columns) -> BTreeSet<
                     write.push((name, literal(cell)));
                 }
             }
-            if values.iter().all(|(_, (_, kind))| kind == "static") {
+            // A mention by name leaves the only value of its row empty.
+            let is_bare_mention = table == "mention" && writes.is_empty();
+            if is_bare_mention || values.iter().all(|(_, (_, kind))| kind == "static") {
                 writes.insert((false, timestamp_without_values(table, key)), Vec::new());
             }
             for ((is_static, time), cells) in writes {
@@ -257,4 +259,18 @@ async fn rows_with_12_additions_are_read_and_written_as_in_their_release() {
 #[tokio::test]
 async fn rows_with_14_additions_are_read_and_written_as_in_their_release() {
     assert_read_and_written_alike(Release::Bf25a94f).await;
+}
+
+#[tokio::test]
+async fn rows_with_15_additions_are_read_and_written_as_in_their_release() {
+    let release = Release::R652ede7e;
+    let options = keyspace(release, "released");
+    let session = session(&options).await;
+    load(release, &session, &options.keyspace).await;
+    assert_written_alike(release, &session, &options).await;
+    let done = migrate(&options, 1, &mut |_| {}).await;
+    assert_eq!(done.map(|report| (report.from, report.to)), Ok((3, 3)), "the version of a finalised 0.4.0");
+    let store = ScyllaStore::open(&options).await.unwrap();
+    assert_eq!(store.has_moved_tables().await, Ok(true), "the note `table_id` names another table");
+    release.read_and_go_on(&store).await;
 }

@@ -6,10 +6,14 @@ use protocol::Seq;
 use rookery_store::{
     Accounts, Members, RoomLog,
     drivers::sqlite::{SqliteOptions, SqliteStore},
+    records::request_writers::REQUEST_MARK_MS,
 };
 use rusqlite::Connection;
 
-use crate::{formats::Release, support::owner_of};
+use crate::{
+    formats::{Release, contents::NOW},
+    support::owner_of,
+};
 
 /// The schema version, and the statements that created the tables.
 fn schema(file: &Path) -> (u32, Vec<String>) {
@@ -70,6 +74,28 @@ async fn a_data_folder_with_schema_9_is_migrated_and_used() {
     let heads =
         [23, 6, 110, 5, 6, 2, 3, 5, 5, 5, 6, 3, 6, 5, 10, 5, 126, 17, 17, 5, 3, 15, 3, 12, 4, 14, 4, 123];
     assert_migrated_and_used(Release::Bf25a94f, 9, 32, &heads).await;
+}
+
+#[tokio::test]
+async fn a_data_folder_with_schema_10_is_migrated_and_used() {
+    let heads = [
+        6, 110, 5, 6, 126, 7, 5, 5, 15, 17, 6, 3, 5, 5, 6, 3, 23, 5, 5, 7, 4, 16, 17, 2, 10, 123, 15, 3, 4,
+        3, 4, 12, 5,
+    ];
+    assert_migrated_and_used(Release::R652ede7e, 10, 38, &heads).await;
+}
+
+#[tokio::test]
+async fn the_marks_that_0_4_0_has_stored_for_single_requests_expire() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("rookery.db");
+    fs::copy(Release::R652ede7e.fixture("data/rookery.db"), &file).unwrap();
+    let store = SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap();
+    let db = Connection::open(&file).unwrap();
+    for (now, left) in [(NOW, 60), (NOW + REQUEST_MARK_MS, 36)] {
+        assert_eq!(store.expire_writer_marks(now).await, Ok(false));
+        assert_eq!(db.query_row("SELECT count(*) FROM writer_mark", [], |row| row.get(0)), Ok(left));
+    }
 }
 
 /// Version 0.2.0 has these marks in the columns of the password and the slow mode.

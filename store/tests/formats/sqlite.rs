@@ -104,3 +104,8 @@ async fn rows_of_schema_7_are_read_and_written_as_in_their_release() {
 async fn rows_of_schema_9_are_read_and_written_as_in_their_release() {
     assert_read_and_written_alike(Release::Bf25a94f).await;
 }
+
+#[tokio::test]
+async fn rows_of_schema_10_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::R652ede7e).await;
+}

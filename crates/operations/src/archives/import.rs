@@ -12,7 +12,7 @@
 //! * `undo`: removes an import; `survey`: what has happened in a room since.
 
 mod collisions;
-mod corrections;
+pub(crate) mod corrections;
 mod files;
 pub(crate) mod ids;
 mod keys;
