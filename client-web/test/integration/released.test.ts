@@ -7,7 +7,7 @@ import { enter, keyFolder, newDevice, type KeyDevice } from "../keyusers.js";
 import { shownBy, startWithReleasedData } from "../released.js";
 import { until, type Server } from "../server.js";
 
-describe.each(["8844b0a6", "1d93bf12", "bf25a94f"])("release %s", (release) => {
+describe.each(["8844b0a6", "1d93bf12", "bf25a94f", "652ede7e"])("release %s", (release) => {
   const { users, encrypted } = shownBy(release);
   const { room } = encrypted;
   let server: Server, device: KeyDevice;

@@ -1,8 +1,11 @@
 //! Data folders written by released servers: all users sign in, find their data, and continue to use it.
 
 mod backends;
+mod backups;
 mod integrations;
+mod push;
 mod team;
+mod workday;
 
 use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
@@ -139,7 +142,20 @@ async fn assert_found(who: &Rest, room: &Value) {
 pub(crate) fn prepare(release: &str, variables: &[(&str, &str)]) -> (Server, Value) {
     let (fixtures, server) = (Path::new(FIXTURES).join(release), Server::prepare(variables));
     copy_folder(&fixtures.join("data"), &server.data());
-    (server, serde_json::from_slice(&fs::read(fixtures.join("shows.json")).unwrap()).unwrap())
+    (server, told_by(release))
+}
+
+/// What a release has said about its data.
+fn told_by(release: &str) -> Value {
+    serde_json::from_slice(&fs::read(format!("{FIXTURES}/{release}/shows.json")).unwrap()).unwrap()
+}
+
+/// Sets the server's clock to an hour after the data was written, when nothing in it has expired. Returns that time.
+fn set_clock_back(server: &mut Server, told: &Value) -> u64 {
+    let then = told["made_at"].as_u64().unwrap() + 60 * 60_000;
+    let offset = i128::from(then / 1_000) - i128::from(UNIX_EPOCH.elapsed().unwrap().as_secs());
+    server.set_clock(&format!("{offset:+}"));
+    then
 }
 
 /// Makes a request of `shows.json`: its purpose, who makes it, method, path, body, and the expected status and response.
@@ -214,8 +230,13 @@ async fn data_of_release_bf25a94f_is_served_unchanged_and_can_be_continued() {
 }
 
 #[tokio::test]
+async fn data_of_release_652ede7e_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("652ede7e").await;
+}
+
+#[tokio::test]
 async fn a_second_factor_of_a_release_is_still_needed_and_accepted() {
-    for release in ["1d93bf12", "bf25a94f"] {
+    for release in ["1d93bf12", "bf25a94f", "652ede7e"] {
         assert_second_factor(release).await;
     }
 }

@@ -203,8 +203,13 @@ pub(crate) fn customer_token(key: &str, subject: &str) -> String {
 
 /// The same for any backend.
 pub(crate) fn backend_token(backend: &str, key: &str, subject: &str) -> String {
+    backend_token_at(backend, key, subject, SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs())
+}
+
+/// The same for a server whose clock shows `now`, in seconds since 1970.
+pub(crate) fn backend_token_at(backend: &str, key: &str, subject: &str, now: u64) -> String {
     // Close to the limit of an hour: the session ends with the token, and a long test may run on a slow machine.
-    let exp = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 55 * 60;
+    let exp = now + 55 * 60;
     let parts =
         [json!({ "alg": "HS256" }), json!({ "iss": backend, "aud": "rookery", "sub": subject, "exp": exp })];
     let signed = parts.map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");

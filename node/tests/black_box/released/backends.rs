@@ -14,7 +14,7 @@ use crate::support::{
 
 #[tokio::test]
 async fn a_backend_keeps_its_rights_and_continues_its_feed() {
-    for release in ["1d93bf12", "bf25a94f"] {
+    for release in ["1d93bf12", "bf25a94f", "652ede7e"] {
         assert_rights_and_feed(release).await;
     }
 }

@@ -18,7 +18,7 @@ use crate::support::{
     within,
 };
 
-const RELEASES: [&str; 3] = ["8844b0a6", "1d93bf12", "bf25a94f"];
+const RELEASES: [&str; 4] = ["8844b0a6", "1d93bf12", "bf25a94f", "652ede7e"];
 
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap()

@@ -1,4 +1,5 @@
-//! What 0.3.0 has stored of permissions, staff, message hooks, imports and unfinished work keeps its effect, and its export can be imported.
+//! What releases have stored of permissions, staff, message hooks, imports and unfinished work keeps its effect, and the export of 0.3.0
+//! can be imported.
 
 use std::{collections::BTreeMap, fs, time::UNIX_EPOCH};
 
@@ -12,7 +13,7 @@ use tokio::{
 use super::{
     FIXTURES, assert_act, contains,
     integrations::{replace_receiver, text},
-    prepare,
+    prepare, told_by,
 };
 use crate::support::{
     POLL, Server,
@@ -21,13 +22,13 @@ use crate::support::{
     within,
 };
 
-const RELEASE: &str = "bf25a94f";
+const RELEASES: [&str; 2] = ["bf25a94f", "652ede7e"];
 
 fn now() -> u64 {
     UNIX_EPOCH.elapsed().unwrap().as_millis() as u64
 }
 
-async fn sign_in(server: &Server, told: &Value, name: &str) -> Rest {
+pub(super) async fn sign_in(server: &Server, told: &Value, name: &str) -> Rest {
     server.rest().sign_in(name, text(&told["team"]["password"])).await.unwrap()
 }
 
@@ -48,7 +49,13 @@ async fn check_messages(hook: TcpListener, verdicts: Value) {
 
 #[tokio::test]
 async fn permissions_staff_hooks_and_claims_keep_their_effect() {
-    let (mut server, told) = prepare(RELEASE, &[ALLOW_LOOPBACK]);
+    for release in RELEASES {
+        assert_effects(release).await;
+    }
+}
+
+async fn assert_effects(release: &str) {
+    let (mut server, told) = prepare(release, &[ALLOW_LOOPBACK]);
     let receiver = text(&told["integrations"]["receiver"]);
     let hook = replace_receiver(&server, receiver, &["backend"]).await;
     let team = told["team"].to_string().replace(receiver, &format!("http://{}", hook.local_addr().unwrap()));
@@ -80,7 +87,13 @@ async fn permissions_staff_hooks_and_claims_keep_their_effect() {
 
 #[tokio::test]
 async fn scheduled_messages_and_reminders_come_due() {
-    let (mut server, told) = prepare(RELEASE, &[]);
+    for release in RELEASES {
+        assert_due(release).await;
+    }
+}
+
+async fn assert_due(release: &str) {
+    let (mut server, told) = prepare(release, &[]);
     server.run();
     let kit = sign_in(&server, &told, "kit").await;
     let items = told["pending"]["scheduled"].as_array().unwrap();
@@ -112,14 +125,23 @@ async fn scheduled_messages_and_reminders_come_due() {
 
 #[tokio::test]
 async fn a_repeated_import_adds_nothing() {
-    let (mut server, told) = prepare(RELEASE, &[]);
+    RELEASES.into_iter().for_each(assert_nothing_added);
+}
+
+/// Writes the files of an import into a folder with this name.
+pub(super) fn write_import(server: &Server, name: &str, import: &Value) {
+    for (file, content) in import["files"].as_object().unwrap() {
+        let path = server.folder().join(name).join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text(content)).unwrap();
+    }
+}
+
+fn assert_nothing_added(release: &str) {
+    let (mut server, told) = prepare(release, &[]);
     server.run();
     for (name, import) in told["imports"].as_object().unwrap() {
-        for (file, content) in import["files"].as_object().unwrap() {
-            let path = server.folder().join(name).join(file);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text(content)).unwrap();
-        }
+        write_import(&server, name, import);
         let options = import["options"].as_array().into_iter().flatten().map(text);
         let totals = server.import(&Vec::from_iter(options.chain([name.as_str()])));
         assert!(contains(&totals, &import["again"]), "{name}: {totals}");
@@ -128,10 +150,10 @@ async fn a_repeated_import_adds_nothing() {
 
 #[test]
 fn a_new_server_imports_the_export() {
-    let (server, (_, told)) = (Server::start(&[]), prepare(RELEASE, &[]));
+    let (server, told) = (Server::start(&[]), told_by("bf25a94f"));
     for backend in told["export"]["backends"].as_array().unwrap() {
         server.admin(&["create-key", text(backend)], "");
     }
-    let totals = server.import(&[&format!("{FIXTURES}/{RELEASE}/export.zip")]);
+    let totals = server.import(&[&format!("{FIXTURES}/bf25a94f/export.zip")]);
     assert!(contains(&totals, &told["export"]["totals"]), "{totals}");
 }
