@@ -10,13 +10,14 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 use postcard::{DecodeError, DeserializerError};
 use protocol::{
-    Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, RoomId, SessionId, StreamedId,
-    UserId, WriterId,
+    Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, LeaseId, RoomId, SessionId,
+    StreamedId, UserId, WriterId,
     client::{HistoryFrom, PresenceStatus},
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Mask, Role, Visibility},
     moderation::Permitted,
     server::{Ack, Page},
+    streamed::EndReason,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use store::{
@@ -37,7 +38,7 @@ use crate::{
         },
     },
     session::Refusal,
-    streamed::{StreamedReply, StreamedRequest},
+    streamed::{Addition, StreamedReply, StreamedRequest, WriteAccess},
 };
 
 const ROOM: RoomId = RoomId::from_u128(0x0101_0000_0000_0000_0000_0000_0000_0002);
@@ -310,6 +311,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("socket report", PeerMessage::SocketReport { call: 1_201, report: b"{}" }),
         ("admit from", admitted(Durability::Ephemeral, Role::Admin, false)),
         ("announcements, incomplete", PeerMessage::Announcements(Announcements::Incomplete)),
+        ("announcements, substitute failed", PeerMessage::Announcements(Announcements::SubstituteFailed)),
         (
             "request latest",
             PeerMessage::RequestLatest { call: 1_501, room, after: 1_502, upto: 1_503, users: vec![user] },
@@ -413,6 +415,22 @@ fn invite(max_uses: Option<u32>) -> InviteRecord {
         uses: 23,
         revoked: false,
     }
+}
+
+fn end_with_data() -> StreamedRequest {
+    let access = WriteAccess { writer: WRITER, account: ANN, lease: LeaseId::from_u128(10) };
+    let addition = Addition {
+        offset: 11,
+        text: "hé".into(),
+        status: Some("done".into()),
+        end: Some(EndReason::Finished),
+    };
+    StreamedRequest::End(access, addition, serde_json::from_str(r#"{"data":{"order":12}}"#).unwrap())
+}
+
+fn import_of(content: ImportedContent) -> RoomRequest {
+    let entry = ImportedEntry { key: WriterId::from_u128(6), from: BOB, at: 7, content };
+    RoomRequest::Import(ImportBatch { known_upto: 5, entries: vec![entry] })
 }
 
 fn requests_today() -> Vec<(&'static str, RoomRequest)> {
@@ -547,6 +565,9 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
                 }],
             }),
         ),
+        ("streamed, end with data", RoomRequest::Streamed(end_with_data())),
+        ("import an opening", import_of(ImportedContent::Opening)),
+        ("import a removal", import_of(ImportedContent::Removal)),
         ("retain", RoomRequest::Retain),
         ("erase", RoomRequest::Erase { user: BOB }),
     ]

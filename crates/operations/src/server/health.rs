@@ -280,6 +280,17 @@ mod tests {
     }
 
     #[test]
+    fn the_report_of_a_server_of_0_4_0_is_written_as_it_was_read() {
+        let sent = include_str!("../../fixtures/server-report.json");
+        let report: ServerReport = serde_json::from_str(sent).unwrap();
+        let written = serde_json::to_value(report).unwrap();
+        // Later versions may add fields, which 0.4.0 ignores.
+        for (field, value) in serde_json::from_str::<serde_json::Map<_, _>>(sent).unwrap() {
+            assert_eq!(written[&field], value, "{field}");
+        }
+    }
+
+    #[test]
     fn each_problem_names_its_server() {
         let troubled = ServerReport {
             job_backlog: 1,
