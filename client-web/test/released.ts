@@ -10,6 +10,7 @@ const fixtures = (release: string) => fileURLToPath(new URL(`../../store/fixture
 
 interface Shown {
   users: Record<string, { password: string }>;
+  backend?: { keys: Record<string, string> };
   encrypted: {
     room: Id;
     recovery_codes: Record<string, string>;
@@ -23,8 +24,8 @@ interface Shown {
 export const shownBy = (release: string) => JSON.parse(readFileSync(join(fixtures(release), "shows.json"), "utf8")) as Shown;
 
 /** Starts a server with a copy of that folder. */
-export function startWithReleasedData(release: string): Promise<Server> {
-  const server = new Server({ ROOKERY__STORE__KIND: "sqlite", ROOKERY__AUTH__SIGN_IN_DAYS: "36500" });
+export function startWithReleasedData(release: string, more: Record<string, string> = {}): Promise<Server> {
+  const server = new Server({ ROOKERY__STORE__KIND: "sqlite", ROOKERY__AUTH__SIGN_IN_DAYS: "36500", ...more });
   cpSync(join(fixtures(release), "data"), join(server.folder, "data"), { recursive: true });
   return server.start();
 }

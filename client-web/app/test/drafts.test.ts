@@ -1,6 +1,7 @@
 /** Drafts on two devices, with a server in memory that follows the rules of the real one. */
 import { Refusal, type Rest, type StoredDraft } from "@rookery/sdk";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import released from "../../test/fixtures/storage-0.4.0.json";
 import { BLANK, contentOf, merged } from "../src/drafts/merge.js";
 import { placeOf } from "../src/drafts/place.js";
 import { DraftSync, ECHO_MS, FIRST_RETRY_MS, isSaved, LONGEST_RETRY_MS, PAUSE_MS, type Local } from "../src/drafts/sync.js";
@@ -260,4 +261,15 @@ test.each([
   desk.send();
   await pass();
   expect([phone.text(), ...texts()]).toEqual([""]);
+});
+
+test("a draft that 0.4.0 has stored after a lost response continues the server's draft", async () => {
+  const draft = released.application["unsent.draft.room"];
+  desk.connect(false);
+  stored.set("room", { room: "room", body: { text: draft.synced.offer.text }, version: "v2", updated_at: Date.now() });
+  desk.drafts.set("room", draft);
+  desk.reload();
+  await pass();
+  expect([desk.text(), ...texts()]).toEqual([draft.text, draft.text]);
+  expect(desk.onmerge).not.toHaveBeenCalled();
 });

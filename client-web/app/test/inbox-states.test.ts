@@ -1,6 +1,7 @@
 /** The states of inbox items on their way to the server. The application's state is real, and the test takes the server's part. */
 import { Refusal, withMentions, type Entry, type InboxChange, type InboxState, type ListedRoom, type OwnProfile } from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
+import released from "../../test/fixtures/storage-0.4.0.json";
 import type { Item } from "../src/inbox/items.js";
 import { Marking } from "../src/inbox/marking.svelte.js";
 import { chat } from "../src/lib/chat.svelte.js";
@@ -71,6 +72,13 @@ test("a tick counts at once, and is sent again after a lost response", async () 
   expect(requests()).toEqual([{ done: [12] }, { done: [12] }]);
   expect([chat.badge, account.names("unsent.").length]).toEqual([1, 0]);
   expect(markRead).not.toHaveBeenCalled();
+});
+
+test("the changes that 0.4.0 could not send reach the server", async () => {
+  account.set("unsent.inbox-states", released.application["unsent.inbox-states"]);
+  await announce();
+  expect(requests()).toEqual([{ done: [12] }, { keep: { after: 13, upto: 20 } }]);
+  expect(account.names("unsent.")).toEqual([]);
 });
 
 test("all pages are loaded, also after an empty one", async () => {
