@@ -30,7 +30,10 @@ test("the history is shown without a network, unsent messages and files are sent
 
   app.aheadMs = 0;
   app.setOnline(true);
-  const { seq, files } = await until(() => rookery.messages(room).find(({ state, files }) => state === "stored" && files.length), "the file");
+  const { seq, files } = await until(
+    () => rookery.messages(room).find(({ state, files }) => state === "stored" && files.length),
+    "the file",
+  );
   expect(contentOf(await rookery.files.read({ room, seq: seq! }, files[0]!)).toString()).toBe("Größe 42");
   expect((await backend.entries("order-17")).slice(-3).map(({ text }) => text)).toEqual(all.slice(1));
 
