@@ -234,6 +234,13 @@ pub(crate) fn secrets(config: &config::ClusterConfig) -> Result<ClusterSecrets> 
 fn secret(key: &str, file: &Path) -> Result<ClusterSecret> {
     let secret = SharedSecret::read(file).with_context(|| format!("can't use {key}"))?;
     let form = |bytes: &[u8]| ClusterSecret::new(blake3::hash(bytes).as_bytes()[0], bytes);
+    if let Some((encoding, _)) = secret.unmarked_utf16().filter(|(_, text)| form(text.as_bytes()).is_ok()) {
+        bail!(
+            "{key} {file} is ambiguous: it may be binary, or text without a byte order mark. Make a copy with `iconv -f {encoding} \
+             -t UTF-8 {file} > COPY`, and set {key} to that copy. It holds the same secret, so nodes can change one at a time",
+            file = file.display()
+        );
+    }
     let literal = form(secret.literal()).with_context(|| format!("can't use {key} {}", file.display()))?;
     Ok(match secret.decoded().map(form) {
         Some(Ok(decoded)) => literal.with_decoded(decoded),
@@ -257,4 +264,28 @@ pub(crate) fn tls(config: &config::ClusterConfig, id: &str) -> Result<NodeTls> {
 /// Fails if other servers would not accept that name.
 pub(crate) fn check_name(config: &config::ClusterConfig) -> Result<()> {
     NodeName::new(&node_name(config)?, 0).map(drop).context("cluster.node")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(content: &[u8]) -> Result<ClusterSecret> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), content).unwrap();
+        secret("cluster.secret_file", file.path())
+    }
+
+    #[test]
+    fn a_secret_in_utf16_needs_a_byte_order_mark_if_its_text_is_a_secret_too() {
+        let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        let text = "0123456789abcdef0123456789abcdef\r\n";
+        let clean = read(text.as_bytes()).unwrap();
+        assert_eq!(read(&utf16(&format!("\u{feff}{text}"))).unwrap().decoded(), Some(&clean));
+        let error = read(&utf16(text)).unwrap_err().to_string();
+        assert!(error.contains("`iconv -f UTF-16LE -t UTF-8 /") && !error.contains("abcdef"), "{error}");
+        for binary in [utf16("0123456789abcdef"), vec![0; 32], Vec::from_iter(100..164)] {
+            assert_eq!(read(&binary).unwrap().decoded(), None);
+        }
+    }
 }

@@ -3,10 +3,9 @@
 //! Spreadsheets turn some texts into numbers, dates or formulas, and may save in an encoding that lacks some characters. So an id is
 //! ASCII and begins with a word, and the cells that replace a name are empty until the operator fills them.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::collections::BTreeMap;
 
 use csv::{ReaderBuilder, StringRecord, Terminator, WriterBuilder};
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::{
@@ -132,12 +131,14 @@ fn without_guards(cell: &str) -> String {
 /// Reads a plan as a spreadsheet has saved it. Further columns, and rows without an id and a decision, are ignored.
 ///
 /// # Errors
-/// If it has no header, or a row is wrong.
+/// If it is not text, has no header, or a row is wrong.
 pub fn read(bytes: &[u8]) -> Result<Decisions, ArchiveError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return refused("the plan is in the format of a spreadsheet program: save it as CSV");
     }
-    let text = decode(bytes);
+    let text = credentials::decode(bytes).or_else(|error| {
+        refused(format!("the plan {error}. In Excel, choose the file type \"CSV UTF-8\""))
+    })?;
     for delimiter in DELIMITERS {
         let mut reader = ReaderBuilder::new()
             .delimiter(delimiter)
@@ -150,17 +151,6 @@ pub fn read(bytes: &[u8]) -> Result<Decisions, ArchiveError> {
         }
     }
     refused("the plan has no header with the columns id, becomes, new_name, new_email and existing")
-}
-
-fn decode(bytes: &[u8]) -> Cow<'_, str> {
-    let encoding = match (Encoding::for_bom(bytes), bytes) {
-        (Some((encoding, _)), _) => encoding,
-        (None, [0, _, ..]) => UTF_16BE,
-        (None, [_, 0, ..]) => UTF_16LE,
-        (None, _) if str::from_utf8(bytes).is_ok() => UTF_8,
-        (None, _) => WINDOWS_1252,
-    };
-    encoding.decode(bytes).0
 }
 
 /// The places of the columns that are read.
@@ -209,6 +199,8 @@ impl Header {
 
 #[cfg(test)]
 mod tests {
+    use encoding_rs::{WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+
     use super::*;
 
     fn row(id: &str, name: &str) -> Row {
@@ -239,9 +231,9 @@ mod tests {
             plain.replace('\n', "\r").into(),
             format!("sep=;\r\n{}", plain.replace(',', ";")).into(),
             format!("Our plan,,\n,,\n{plain},,,,\n{plain}Checked by Ann\n").into(),
-            WINDOWS_1252.encode(plain).0.into(),
+            format!("\u{feff}{plain}").into(),
             utf16(&format!("\u{feff}{}", plain.replace(',', "\t"))),
-            utf16(plain),
+            format!("\u{feff}{plain}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
             "Existing,Notes, New Name ,ID,New Email,Becomes\n,\"a\nb\",Küche\u{a0},Room:C1,,Public".into(),
         ];
         for file in files {
@@ -250,6 +242,24 @@ mod tests {
             );
             assert_eq!(found, [(Subject::Room(Id::new("C1")), "public".into(), "Küche".into())]);
         }
+    }
+
+    #[test]
+    fn a_plan_that_does_not_say_its_encoding_is_refused() {
+        let plan = |name| format!("id,becomes,new_name,new_email,existing\nroom:C1,public,{name},,\n");
+        for (file, line) in [
+            (WINDOWS_1251.encode(&plan("Новини")).0.into_owned(), 2),
+            (WINDOWS_1250.encode(&plan("Sprzedaż Łódź")).0.into_owned(), 2),
+            (WINDOWS_1252.encode(&plan("Küche")).0.into_owned(), 2),
+            (plan("News").encode_utf16().flat_map(u16::to_le_bytes).collect(), 1),
+        ] {
+            let error = read(&file).unwrap_err().to_string();
+            assert!(error.contains(&format!("(line {line}): save it as UTF-8")), "{error}");
+        }
+        assert_eq!(
+            read(plan("Новини").as_bytes()).unwrap()[&Subject::Room(Id::new("C1"))].new_name,
+            "Новини"
+        );
     }
 
     #[test]

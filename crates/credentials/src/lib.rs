@@ -1,9 +1,9 @@
-//! Reads the certificates, keys and secrets that an operator supplies in files. Errors name the file and the cause, and
-//! never quote its content.
+//! Reads what an operator supplies in files and on standard input: text, certificates, keys and secrets. Errors name the file and
+//! the cause, and never quote its content.
 //!
 //! In reading order:
 //!
-//! * `text`: the encodings that editors save text in;
+//! * `text`: how bytes become text;
 //! * `pem`: certificates and private keys; `reloading`: loads them again when their files change;
 //! * `client`: the certificate authorities that a TLS client trusts;
 //! * `secret`: secrets that all servers share.
@@ -25,10 +25,10 @@ use std::{
 };
 
 pub use client::client_config;
-pub use pem::{Identity, read_certificates};
+pub use pem::{Identity, read_certificates, read_pem};
 pub use reloading::Reloading;
 pub use secret::SharedSecret;
-pub use text::{decode, read_text};
+pub use text::{NotText, decode, read_line, read_text};
 
 /// Several times the size of a system's whole list of certificate authorities.
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use encoding_rs::UTF_8;
 use rustls::{
     Error,
     pki_types::{
@@ -11,7 +12,7 @@ use rustls::{
     sign::CertifiedKey,
 };
 
-use crate::{CredentialError, decode};
+use crate::{CredentialError, text::normalised};
 
 /// A certificate chain and its private key.
 #[derive(Debug)]
@@ -58,7 +59,7 @@ impl Identity {
 /// When the file can't be read, is damaged or holds no certificate.
 pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, CredentialError> {
     let text = read_pem(path)?;
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     match found {
         Ok(found) if !found.is_empty() => Ok(found),
         Ok(_) => Err(missing(path, &text, "certificate")),
@@ -68,8 +69,8 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Cr
 
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, CredentialError> {
     let text = read_pem(path)?;
-    PrivateKeyDer::from_pem_slice(&text).map_err(|error| match error {
-        _ if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| match error {
+        _ if text.contains("ENCRYPTED") => {
             CredentialError::new(path, "holds a key that needs a password: save it without one")
         }
         pem::Error::NoItemsFound => missing(path, &text, "private key"),
@@ -77,14 +78,20 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, CredentialError> {
     })
 }
 
-/// Comments between the sections may have any encoding.
-fn read_pem(path: &Path) -> Result<Vec<u8>, CredentialError> {
-    let bytes = crate::read(path)?;
-    Ok(decode(&bytes).map_or(bytes, String::into_bytes))
+/// The text of a PEM file. Its sections are ASCII, so invalid bytes are harmless in the comments between them, and are not refused.
+///
+/// # Errors
+/// When the file can't be read.
+pub fn read_pem(path: &Path) -> Result<String, CredentialError> {
+    Ok(normalised(&UTF_8.decode(&crate::read(path)?).0))
 }
 
-fn missing(path: &Path, text: &[u8], what: &str) -> CredentialError {
-    let cause = if text.trim_ascii().is_empty() { ": the file is empty" } else { " in PEM format" };
+fn missing(path: &Path, text: &str, what: &str) -> CredentialError {
+    let cause = match text.trim_ascii() {
+        "" => ": the file is empty",
+        text if text.contains('\0') => " in PEM format: save it as PEM in UTF-8",
+        _ => " in PEM format",
+    };
     CredentialError::new(path, format!("holds no {what}{cause}"))
 }
 
@@ -98,7 +105,6 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::text::encodings;
 
     fn pair() -> (String, String) {
         let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
@@ -116,9 +122,13 @@ mod tests {
     #[test]
     fn files_of_windows_editors_are_read() {
         let (certificate, key) = pair();
-        for (certificate, key) in encodings(&certificate).into_iter().zip(encodings(&key)) {
-            assert_eq!(read(certificate, key).unwrap().chain.len(), 1);
-        }
+        let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        let windows = |text: &str| format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        read(windows(&certificate), windows(&key)).unwrap();
+        read(utf16(&windows(&certificate)), utf16(&windows(&key))).unwrap();
+        read([b"# Z\xfcrich\n", certificate.as_bytes()].concat(), &key).unwrap();
+        let error = read(utf16(&certificate), &key).unwrap_err().to_string();
+        assert!(error.ends_with("save it as PEM in UTF-8"), "{error}");
         let chain = format!("\u{feff}{certificate}\u{feff}{}", pair().0);
         assert_eq!(read(chain, key).unwrap().chain.len(), 2);
     }

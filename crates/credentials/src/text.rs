@@ -1,68 +1,142 @@
-//! Text as editors save it: UTF-8 or UTF-16, with or without a byte order mark (BOM), with LF or CRLF.
+//! The one rule for text that an operator or a user of the terminal supplies: it is UTF-8, unless a byte order mark (BOM) says that
+//! it is UTF-16. Other bytes are refused, because they don't say which letters they stand for.
 
-use std::path::Path;
+use std::{
+    io::{self, ErrorKind, Read, stdin},
+    path::Path,
+    sync::{LazyLock, Mutex, PoisonError},
+};
+
+use encoding_rs::{Decoder, UTF_8};
 
 use crate::CredentialError;
 
-const BOM: char = '\u{feff}';
+pub(crate) const BOM: char = '\u{feff}';
 
-/// The text of a file: see [`decode`].
+/// Bytes are not text. The message continues a sentence that begins with the name of their file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "is not text in UTF-8 (line {line}): save it as UTF-8, or convert it with `iconv -f ENCODING -t UTF-8`, where ENCODING is its \
+     present encoding, such as UTF-16LE or WINDOWS-1251"
+)]
+pub struct NotText {
+    /// The line of the first wrong character, counted from 1.
+    pub line: usize,
+}
+
+/// The text without its BOM.
 ///
 /// # Errors
-/// When the file can't be read, or is not text.
+/// When the bytes are invalid, or the text has a zero character: ASCII in UTF-16 without a BOM would otherwise pass for UTF-8.
+pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
+    let (text, _, is_invalid) = UTF_8.decode(bytes);
+    match text.find(|char| char == '\0' || is_invalid && char == char::REPLACEMENT_CHARACTER) {
+        Some(wrong) => Err(NotText { line: text[..wrong].split('\n').count() }),
+        None => Ok(text.into_owned()),
+    }
+}
+
+/// The text of a file, without any BOM, and with LF as the line ending.
+///
+/// # Errors
+/// When the file can't be read, or [`decode`] refuses it.
 pub fn read_text(path: &Path) -> Result<String, CredentialError> {
-    decode(&crate::read(path)?).ok_or_else(|| CredentialError::new(path, "is not text in UTF-8 or UTF-16"))
+    let text = decode(&crate::read(path)?).map_err(|error| CredentialError::new(path, error))?;
+    Ok(normalised(&text))
 }
 
-/// The text without byte order marks, and with LF as the line ending. `None` if the bytes are not text.
-pub fn decode(bytes: &[u8]) -> Option<String> {
-    let text = from_utf16(bytes, u16::from_le_bytes)
-        .or_else(|| from_utf16(bytes, u16::from_be_bytes))
-        .or_else(|| String::from_utf8(bytes.to_vec()).ok())?;
-    // Files that were concatenated have a BOM in the middle.
-    Some(text.replace(BOM, "").replace("\r\n", "\n"))
+/// Files that were concatenated have a BOM in the middle.
+pub(crate) fn normalised(text: &str) -> String {
+    text.replace(BOM, "").replace("\r\n", "\n")
 }
 
-/// Most random bytes are valid UTF-16, too. So at least half of the characters have to be ASCII.
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return None };
-    let text: String = char::decode_utf16(pairs.iter().copied().map(unit)).collect::<Result<_, _>>().ok()?;
-    let ascii = text.chars().filter(char::is_ascii).count();
-    (ascii * 2 >= text.chars().count() && !text.contains('\0')).then_some(text)
+/// The next line of standard input with its line ending, or the text in its next `most` bytes. It is empty at the end of the input.
+///
+/// # Errors
+/// When the input can't be read, or is not text by the rule of [`decode`].
+pub fn read_line(most: u64) -> io::Result<String> {
+    /// Only the first line has the BOM.
+    static DECODER: LazyLock<Mutex<Decoder>> = LazyLock::new(|| Mutex::new(UTF_8.new_decoder()));
+    next_line(stdin().lock().take(most), &mut DECODER.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The bytes that editors and shells commonly save for this text.
-pub(crate) fn encodings(text: &str) -> Vec<Vec<u8>> {
-    let mut all = Vec::new();
-    for lines in [text.to_owned(), text.replace('\n', "\r\n")] {
-        for end in ["", "\n", "\r\n", " \r\n", "\r\n\r\n"] {
-            for saved in [format!("{lines}{end}"), format!("{BOM}{lines}{end}")] {
-                all.push(saved.encode_utf16().flat_map(u16::to_le_bytes).collect());
-                all.push(saved.encode_utf16().flat_map(u16::to_be_bytes).collect());
-                all.push(saved.into_bytes());
-            }
+/// Decodes byte by byte, so that it neither waits for the next line nor takes a part of it.
+fn next_line(input: impl io::BufRead, decoder: &mut Decoder) -> io::Result<String> {
+    let (mut bytes, mut line) = (input.bytes(), String::new());
+    loop {
+        let byte = bytes.next().transpose()?;
+        // The decoder writes only into spare capacity. One byte completes at most a few characters.
+        line.reserve(16);
+        let (_, _, is_invalid) = decoder.decode_to_string(byte.as_slice(), &mut line, byte.is_none());
+        if byte.is_none() {
+            // A decoder panics if it is used after the end of its input.
+            *decoder = decoder.encoding().new_decoder();
+        }
+        if is_invalid || line.ends_with('\0') {
+            return Err(io::Error::new(
+                ErrorKind::InvalidData,
+                "standard input is not text in UTF-8: give it as UTF-8",
+            ));
+        } else if byte.is_none() || line.ends_with('\n') {
+            return Ok(line);
         }
     }
-    all
 }
 
 #[cfg(test)]
 mod tests {
+    use encoding_rs::WINDOWS_1251;
+
     use super::*;
 
-    #[test]
-    fn every_encoding_gives_the_same_text() {
-        for text in ["a-password", "two\nlines", "größer als 😀"] {
-            for bytes in encodings(text) {
-                assert_eq!(decode(&bytes).unwrap().trim_end(), text, "{bytes:?}");
-            }
-        }
-        assert_eq!(decode(b"\xff\xfea\0\r\0\n\0b\0").unwrap(), "a\nb");
-        assert_eq!(decode(b"\xef\xbb\xbfa\r\n\xef\xbb\xbfb").unwrap(), "a\nb");
+    /// In UTF-16LE, UTF-16BE and UTF-8.
+    fn saved(text: &str) -> [Vec<u8>; 3] {
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
+        [utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), text.into()]
+    }
+
+    fn lines(mut input: &[u8]) -> io::Result<[String; 4]> {
+        let mut decoder = UTF_8.new_decoder();
+        let mut next = || next_line(&mut input, &mut decoder);
+        Ok([next()?, next()?, next()?, next()?])
     }
 
     #[test]
-    fn random_bytes_that_begin_like_utf16_are_not_text() {
-        assert_eq!(decode(b"\xff\xfe\x31\x9c\x07\x4e\xa2\x55\x13\x88"), None);
+    fn a_file_with_a_byte_order_mark_gives_the_same_text_as_a_clean_one() {
+        for text in ["", "a-password", "two\r\nlines", "größer als 😀", "Новини", "\u{fffd}"] {
+            assert_eq!(decode(text.as_bytes()).unwrap(), text);
+            for bytes in saved(&format!("{BOM}{text}")) {
+                assert_eq!(decode(&bytes).unwrap(), text, "{bytes:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_encodings_are_refused_with_the_line_and_the_remedy() {
+        let [little, big, _] = saved("a-password\n");
+        let cyrillic = WINDOWS_1251.encode("name\nНовини\n").0.into_owned();
+        for (bytes, line) in [(little, 1), (big, 1), (cyrillic, 2), (b"\xff\xfea\0\n\0b".into(), 2)] {
+            assert_eq!(decode(&bytes), Err(NotText { line }), "{bytes:?}");
+            assert!(lines(&bytes).is_err(), "{bytes:?}");
+        }
+        assert!(NotText { line: 2 }.to_string().contains("(line 2): save it as UTF-8"));
+    }
+
+    #[test]
+    fn the_text_of_a_file_has_no_marks_and_one_line_ending() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for bytes in saved("\u{feff}a\r\n\u{feff}b\n") {
+            std::fs::write(file.path(), bytes).unwrap();
+            assert_eq!(read_text(file.path()).unwrap(), "a\nb\n");
+        }
+    }
+
+    #[test]
+    fn all_lines_of_an_input_have_the_encoding_of_the_first() {
+        // In UTF-16, Ċ has the byte of a line feed.
+        for bytes in saved("\u{feff}Ċ 😀\r\n123456").into_iter().chain(["Ċ 😀\r\n123456".into()]) {
+            assert_eq!(lines(&bytes).unwrap(), ["Ċ 😀\r\n", "123456", "", ""], "{bytes:?}");
+        }
+        assert!(lines(b"caf\xe9").is_err(), "the last byte is not dropped");
     }
 }

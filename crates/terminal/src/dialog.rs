@@ -1,6 +1,6 @@
 //! Questions and answers, the same on the command line and in the full-screen client.
 
-use std::io::{BufRead, IsTerminal, Read, Write, stderr, stdin};
+use std::io::{IsTerminal, Write, stderr, stdin};
 
 use anyhow::{Context, Result, ensure};
 use tokio::sync::{mpsc, oneshot};
@@ -99,8 +99,7 @@ fn read_answer(label: &str, is_secret: bool) -> Result<String> {
         }
         write!(stderr(), "{label}: ")?;
     }
-    let mut line = String::new();
-    stdin().lock().take(ANSWER_BYTES).read_line(&mut line)?;
+    let line = credentials::read_line(ANSWER_BYTES)?;
     ensure!(!line.is_empty(), "standard input has no answer to {label:?}");
     Ok(line)
 }

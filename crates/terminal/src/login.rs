@@ -1,7 +1,7 @@
 //! Signs in: with a password and perhaps a one-time code, or with a device code that the user approves in a browser.
 
 use std::{
-    io::{BufRead, IsTerminal, Read, Write, stderr, stdin},
+    io::{IsTerminal, Write, stderr, stdin},
     process::{Command, Stdio},
 };
 
@@ -204,7 +204,5 @@ fn read_code() -> Result<String> {
 }
 
 fn read_line() -> Result<String> {
-    let mut line = String::new();
-    stdin().lock().take(LINE_BYTES).read_line(&mut line)?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    Ok(credentials::read_line(LINE_BYTES)?.trim_end_matches(['\r', '\n']).to_owned())
 }

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Error, Result, anyhow, ensure};
 use client::{
     builder::random_writer,
     encryption::{Draft, EncryptionError},
@@ -155,10 +155,17 @@ struct Posted {
 
 /// The whole standard input, as far as it fits into a message.
 fn read_input() -> Result<String> {
-    let mut text = String::new();
-    let most = limits::BODY_BYTES as u64;
-    io::stdin().lock().take(most + 1).read_to_string(&mut text).context("can't read standard input")?;
-    ensure!(text.len() as u64 <= most, "a message has at most {most} bytes");
+    let (mut bytes, most) = (Vec::new(), limits::BODY_BYTES);
+    // UTF-16 needs up to twice as many bytes, and its byte order mark.
+    let most_read = 2 * most + 2;
+    io::stdin()
+        .lock()
+        .take(most_read as u64 + 1)
+        .read_to_end(&mut bytes)
+        .context("can't read standard input")?;
+    ensure!(bytes.len() <= most_read, "a message has at most {most} bytes");
+    let text = credentials::decode(&bytes).map_err(|error| anyhow!("standard input {error}"))?;
+    ensure!(text.len() <= most, "a message has at most {most} bytes");
     Ok(text)
 }
 

@@ -2,12 +2,12 @@
 
 use std::{
     fs::File,
-    io::{BufRead, IsTerminal, Write, stdin},
+    io::{IsTerminal, Write, stdin},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use futures_util::{
@@ -67,9 +67,10 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
         }
         AdminRequest::Profile { drawing: Drawing { from: Some(file), .. }, .. } => {
             let file = if is_pipe(file) { Path::new("/dev/stdin") } else { file };
-            let text = std::fs::read(file).with_context(|| format!("can't read {}", file.display()))?;
-            let item = serde_json::from_slice(&text)
-                .with_context(|| format!("{} has no samples", file.display()))?;
+            let bytes = std::fs::read(file).with_context(|| format!("can't read {}", file.display()))?;
+            let text = credentials::decode(&bytes).map_err(|error| anyhow!("{} {error}", file.display()))?;
+            let item =
+                serde_json::from_str(&text).with_context(|| format!("{} has no samples", file.display()))?;
             return Printer::new(&request).line(OutputLine::Item(item));
         }
         _ => {}
@@ -120,9 +121,7 @@ fn ask_password() -> Result<String> {
         }
         return Ok(password);
     }
-    let mut line = String::new();
-    stdin().lock().read_line(&mut line)?;
-    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\n', '\r']).to_owned())
+    Ok(credentials::read_line(u64::MAX)?.trim_end_matches(['\n', '\r']).to_owned())
 }
 
 impl AdminService {

@@ -118,16 +118,19 @@ fn what_was_chosen_can_be_shown_without_secrets() {
 }
 
 #[test]
-fn a_file_in_another_encoding_is_refused_with_the_reason() {
-    let refusal = |bytes: &[u8]| {
+fn a_file_is_utf8_or_has_a_byte_order_mark() {
+    let merge = |bytes: &[u8]| {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), bytes).unwrap();
-        format!("{:#}", Config::merge(Some(file.path()), &Variables::new()).expect_err("it is refused"))
+        Config::merge(Some(file.path()), &Variables::new()).map_err(|error| format!("{error:#}"))
     };
-    let utf_16: Vec<u8> = "\u{feff}[rooms]\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    names_all(&refusal(&utf_16), &["UTF-16", "save it as UTF-8"]);
-    names_all(&refusal(b"[auth]\nissuer = \"caf\xe9\"\n"), &["line 2", "save it as UTF-8"]);
-    load("\u{feff}[rooms]\nidle_s = 7\n", &[]).unwrap();
+    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    let (clean, marked) = ("[auth]\nissuer = \"café\"\n", "\u{feff}[auth]\r\nissuer = \"café\"\r\n");
+    for bytes in [clean.into(), marked.into(), utf16(marked)] {
+        assert_eq!(merge(&bytes).unwrap().auth.issuer, "café");
+    }
+    names_all(&merge(&utf16("[rooms]\n")).unwrap_err(), &["line 1", "save it as UTF-8"]);
+    names_all(&merge(b"[auth]\nissuer = \"caf\xe9\"\n").unwrap_err(), &["line 2", "save it as UTF-8"]);
 }
 
 #[test]

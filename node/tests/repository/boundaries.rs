@@ -17,7 +17,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-outbound", &["rookery-credentials"]),
     ("rookery-identity", &["rookery-outbound"]),
     ("rookery-cards", &["rookery-protocol"]),
-    ("rookery-archive", &["rookery-protocol", "rookery-cards"]),
+    ("rookery-archive", &["rookery-protocol", "rookery-cards", "rookery-credentials"]),
     ("rookery-encryption", &["rookery-protocol"]),
     ("rookery-encryption-wasm", &["rookery-protocol", "rookery-encryption", "rookery-pictures"]),
     ("rookery-profiler", &[]),
@@ -83,7 +83,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ),
     ("rookery-search", &["rookery-protocol", "rookery-credentials", "rookery-store", "rookery-actors"]),
     ("rookery-client", &["rookery-protocol", "rookery-encryption", "rookery-pictures"]),
-    ("rookery-terminal", &["rookery-protocol", "rookery-encryption", "rookery-client"]),
+    (
+        "rookery-terminal",
+        &["rookery-protocol", "rookery-credentials", "rookery-encryption", "rookery-client"],
+    ),
     ("rookery-load", &["rookery-protocol", "rookery-client"]),
     (
         "rookery-chaos",
@@ -144,6 +147,8 @@ const SOLE_OWNERS: &[(&str, &[&str])] = &[
     ("getrandom", &["rookery", "rookery-client", "rookery-encryption"]),
     ("openmls*", &["rookery-encryption"]),
     ("config", &["rookery"]),
+    // `credentials` decodes what operators supply, `cards` what arrives by HTTP, and `archive` the files and names in archives.
+    ("encoding_rs*", &["rookery-credentials", "rookery-cards", "rookery-archive"]),
 ];
 
 /// What a crate never uses, besides what others own alone.

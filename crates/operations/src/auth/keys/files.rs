@@ -24,7 +24,7 @@ pub enum KeyFileError {
         source: io::Error,
     },
     /// It holds no `PRIVATE KEY` in PEM format.
-    #[error("the signing key {path} is not a PKCS #8 private key in PEM format")]
+    #[error("the signing key {path} is not a PKCS #8 private key in PEM format, saved as UTF-8")]
     Pem {
         /// The file.
         path: String,
@@ -64,15 +64,15 @@ async fn key(path: &Path) -> Result<Key, KeyFileError> {
     let shown = || path.display().to_string();
     let file = path.to_owned();
     let read =
-        spawn_blocking(move || credentials::read(&file).map_err(|error| io::Error::other(error.reason)));
+        spawn_blocking(move || credentials::read_pem(&file).map_err(|error| io::Error::other(error.reason)));
     let text = read
         .await
         .map_err(io::Error::from)
         .flatten()
         .map_err(|source| KeyFileError::Read { path: shown(), source })?;
-    let text = credentials::decode(&text).map_or(text, String::into_bytes);
     // The parsers' errors are dropped: one of them quotes the line that it can't parse.
-    let der = PrivatePkcs8KeyDer::from_pem_slice(&text).map_err(|_| KeyFileError::Pem { path: shown() })?;
+    let der = PrivatePkcs8KeyDer::from_pem_slice(text.as_bytes())
+        .map_err(|_| KeyFileError::Pem { path: shown() })?;
     let signing = SigningKey::from_pkcs8_der(der.secret_pkcs8_der());
     Ok(Key::new(signing.map_err(|_| KeyFileError::Algorithm { path: shown() })?))
 }

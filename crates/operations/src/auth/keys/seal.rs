@@ -181,6 +181,16 @@ mod tests {
     }
 
     #[test]
+    fn a_secret_in_utf16_without_a_byte_order_mark_is_the_same_as_its_text() {
+        let text = "s".repeat(32);
+        let unmarked = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        let seals = [text.as_bytes(), &unmarked].map(|secret| Seal::new(secret, None).unwrap());
+        for kept in seals.iter().map(|seal| seal.encrypt(&FakeRandom::default(), "k", b"private")) {
+            assert!(seals.iter().all(|seal| read(Some(seal), "k", &kept).unwrap() == b"private"));
+        }
+    }
+
+    #[test]
     fn encrypted_keys_are_unreadable_and_never_the_same() {
         let (seal, random) = (seal(1, None), FakeRandom::default());
         let (one, other) = (seal.encrypt(&random, "k", b"private"), seal.encrypt(&random, "k", b"private"));
