@@ -1,60 +1,43 @@
-//! Reads a body in the charset that its content type declares.
+//! The one rule by which the body of a request, a response or a web page becomes text.
 //!
-//! A byte order mark overrides the declaration. So does valid UTF-8: many libraries declare Latin-1 for everything, while hardly any
-//! text in another encoding is valid UTF-8 by chance. A missing or unknown charset means UTF-8.
+//! A byte order mark decides. Without one, a body is UTF-8 if it is valid UTF-8, because many programs declare Latin-1 for everything.
+//! Any other body is in its declared charset. A missing or unknown charset means UTF-8.
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, ISO_2022_JP, UTF_8};
 
 /// The text of a body, without a byte order mark. Invalid bytes become U+FFFD. It has at most three times as many bytes.
 pub fn decode<'a>(content_type: Option<&str>, body: &'a [u8]) -> Cow<'a, str> {
-    decode_as(declared(content_type), body)
+    decode_as(declared(content_type), body).0
 }
 
-/// Like [`decode`], for the many fields of one form.
-pub(crate) fn decode_as<'a>(declared: Option<&'static Encoding>, body: &'a [u8]) -> Cow<'a, str> {
-    encoding_of(declared, body).decode(body).0
+/// For strict parsers: the body in UTF-8. It is unchanged unless it is valid in another encoding.
+pub fn to_utf8<'a>(content_type: Option<&str>, body: &'a [u8]) -> Cow<'a, [u8]> {
+    match decode_as(declared(content_type), body) {
+        (Cow::Owned(text), _, false) => Cow::Owned(text.into_bytes()),
+        _ => Cow::Borrowed(body),
+    }
+}
+
+/// Applies the rule. Returns the text, its encoding, and whether it had invalid bytes.
+pub(crate) fn decode_as<'a>(
+    declared: Option<&'static Encoding>,
+    body: &'a [u8],
+) -> (Cow<'a, str>, &'static Encoding, bool) {
+    // Two encodings would pass for UTF-8: ISO-2022-JP always, and ASCII in UTF-16 if zero bytes were allowed.
+    let applies =
+        |declared: &&Encoding| *declared == ISO_2022_JP || body.contains(&0) || str::from_utf8(body).is_err();
+    declared.filter(applies).unwrap_or(UTF_8).decode(body)
 }
 
 /// The charset that a content type declares.
 pub(crate) fn declared(content_type: Option<&str>) -> Option<&'static Encoding> {
-    charset_in(&content_type?.to_ascii_lowercase())
+    Encoding::for_label_no_replacement(parameter(content_type?, "charset")?.as_bytes())
 }
 
-/// For strict parsers: the body in UTF-8. It is unchanged unless it is valid in another declared charset.
-pub fn to_utf8<'a>(content_type: Option<&str>, body: &'a [u8]) -> Cow<'a, [u8]> {
-    let encoding = encoding_of(declared(content_type), body);
-    if encoding != UTF_8
-        && let (text, _, false) = encoding.decode(body)
-    {
-        return Cow::Owned(text.into_owned().into_bytes());
-    }
-    Cow::Borrowed(body)
-}
-
-fn encoding_of(declared: Option<&'static Encoding>, body: &[u8]) -> &'static Encoding {
-    let Some(declared) = declared else {
-        return UTF_8;
-    };
-    let is_utf16 = declared == UTF_16LE || declared == UTF_16BE;
-    let is_utf8 = valid_utf8(body).is_some_and(|valid| {
-        // UTF-16 can be valid UTF-8, but then it has control characters.
-        if is_utf16 { valid.iter().all(|byte| *byte >= b'\t') } else { !valid.is_ascii() }
-    });
-    if is_utf8 { UTF_8 } else { declared }
-}
-
-/// The bytes if they are UTF-8, without a last character that was cut off.
-pub(crate) fn valid_utf8(bytes: &[u8]) -> Option<&[u8]> {
-    match std::str::from_utf8(bytes) {
-        Ok(_) => Some(bytes),
-        Err(error) => error.error_len().is_none().then(|| &bytes[..error.valid_up_to()]),
-    }
-}
-
-/// The charset that a content type in lower case declares.
-pub(crate) fn charset_in(content_type: &str) -> Option<&'static Encoding> {
-    let value = content_type.split_once("charset")?.1.trim_start().strip_prefix('=')?;
-    Encoding::for_label_no_replacement(value.split(';').next()?.trim_matches([' ', '"', '\'']).as_bytes())
+/// The value of a content type's parameter, without its quotation marks. `name` is in lower case.
+pub(crate) fn parameter<'a>(content_type: &'a str, name: &str) -> Option<&'a str> {
+    let rest = &content_type[content_type.to_ascii_lowercase().find(name)? + name.len()..];
+    Some(rest.trim_start().strip_prefix('=')?.split(';').next()?.trim_matches([' ', '"', '\'']))
 }

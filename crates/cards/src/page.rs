@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use encoding_rs::Encoding;
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
-use crate::{
-    charset::{charset_in, valid_utf8},
-    plain,
-};
+use crate::{charset, plain};
 
 const TITLE_CHARS: usize = 200;
 const TEXT_CHARS: usize = 400;
@@ -43,8 +40,10 @@ pub fn parse(content_type: Option<&str>, html: &[u8]) -> Option<Page> {
     if !content_type.is_empty() && !content_type.split(';').next()?.contains("html") {
         return None;
     }
-    // A byte order mark overrides the encoding.
-    let (html, ..) = encoding_of(&content_type, html).decode(html);
+    let declared = charset::declared(Some(&content_type)).or_else(|| declared_in(html));
+    // The cut may have split a character, and its first bytes would make UTF-8 invalid. A preview needs nothing after the last tag.
+    let end = html.iter().rposition(u8::is_ascii).map_or(0, |last| last + 1);
+    let (html, ..) = charset::decode_as(declared, &html[..end]);
     let found = values_of(&html);
     let values = |names: &'static [&str]| names.iter().filter_map(|name| found.get(name));
     let text = |names, chars| values(names).find_map(|value| plain::line(value, chars));
@@ -59,24 +58,13 @@ pub fn parse(content_type: Option<&str>, html: &[u8]) -> Option<Page> {
     })
 }
 
-/// Many servers declare Latin-1 for everything, while hardly any text in another encoding is valid UTF-8 by chance.
-fn encoding_of(content_type: &str, html: &[u8]) -> &'static Encoding {
-    let valid = valid_utf8(html);
-    if valid.is_some_and(|valid| !valid.is_ascii()) {
-        return UTF_8;
-    }
-    let otherwise = if valid.is_some() { UTF_8 } else { WINDOWS_1252 };
-    charset_in(content_type).or_else(|| declared_in(html)).unwrap_or(otherwise)
-}
-
 /// The encoding that a `<meta>` element names. One that can be read as ASCII is not in UTF-16, whatever it says.
 fn declared_in(html: &[u8]) -> Option<&'static Encoding> {
     let declared = tokens(html).find_map(|token| match token {
         Token::StartTag(tag) if tag.name.as_slice() == b"meta" => {
             let is_header = attribute(&tag, "http-equiv").eq_ignore_ascii_case("content-type");
-            Encoding::for_label_no_replacement(attribute(&tag, "charset").as_bytes()).or_else(|| {
-                charset_in(&attribute(&tag, "content").to_ascii_lowercase()).filter(|_| is_header)
-            })
+            Encoding::for_label_no_replacement(attribute(&tag, "charset").as_bytes())
+                .or_else(|| charset::declared(Some(&attribute(&tag, "content"))).filter(|_| is_header))
         }
         _ => None,
     });

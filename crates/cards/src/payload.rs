@@ -118,7 +118,7 @@ fn form_fields(content_type: Option<&str>, form: &str) -> impl Iterator<Item = (
     let declared = charset::declared(content_type);
     let unescape = move |text: &str| {
         let bytes: Vec<u8> = percent_decode_str(&text.replace('+', " ")).collect();
-        charset::decode_as(declared, &bytes).into_owned()
+        charset::decode_as(declared, &bytes).0.into_owned()
     };
     form.split('&').filter(|field| !field.is_empty()).map(move |field| {
         let (name, value) = field.split_once('=').unwrap_or((field, ""));

@@ -25,7 +25,7 @@ pub(super) fn parts(content_type: &str, form: &[u8]) -> Vec<Part> {
 
 fn part(text: &str, of_form: Option<&'static Encoding>) -> Option<Part> {
     let (head, value) = text.split_once("\r\n\r\n")?;
-    let head = charset::decode_as(of_form, &encode_latin1_lossy(head)).into_owned();
+    let head = charset::decode_as(of_form, &encode_latin1_lossy(head)).0.into_owned();
     let header = |name: &str| head.lines().find(|line| line.to_ascii_lowercase().starts_with(name));
     let disposition = header("content-disposition:")?;
     let filename = parameter(disposition, "filename").or_else(|| parameter(disposition, "filename*"));
@@ -34,6 +34,7 @@ fn part(text: &str, of_form: Option<&'static Encoding>) -> Option<Part> {
         name: parameter(disposition, "name").unwrap_or_default().to_owned(),
         filename: filename.map(str::to_owned),
         value: charset::decode_as(charset::declared(header("content-type:")).or(of_form), &value)
+            .0
             .into_owned(),
     })
 }

@@ -1,6 +1,6 @@
 //! Pages as they are on the web.
 
-use encoding_rs::{GBK, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+use encoding_rs::{GBK, ISO_2022_JP, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
 
 use crate::page::{self, Page};
 
@@ -70,11 +70,20 @@ fn the_encoding_is_that_of_the_header_or_of_the_page() {
         (WINDOWS_1250, "text/html", "<meta charset='windows-1250'>", "Žitný chléb"),
         (SHIFT_JIS, "text/html", equivalent, "ライ麦パン"),
         (GBK, "text/html; charset=nonsense", "<meta charset=gb2312>", "黑麦面包"),
-        (WINDOWS_1252, "text/html", "", "Pain doré"),
+        (WINDOWS_1252, "text/html; charset=iso-8859-1", "", "Pain doré"),
+        (ISO_2022_JP, "text/html; charset=iso-2022-jp", "", "ライ麦パン"),
     ] {
         let html = format!("<title>{text}</title><script>{}</script>{head}", " ".repeat(2_000));
         assert_eq!(title(Some(content_type), encoding.encode(&html).0).as_deref(), Some(text));
     }
+}
+
+#[test]
+fn an_encoding_that_is_not_declared_is_not_guessed() {
+    assert_eq!(
+        title(Some("text/html"), WINDOWS_1251.encode("<title>Rye: щ</title>").0).unwrap(),
+        "Rye: \u{fffd}"
+    );
 }
 
 #[test]
@@ -83,6 +92,7 @@ fn unicode_is_recognised_whatever_is_declared() {
     let utf16: Vec<u8> = "\u{feff}<title>Bröd</title>".encode_utf16().flat_map(u16::to_le_bytes).collect();
     assert_eq!(title(latin, utf16).unwrap(), "Bröd");
     assert_eq!(title(latin, "<title>Bröd</title>").unwrap(), "Bröd");
+    assert_eq!(title(latin, b"<title>Br\xc3\xb6d</title>cut off: \xc3").unwrap(), "Bröd");
     assert_eq!(title(HTML, "<meta charset=utf-16><title>Rye</title>").unwrap(), "Rye");
 }
 

@@ -161,7 +161,10 @@ fn a_body_is_read_in_its_declared_charset() {
     let utf16: Vec<u8> = r#"{"text":"Tür"}"#.encode_utf16().flat_map(u16::to_be_bytes).collect();
     let part = b"--b\r\nContent-Disposition: form-data; name=content\r\n\
                  Content-Type: text/plain; charset=ISO-8859-1\r\n\r\nT\xfcr\r\n--b--";
-    let cases: [(&str, &[u8]); 9] = [
+    let ascii: Vec<u8> = r#"{"text":"T\u00fcr"}"#.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let cases: [(&str, &[u8]); 11] = [
+        ("application/json; charset=utf-16le", &ascii),
+        ("application/json", &[b"\xfe\xff", &utf16[..]].concat()),
         ("application/json; Charset=\"ISO-8859-1\"", b"{\"text\":\"T\xfcr\"}"),
         ("application/json; charset=utf-16be", &utf16),
         ("application/x-www-form-urlencoded; charset=latin1", b"payload=%7B%22text%22:%22T%FCr%22%7D"),
