@@ -14,9 +14,9 @@ use std::{
 
 use actors::{Clock, Now};
 use anyhow::{Result, bail};
+use jiff::Timestamp;
 use protocol::Millis;
 use store::{Store, traits::notifications::CLOCK_NOTE};
-use time::OffsetDateTime;
 use tokio::{sync::Mutex, time::sleep};
 
 use self::{
@@ -186,6 +186,6 @@ fn log_change(before: Option<Verdict>, verdict: Verdict, now: Millis) {
 
 /// The date in UTC, such as 2026-12-24.
 fn date(at: Millis) -> String {
-    let time = OffsetDateTime::from_unix_timestamp((at / 1_000).cast_signed());
-    time.map_or_else(|_| "a year after 9999".to_owned(), |time| time.date().to_string())
+    let time = Timestamp::from_second((at / 1_000).cast_signed());
+    time.map_or_else(|_| "a year after 9999".to_owned(), |time| time.strftime("%F").to_string())
 }

@@ -1,15 +1,12 @@
 //! Readable times, for commands whose output people read.
 
+use jiff::Timestamp;
 use protocol::Millis;
-use time::OffsetDateTime;
 
 /// A time in UTC, in the format of RFC 3339.
 pub(crate) fn readable_time(at: Millis) -> String {
-    let time =
-        i64::try_from(at / 1_000).ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
-    let Some(time) = time else { return at.to_string() };
-    let ((year, month, day), (hour, minute, second)) = (time.to_calendar_date(), time.to_hms());
-    format!("{year:04}-{:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z", u8::from(month))
+    Timestamp::from_second((at / 1_000).cast_signed())
+        .map_or_else(|_| at.to_string(), |time| time.to_string())
 }
 
 #[cfg(test)]

@@ -2,10 +2,10 @@
 
 use std::ops::Deref;
 
+use jiff::Timestamp;
 use protocol::{Millis, RoomId, entry::HistoryAccess};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 /// The version that this program reads and writes.
 pub const VERSION: u32 = 1;
@@ -348,9 +348,7 @@ impl TryFrom<Value> for Time {
     type Error = &'static str;
 
     fn try_from(value: Value) -> Result<Self, Self::Error> {
-        let parse = |text| {
-            (OffsetDateTime::parse(text, &Rfc3339).ok()?.unix_timestamp_nanos() / 1_000_000).try_into().ok()
-        };
+        let parse = |text: &str| text.parse::<Timestamp>().ok()?.as_millisecond().try_into().ok();
         let millis = match &value {
             Value::String(text) => text.parse().ok().or_else(|| parse(text)),
             other => other.as_f64().map(|millis| millis as Millis),

@@ -6,7 +6,6 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use chrono::{DateTime, Local};
 use client::{
     WaitError,
     encryption::{EntryState, OpenedEntry},
@@ -14,6 +13,7 @@ use client::{
     files::files_of,
     rest::HttpMethod,
 };
+use jiff::{Timestamp, tz::TimeZone};
 use protocol::{
     Body, Entry, Millis, RoomId, Seq, UserId, encryption::is_sealed, entry::Mask, limits, server::Page,
 };
@@ -228,8 +228,8 @@ pub(crate) fn text_of(body: &Value) -> String {
 
 /// A time in the zone of this computer.
 pub(crate) fn local_time(at: Millis, format: &str) -> String {
-    let time = i64::try_from(at).ok().and_then(DateTime::from_timestamp_millis);
-    time.map_or_else(String::new, |time| time.with_timezone(&Local).format(format).to_string())
+    let time = i64::try_from(at).ok().and_then(|at| Timestamp::from_millisecond(at).ok());
+    time.map_or_else(String::new, |time| TimeZone::system().to_datetime(time).strftime(format).to_string())
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Reads values in the forms that providers send. A value in an unknown form counts as absent.
 
-use chrono::DateTime;
+use jiff::Timestamp;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
@@ -27,8 +27,7 @@ pub(super) fn seconds(value: &Value) -> Option<Millis> {
 
 /// Seconds since 1970, or a date of RFC 3339.
 pub(super) fn time(value: &Value) -> Option<Millis> {
-    seconds(value)
-        .or_else(|| DateTime::parse_from_rfc3339(text(value)?).ok()?.timestamp_millis().try_into().ok())
+    seconds(value).or_else(|| text(value)?.parse::<Timestamp>().ok()?.as_millisecond().try_into().ok())
 }
 
 /// The names of groups or roles.

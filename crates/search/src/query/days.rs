@@ -2,8 +2,8 @@
 
 use std::{collections::HashMap, ops::Range};
 
+use jiff::civil::Date;
 use protocol::Millis;
-use time::{Date, Month};
 
 /// The largest difference to UTC, in minutes.
 const MAX_OFFSET: i32 = 24 * 60;
@@ -33,12 +33,13 @@ impl TimeZone {
     /// The day of a date like 2026-12-24, in milliseconds since 1970. It has 23 or 25 hours when the clocks are changed.
     pub(super) fn day(&self, text: &str) -> Option<Range<Millis>> {
         let day = date(text)?;
-        Some(self.start(day)..day.next_day().map_or(Millis::MAX, |next| self.start(next)))
+        Some(self.start(day)..day.tomorrow().map_or(Millis::MAX, |next| self.start(next)))
     }
 
     fn start(&self, day: Date) -> Millis {
         let offset = self.days.get(&day).copied().unwrap_or(self.usual).clamp(-MAX_OFFSET, MAX_OFFSET);
-        let start = day.midnight().assume_utc().unix_timestamp() * 1000 - i64::from(offset) * 60_000;
+        let start =
+            day.duration_since(Date::constant(1970, 1, 1)).as_secs() * 1000 - i64::from(offset) * 60_000;
         Millis::try_from(start).unwrap_or(0)
     }
 }
@@ -51,7 +52,5 @@ impl From<i32> for TimeZone {
 }
 
 fn date(text: &str) -> Option<Date> {
-    let mut parts = text.splitn(3, '-');
-    let (year, month, day) = (parts.next()?.parse().ok()?, parts.next()?.parse::<u8>().ok()?, parts.next()?);
-    Date::from_calendar_date(year, Month::try_from(month).ok()?, day.parse().ok()?).ok()
+    Date::strptime("%Y-%m-%d", text).ok()
 }
