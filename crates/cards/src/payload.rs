@@ -71,7 +71,7 @@ fn form(content_type: &str, body: &[u8]) -> (Vec<(String, String)>, Vec<String>)
         return (form_fields(Some(content_type), &text).collect(), Vec::new());
     }
     let (mut fields, mut files) = (Vec::new(), Vec::new());
-    for part in multipart::parts(content_type, body) {
+    for part in multipart::parts(content_type, body).unwrap_or_default() {
         match part.filename.as_deref().filter(|_| !PAYLOAD_FIELDS.contains(&part.name.as_str())) {
             // Browsers send this for an input without a chosen file.
             Some("") if part.value.is_empty() => {}
@@ -128,6 +128,6 @@ fn form_fields(content_type: Option<&str>, form: &str) -> impl Iterator<Item = (
 
 /// What `curl --form` and PHP's arrays of fields send.
 fn multipart_field(content_type: &str, form: &[u8]) -> Option<String> {
-    let mut parts = multipart::parts(content_type, form).into_iter();
+    let mut parts = multipart::parts(content_type, form)?.into_iter();
     parts.find(|part| PAYLOAD_FIELDS.contains(&part.name.as_str())).map(|part| part.value)
 }

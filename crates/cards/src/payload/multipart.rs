@@ -1,9 +1,9 @@
 //! Splits `multipart/form-data` into its parts.
 
-use encoding_rs::{
-    Encoding,
-    mem::{decode_latin1, encode_latin1_lossy},
-};
+use std::convert::Infallible;
+
+use futures_util::{FutureExt, stream};
+use multer::Multipart;
 
 use crate::charset;
 
@@ -14,40 +14,22 @@ pub(super) struct Part {
     pub(super) value: String,
 }
 
-/// The parts of a form; empty if the content type names no boundary.
-pub(super) fn parts(content_type: &str, form: &[u8]) -> Vec<Part> {
-    let Some(boundary) = parameter(content_type, "boundary") else { return Vec::new() };
-    let declared = charset::declared(Some(content_type));
-    // Each part may have its own charset. Until that is known, each character stands for one byte.
-    let form = decode_latin1(form);
-    form.split(&format!("--{boundary}")).filter_map(|text| part(text, declared)).collect()
-}
-
-fn part(text: &str, of_form: Option<&'static Encoding>) -> Option<Part> {
-    let (head, value) = text.split_once("\r\n\r\n")?;
-    let head = charset::decode_as(of_form, &encode_latin1_lossy(head)).0.into_owned();
-    let header = |name: &str| head.lines().find(|line| line.to_ascii_lowercase().starts_with(name));
-    let disposition = header("content-disposition:")?;
-    let filename = parameter(disposition, "filename").or_else(|| parameter(disposition, "filename*"));
-    let value = encode_latin1_lossy(value.strip_suffix("\r\n").unwrap_or(value));
-    Some(Part {
-        name: parameter(disposition, "name").unwrap_or_default().to_owned(),
-        filename: filename.map(str::to_owned),
-        value: charset::decode_as(charset::declared(header("content-type:")).or(of_form), &value)
-            .0
-            .into_owned(),
-    })
-}
-
-/// The value of a header's parameter, without its quotes.
-fn parameter<'a>(header: &'a str, name: &str) -> Option<&'a str> {
-    let mut is_quoted = false;
-    let pairs = header.split(|char| {
-        is_quoted ^= char == '"';
-        char == ';' && !is_quoted
-    });
-    let (_, value) = pairs
-        .filter_map(|pair| pair.split_once('='))
-        .find(|(key, _)| key.trim().eq_ignore_ascii_case(name))?;
-    Some(value.trim().trim_matches('"'))
+/// The parts of a form; `None` if the content type names no boundary, or the form is malformed or incomplete.
+pub(super) fn parts(content_type: &str, form: &[u8]) -> Option<Vec<Part>> {
+    // `multer::parse_boundary` refuses boundaries such as `===7===`, which senders don't quote.
+    let boundary = charset::parameter(content_type, "boundary")?;
+    // The whole form is in memory, so no future has to wait.
+    let mut form = Multipart::new(stream::iter([Ok::<_, Infallible>(form.to_vec())]), boundary);
+    let (of_form, mut parts) = (charset::declared(Some(content_type)), Vec::new());
+    while let Some(field) = form.next_field().now_or_never()?.ok()? {
+        let header = |name| field.headers().get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
+        let declared = charset::declared(header("content-type").as_deref()).or(of_form);
+        let name = field.name().unwrap_or_default().to_owned();
+        // A file whose name is not plain UTF-8 is named after its field.
+        let is_file = header("content-disposition").is_some_and(|value| value.contains("filename"));
+        let filename = is_file.then(|| field.file_name().unwrap_or(&name).to_owned());
+        let value = charset::decode_as(declared, &field.bytes().now_or_never()?.ok()?).0.into_owned();
+        parts.push(Part { name, filename, value });
+    }
+    Some(parts)
 }

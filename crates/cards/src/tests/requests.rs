@@ -150,6 +150,25 @@ fn a_file_without_a_text_posts_its_name() {
 }
 
 #[test]
+fn a_form_may_have_an_unquoted_boundary_and_a_file_name_in_latin1() {
+    let form =
+        b"--==7==\r\nContent-Disposition: form-data; name=log; filename=\"T\xfcr.txt\"\r\n\r\nA\r\n--==7==--";
+    assert_eq!(text(Some("multipart/form-data; Boundary===7=="), form), format!("File: log\n\n{LEFT_OUT}"));
+}
+
+#[test]
+fn a_form_that_is_cut_off_is_refused() {
+    let form = multipart(&[("name=content", "Hot"), ("name=username", "Oven")]);
+    for end in 0..form.len() - "\r\n".len() {
+        assert_eq!(
+            slack::parse(MULTIPART, &form[..end], &People::default()),
+            Err(PayloadError::InvalidPayload),
+            "{end}"
+        );
+    }
+}
+
+#[test]
 fn a_plain_reply_is_not_read_as_a_form() {
     let reply = "https://a.example/?a=1&content=2";
     let response = slack::parse_command_answer(None, reply.as_bytes(), &People::default()).unwrap();
