@@ -7,7 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use encoding_rs::{BIG5, EUC_KR, GBK, SHIFT_JIS};
+use encoding_rs::{BIG5, EUC_KR, GBK, IBM866, MACINTOSH, SHIFT_JIS};
+use oem_cp::{
+    code_table::{DECODING_TABLE_CP437, DECODING_TABLE_CP850, ENCODING_TABLE_CP850},
+    decode_string_complete_table, encode_string_checked,
+};
 use unicode_normalization::UnicodeNormalization;
 use zip::ZipArchive;
 
@@ -332,48 +336,28 @@ pub(crate) fn normalise(path: &str) -> Option<String> {
     (!is_absolute && !parts.contains(&"..")).then(|| parts.join("/").nfc().collect())
 }
 
-/// The upper halves of the code pages 437, 850 and 866, and of Mac OS Roman.
-const CODE_PAGES: [&str; 4] = [
-    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
-     └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}",
-    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐\
-     └┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
-    "АБВГДЕЖЗИЙКЛМНОПРСТУФХЦЧШЩЪЫЬЭЮЯабвгдежзийклмноп░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
-     └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀рстуфхцчшщъыьэюяЁёЄєЇїЎў°∙·√№¤■\u{a0}",
-    "ÄÅÇÉÑÖÜáàâäãåçéèêëíìîïñóòôöõúùûü†°¢£§•¶ß®©™´¨≠ÆØ∞±≤≥¥µ∂∑∏π∫ªºΩæø\
-     ¿¡¬√ƒ≈∆«»…\u{a0}ÀÃÕŒœ–—“”‘’÷◊ÿŸ⁄€‹›ﬁﬂ‡·‚„‰ÂÊÁËÈÍÎÏÌÓÔ\u{f8ff}ÒÚÛÙıˆ˜¯˘˙˚¸˝˛ˇ",
-];
-
 /// What programs make of a name in UTF-8 if they unpack it with their system's code page.
 pub(crate) fn garbled(name: &str) -> [String; 4] {
-    CODE_PAGES.map(|page| decode(name.as_bytes(), page))
+    let bytes = name.as_bytes();
+    let [us, western] = [&DECODING_TABLE_CP437, &DECODING_TABLE_CP850]
+        .map(|table| decode_string_complete_table(bytes, table));
+    let [cyrillic, mac] =
+        [IBM866, MACINTOSH].map(|page| page.decode_without_bom_handling(bytes).0.into_owned());
+    [us, western, cyrillic, mac].map(|name| name.nfc().collect())
 }
 
 /// How a name is read here if Windows has packed it in its system's code page. A zip archive doesn't say which that is.
 pub(crate) fn packed_by_windows(name: &str) -> impl Iterator<Item = String> {
-    let narrow = CODE_PAGES[1..3]
-        .iter()
-        .filter_map(move |page| name.chars().map(|char| encode(char, page)).collect::<Option<Vec<u8>>>());
-    let wide = [SHIFT_JIS, GBK, BIG5, EUC_KR].into_iter().filter_map(move |encoding| {
+    let others = [IBM866, SHIFT_JIS, GBK, BIG5, EUC_KR].into_iter().filter_map(move |encoding| {
         let (bytes, _, is_lossy) = encoding.encode(name);
         (!is_lossy).then(|| bytes.into_owned())
     });
-    narrow.chain(wide).filter_map(|bytes| {
-        normalise(&String::from_utf8(bytes).unwrap_or_else(|error| decode(error.as_bytes(), CODE_PAGES[0])))
+    encode_string_checked(name, &ENCODING_TABLE_CP850).into_iter().chain(others).filter_map(|bytes| {
+        let name = String::from_utf8(bytes);
+        normalise(
+            &name.unwrap_or_else(|error| {
+                decode_string_complete_table(error.as_bytes(), &DECODING_TABLE_CP437)
+            }),
+        )
     })
-}
-
-fn encode(char: char, page: &str) -> Option<u8> {
-    if char.is_ascii() {
-        Some(char as u8)
-    } else {
-        Some(128 + page.chars().position(|own| own == char)? as u8)
-    }
-}
-
-fn decode(bytes: &[u8], page: &str) -> String {
-    let char_of = |&byte: &u8| {
-        if byte.is_ascii() { Some(char::from(byte)) } else { page.chars().nth(usize::from(byte) - 128) }
-    };
-    bytes.iter().filter_map(char_of).nfc().collect()
 }
