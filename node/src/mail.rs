@@ -17,7 +17,7 @@ use std::{
 
 use actors::{Clock, SecureRandom};
 use anyhow::{Context, Result};
-use lettre::{Address, address::Envelope};
+use lettre::{Address, Message};
 use operations::{
     digest::Digests,
     mail::{Mail, MailAddress, MailCounters, MailFailure, Mailer},
@@ -78,8 +78,8 @@ pub(crate) fn start_digests(node: &NodeContext, mailer: &Mailer, digests: Digest
 /// The reason why the mail server has not accepted it.
 pub(crate) async fn send_now(node: &NodeContext, counters: Arc<MailCounters>, mail: &Mail) -> Result<()> {
     let client = MailClient::new(node, counters, Arc::default())?;
-    let (envelope, message) = client.compose(mail).context("this address can't get mail")?;
-    let sent = timeout(TEST_TIMEOUT, Box::pin(client.deliver(&envelope, &message))).await;
+    let message = client.compose(mail).context("this address can't get mail")?;
+    let sent = timeout(TEST_TIMEOUT, Box::pin(client.deliver(&message))).await;
     Ok(sent.unwrap_or(Err(SmtpError::Timeout))?)
 }
 
@@ -164,15 +164,13 @@ impl MailClient {
         }
     }
 
-    fn compose(&self, mail: &Mail) -> Option<(Envelope, String)> {
-        let to = address(&mail.to)?;
+    fn compose(&self, mail: &Mail) -> Option<Message> {
         let date = UNIX_EPOCH + Duration::from_millis(self.clock.now());
-        let message = message::compose(mail, &to, &self.sender, date, self.random.bits());
-        Some((Envelope::new(Some(self.sender.address.clone()), vec![to]).ok()?, message))
+        message::compose(mail, address(&mail.to)?, &self.sender, date, self.random.bits())
     }
 
-    async fn deliver(&self, envelope: &Envelope, message: &str) -> Result<(), SmtpError> {
-        let sent = self.smtp.send(envelope, message.as_bytes()).await;
+    async fn deliver(&self, message: &Message) -> Result<(), SmtpError> {
+        let sent = self.smtp.send(message.envelope(), &message.formatted()).await;
         // A mail server that refuses one recipient works.
         self.counters
             .is_failing
@@ -192,11 +190,11 @@ impl MailClient {
     }
 
     async fn try_send(&self, mail: &Mail) -> Result<(), MailFailure> {
-        let Some((envelope, message)) = self.compose(mail) else {
+        let Some(message) = self.compose(mail) else {
             tracing::warn!(subject = mail.subject, "a mail has an invalid recipient");
             return Err(MailFailure::Final);
         };
-        self.deliver(&envelope, &message).await.map_err(|error| {
+        self.deliver(&message).await.map_err(|error| {
             tracing::warn!(%error, subject = mail.subject, "a mail could not be sent");
             if error.is_final() { MailFailure::Final } else { MailFailure::Temporary }
         })
