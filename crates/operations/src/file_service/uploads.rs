@@ -5,6 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use backon::{ExponentialBuilder, Retryable};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use files::{FileError, FinishedFile};
@@ -23,7 +24,7 @@ pub(super) const CLAIM: Millis = 60_000;
 /// How often it is renewed.
 const RENEWAL: Duration = Duration::from_secs(20);
 /// Attempts to process an upload while the storage fails. Later ones begin when the client asks.
-const ATTEMPTS: u32 = 4;
+const ATTEMPTS: usize = 4;
 /// The pause before the second attempt. Each further one is twice as long.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The shortest and the longest pause between two looks at an upload that is being processed.
@@ -200,17 +201,8 @@ impl FileService {
     /// Processes an upload while this server keeps its claim. `None` if it has lost that.
     async fn finish_while_claimed(&self, upload: &mut FileRecord) -> Result<Option<FinishedFile>, FileError> {
         let (file, size) = (upload_of(upload.file), upload.size);
-        let finishing = async {
-            let mut pause = PAUSE;
-            for _ in 1..ATTEMPTS {
-                match self.storage.finish(file, size).await {
-                    Err(error) if error.is_temporary() => sleep(pause).await,
-                    finished => return finished,
-                }
-                pause *= 2;
-            }
-            self.storage.finish(file, size).await
-        };
+        let pauses = ExponentialBuilder::new().with_min_delay(PAUSE).with_max_times(ATTEMPTS - 1);
+        let finishing = (|| self.storage.finish(file, size)).retry(pauses).when(FileError::is_temporary);
         let mut finishing = std::pin::pin!(finishing);
         let mut renewals = interval(RENEWAL);
         renewals.set_missed_tick_behavior(MissedTickBehavior::Delay);
