@@ -85,7 +85,7 @@ mod tests {
     fn a_mail_has_the_headers_of_its_standard_and_whole_links() {
         let link = format!("https://chat.example/{}", "x".repeat(200));
         let expected = format!(
-            "From: \"Chat, Inc.\" <chat@example.com>\r\nTo: ann@example.org\r\nSubject: Hello\r\n\
+            "From: =?utf-8?b?Q2hhdCwgSW5jLg==?= <chat@example.com>\r\nTo: ann@example.org\r\nSubject: Hello\r\n\
              Date: Sun, 06 Nov 1994 08:49:37 +0000\r\n\
              Message-ID: <00000000000000000000000000000007@example.com>\r\n\
              Auto-Submitted: auto-generated\r\nContent-Type: text/plain; charset=utf-8\r\n\
