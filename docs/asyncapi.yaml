@@ -235,12 +235,9 @@ components:
           token: { type: string, maxLength: 4096, description: An access token. }
           ticket: { type: string, maxLength: 4096, description: A single-use ticket of POST /v1/tickets. }
           client: { type: string, description: "Name and version of the client, which operators see." }
-          changes: { type: boolean, description: Asks for the frame `changed`. }
           latest: { type: boolean, description: Asks for the frame `latest`. }
           previews: { type: boolean, description: "With `latest`: asks for short, less frequent previews of large rooms." }
           totals: { type: boolean, description: Asks for the frame `totals`. }
-          receipts: { type: boolean, description: Asks for the frame `receipt`. }
-          drafts: { type: boolean, description: Asks for the frame `draft`. }
           streamed: { type: boolean, description: Asks for the frames about unfinished messages. }
           resume:
             type: object
@@ -568,7 +565,7 @@ components:
           status: { type: string, enum: [online, away, dnd, invisible, offline] }
     server.changed:
       name: changed
-      summary: Something has changed that clients read through REST. Best effort, and only after `identify` with `changes`.
+      summary: Something has changed that clients read through REST. Best effort.
       payload:
         type: object
         required: [type]
@@ -607,7 +604,7 @@ components:
           mentions: { type: integer, minimum: 0 }
     server.receipt:
       name: receipt
-      summary: Another member has read a room up to `seq`. Only after `identify` with `receipts`, in rooms with read receipts.
+      summary: Another member has read a room up to `seq`. Best effort, and only in rooms with read receipts.
       payload:
         type: object
         required: [type, room, user, seq]
@@ -618,7 +615,7 @@ components:
           seq: { type: integer, minimum: 0 }
     server.draft:
       name: draft
-      summary: One of your drafts was stored or deleted. Only after `identify` with `drafts`.
+      summary: One of your drafts was stored or deleted. Best effort.
       payload:
         type: object
         required: [type, room]

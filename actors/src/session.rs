@@ -8,8 +8,6 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
-    server::{Changed, DraftChanged, Latest, ReadReceipt, Totals},
-    streamed::StreamedFrame,
 };
 use serde::{Deserialize, Serialize};
 use store::StoreError;
@@ -22,12 +20,6 @@ use crate::peers::PeerId;
 pub trait FrameEncoder: Send + Sync + 'static {
     /// Encodes one whole frame.
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes;
-
-    /// The same for a `latest`.
-    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes;
-
-    /// The same for a frame about a streamed message.
-    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes;
 }
 
 /// The write half of one client connection. Never blocks.
@@ -37,15 +29,6 @@ pub trait Outbox: Send + Sync + 'static {
 
     /// Pushes whole frames in order: all of them or none.
     fn push(&self, frames: &[Bytes], class: FrameClass) -> PushOutcome;
-
-    /// Pushes a `changed` as [`FrameClass::Ephemeral`], if the client has asked for these frames.
-    fn push_changed(&self, _changed: &Changed) {}
-
-    /// The same for a `receipt`.
-    fn push_receipt(&self, _receipt: ReadReceipt) {}
-
-    /// The same for a `draft`.
-    fn push_draft(&self, _draft: &DraftChanged) {}
 
     /// Whether the client has asked for `latest` frames.
     fn wants_latest(&self) -> bool {
@@ -66,9 +49,6 @@ pub trait Outbox: Send + Sync + 'static {
     fn wants_totals(&self) -> bool {
         false
     }
-
-    /// Pushes a `totals` as [`FrameClass::Answer`].
-    fn push_totals(&self, _totals: Totals) {}
 
     /// Removes a send from the session's unanswered ones. `false` if it was not among them; then the answer is not
     /// pushed.
@@ -106,7 +86,8 @@ pub enum FrameClass {
     Answer,
     /// As `Answer`: acknowledgements, which overtake entries that wait for a slow client.
     Acks,
-    /// Typing, presence, heads, unfinished text: dropped when more than a little is pending. They also wait while the socket pauses.
+    /// Typing, presence, heads, changes, drafts, receipts, unfinished text: dropped when more than a little is pending. They also
+    /// wait while the socket pauses.
     Ephemeral,
 }
 

@@ -13,7 +13,6 @@ use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
     server::{Changed, DraftChanged, Latest, Totals},
-    streamed::StreamedFrame,
 };
 use telemetry::TraceContext;
 
@@ -95,19 +94,12 @@ impl FrameEncoder for PlainFrames {
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes {
         encoding.encode_server(frame).into()
     }
-
-    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes {
-        encoding.encode_streamed(frame).into()
-    }
-
-    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
-        encoding.encode_latest(latest).into()
-    }
 }
 
 /// An outbox that takes everything and records it.
 #[derive(Default)]
 pub(crate) struct RecordingOutbox {
+    /// The frames that have no field of their own.
     pub(crate) frames: Mutex<Vec<ServerFrame>>,
     pub(crate) changes: Mutex<Vec<Changed>>,
     pub(crate) drafts: Mutex<Vec<DraftChanged>>,
@@ -115,7 +107,7 @@ pub(crate) struct RecordingOutbox {
     pub(crate) latest: Mutex<Option<Vec<Latest>>>,
     /// `None` unless it asks for them.
     pub(crate) totals: Mutex<Option<Vec<Totals>>>,
-    pub(crate) streamed: Mutex<Vec<StreamedFrame>>,
+    pub(crate) streamed: Mutex<Vec<ServerFrame>>,
     pub(crate) wants_previews: Mutex<bool>,
     /// Whether it drops ephemeral frames.
     pub(crate) is_slow: Mutex<bool>,
@@ -132,18 +124,17 @@ impl Outbox for RecordingOutbox {
             return PushOutcome::Full;
         }
         for bytes in frames {
-            match Encoding::Json.decode_server(bytes) {
-                Ok(frame) => self.frames.lock().unwrap().push(frame),
-                Err(_) if let Some(frame) = Encoding::Json.decode_streamed(bytes) => {
-                    self.streamed.lock().unwrap().push(frame)
+            match Encoding::Json.decode_server(bytes).unwrap() {
+                ServerFrame::Changed(changed) => self.changes.lock().unwrap().push(changed),
+                ServerFrame::Draft(draft) => self.drafts.lock().unwrap().push(draft),
+                ServerFrame::Latest(latest) => self.latest.lock().unwrap().as_mut().unwrap().push(latest),
+                ServerFrame::Totals(totals) => self.totals.lock().unwrap().as_mut().unwrap().push(totals),
+                frame @ (ServerFrame::Streamed(_)
+                | ServerFrame::StreamedText(_)
+                | ServerFrame::StreamedEnd(_)) => {
+                    self.streamed.lock().unwrap().push(frame);
                 }
-                Err(_) => self
-                    .latest
-                    .lock()
-                    .unwrap()
-                    .as_mut()
-                    .unwrap()
-                    .push(Encoding::Json.decode_latest(bytes).unwrap()),
+                frame => self.frames.lock().unwrap().push(frame),
             }
         }
         PushOutcome::Taken
@@ -163,18 +154,6 @@ impl Outbox for RecordingOutbox {
 
     fn wants_totals(&self) -> bool {
         self.totals.lock().unwrap().is_some()
-    }
-
-    fn push_totals(&self, totals: Totals) {
-        self.totals.lock().unwrap().as_mut().unwrap().push(totals);
-    }
-
-    fn push_changed(&self, changed: &Changed) {
-        self.changes.lock().unwrap().push(changed.clone());
-    }
-
-    fn push_draft(&self, draft: &DraftChanged) {
-        self.drafts.lock().unwrap().push(draft.clone());
     }
 
     fn settle(&self, _: RoomId, _: WriterId, _: u64) -> bool {

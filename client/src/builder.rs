@@ -94,7 +94,8 @@ impl ClientBuilder {
         Self { has_paged_room_list: true, ..self }
     }
 
-    /// Also receives the messages of open rooms while they are being written, as [`Event::Streamed`](crate::Event::Streamed).
+    /// Also receives the messages of open rooms while they are being written, for
+    /// [`UnfinishedMessages`](crate::streamed::UnfinishedMessages).
     pub fn streamed(self) -> Self {
         Self { wants_streamed: true, ..self }
     }

@@ -172,14 +172,10 @@ impl Credentials {
 
 /// Whether the server says that a session can't be resumed. Without a response, the next failed refresh asks again.
 async fn is_revoked(anonymous: &Rest, device: DeviceId) -> bool {
-    match anonymous.session_state(device).await {
-        Ok(response) => response["state"] == "revoked",
-        // Release `8844b0a6` lacks the route, and resumes no session.
-        Err(error) => error.downcast_ref::<Refusal>().is_some_and(|refusal| refusal.status == 404),
-    }
+    anonymous.session_state(device).await.is_ok_and(|response| response["state"] == "revoked")
 }
 
-/// Gets the next tokens. Release `8844b0a6` repeats a lost response only for a minute, and the next request may come later than that.
+/// Gets the next tokens. The server repeats a lost response, so a request without a response is sent once more.
 async fn exchange(rest: &Rest, token: &str) -> Result<SignedIn> {
     let begun = Instant::now();
     match rest.exchange_refresh_token(token).await {

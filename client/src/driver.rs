@@ -5,7 +5,7 @@ mod liveness;
 use std::{sync::Arc, time::Duration};
 
 use anyhow::{Result, anyhow};
-use protocol::{ClientFrame, CloseCode, Millis, ServerFrame, client::Ping, close::ComeBack};
+use protocol::{ClientFrame, CloseCode, DecodeError, Millis, ServerFrame, client::Ping, close::ComeBack};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use self::liveness::Liveness;
@@ -112,7 +112,7 @@ async fn run_connection(
     shared: &ClientShared,
 ) -> Disconnected {
     let dialled_at = Instant::now();
-    let mut socket = match Socket::connect(server, settings.encoding, "").await {
+    let socket = match Socket::connect(server, settings.encoding, "").await {
         Ok(socket) => socket,
         Err(error) => {
             let too_many = error.downcast_ref::<Refusal>().filter(|refusal| refusal.status == 429);
@@ -122,14 +122,7 @@ async fn run_connection(
         }
     };
     liveness.connected(dialled_at.elapsed());
-    if shared.state().has_encryption() {
-        socket.watch_keys();
-    }
-    socket.wants_totals = shared.state().has_paged_room_list;
-    socket.wants_streamed = shared.state().wants_streamed;
-    socket.previews = shared.state().observer.as_ref().and_then(|observer| observer.previews.clone());
     let identify = shared.state().identify(token.clone(), NAME);
-    let checks = shared.state().checks(&identify);
     let mut connection = Connection {
         socket,
         token,
@@ -141,7 +134,7 @@ async fn run_connection(
         refresh: None,
         end: Disconnected::NETWORK,
     };
-    if let Ok(Ok(())) = timeout(WELCOME, connection.socket.send_checked(&identify, &checks)).await {
+    if let Ok(Ok(())) = timeout(WELCOME, connection.socket.send(&identify)).await {
         connection.run(&settings.rest).await;
     }
     if connection.end.welcomed_at.is_none() {
@@ -228,8 +221,7 @@ impl Connection<'_> {
                 Some(ClientFrame::Send(send)) => self.liveness.sent(send, Instant::now()),
                 Some(_) => {}
             }
-            let checks = state.checks(frame.as_ref()?);
-            Some((frame?, checks))
+            frame
         })?;
         Ok(due)
     }
@@ -247,15 +239,8 @@ impl Connection<'_> {
         self.liveness.received(frame, Instant::now());
         match received {
             Received::Frame(frame) => self.frame(*frame),
-            Received::Alive if self.socket.take_key_change() => {
-                self.shared.state().need_full_sync();
-                self.shared.notify_changed();
-            }
-            Received::Alive => {
-                if let Some(frame) = self.socket.streamed.take() {
-                    self.shared.state().received_streamed(*frame);
-                }
-            }
+            // Newer servers may have more frames.
+            Received::Alive | Received::Unreadable(DecodeError::Unsupported { .. }) => {}
             Received::Unreadable(error) => self.log_error("unreadable", error.to_string()),
             Received::End(close) => {
                 if let Some((code, reason)) = close {
@@ -286,7 +271,6 @@ impl Connection<'_> {
                 self.clock = (welcome.server_time, Instant::now());
                 self.schedule_refresh(welcome.expires_at);
                 self.end.welcomed_at = Some(Instant::now());
-                self.shared.state().set_rates(self.socket.rates());
             }
             ServerFrame::Refreshed(refreshed) => self.schedule_refresh(refreshed.expires_at),
             ServerFrame::Goodbye(goodbye) => {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::{CloseCode, RoomId, ServerFrame, streamed::StreamedFrame};
+use protocol::{CloseCode, RoomId, ServerFrame};
 use tokio::sync::broadcast::{self, error::RecvError};
 
 use crate::{
@@ -19,7 +19,8 @@ const BEHIND: usize = 4_096;
 #[non_exhaustive]
 pub enum Event {
     /// The server has sent a frame: `welcome` when the client is connected, then entries, unread counts, typing, presence.
-    /// With [`Encryption`](crate::Encryption), entries are decrypted or have no body.
+    /// With [`Encryption`](crate::Encryption), entries are decrypted or have no body, and frames about unfinished messages in
+    /// encrypted rooms are left out.
     Received(Arc<ServerFrame>),
     /// A message has its final outcome.
     Answered {
@@ -49,9 +50,6 @@ pub enum Event {
     AccountStatus(AccountStatus),
     /// Who has the keys of an encrypted room, after it was opened and after each change.
     RoomStatus(RoomStatus),
-    /// A frame about an unfinished message, for [`UnfinishedMessages`](crate::streamed::UnfinishedMessages). Only with
-    /// [`ClientBuilder::streamed`](crate::ClientBuilder::streamed).
-    Streamed(Arc<StreamedFrame>),
 }
 
 /// Why a client does not connect again.

@@ -7,13 +7,13 @@
 //! client.try_send(room, Kind::Message, None, body_with("Our plan", &[file])?)?;
 //!
 //! let mut entries = client.entries(room, None);
-//! while let Some(entry) = entries.next().await {
+//! loop {
+//!     let entry = entries.wait_next().await?;
 //!     for file in entry.body.iter().flat_map(files_of) {
 //!         let mut bytes = Vec::new(); // or a tokio::fs::File
 //!         Download::of(room, entry.seq, &file)?.finish(&rest, &mut bytes).await?;
 //!     }
 //! }
-//! # Ok(())
 //! # }
 //! ```
 //!

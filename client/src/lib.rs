@@ -58,11 +58,6 @@ mod state;
 pub mod streamed;
 pub mod timeline;
 
-/// The [`send_queue`] under its first name: `Lane` is [`SendQueue`](send_queue::SendQueue).
-pub mod lane {
-    pub use crate::send_queue::{Pending, SendQueue as Lane, Settled, Verdict};
-}
-
 pub use bot::{Bot, BotAnswer, BotMessage};
 pub use builder::ClientBuilder;
 pub use client::{Client, Settings};

@@ -11,7 +11,7 @@
 //! let rest = Rest::new(server.clone()).sign_in("ada", "correct horse battery").await?;
 //! let mut socket = Socket::connect(&server, Encoding::Json, "").await?;
 //! let token = Some(rest.session().access_token.clone());
-//! let identify = Identify { id: None, token, ticket: None, client: None, resume: Default::default() };
+//! let identify = Identify { token, ..Identify::default() };
 //! socket.send(&ClientFrame::Identify(identify)).await?;
 //! if let Received::Frame(frame) = socket.receive().await {
 //!     println!("{frame:?}"); // Welcome
@@ -32,12 +32,7 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use futures_util::{SinkExt, StreamExt};
-use protocol::{
-    ClientFrame, DecodeError, Encoding, ServerFrame,
-    client::{Checks, Features},
-    limits::Rates,
-    streamed::StreamedFrame,
-};
+use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame};
 use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
@@ -277,17 +272,6 @@ pub struct Socket {
     encoding: Encoding,
     /// Frames wait because the connection takes no more.
     is_blocked: bool,
-    rates: Option<Rates>,
-    /// Whether a `changed` frame has named the user's keys since the last look. `None` unless the client has asked for such frames.
-    have_keys_changed: Option<bool>,
-    /// Whether `identify` asks for `totals` frames instead of the first heads.
-    pub(crate) wants_totals: bool,
-    /// Whether `identify` asks for frames about unfinished messages.
-    pub(crate) wants_streamed: bool,
-    /// Such a frame, if the last [`Received::Alive`] stood for one.
-    pub(crate) streamed: Option<Box<StreamedFrame>>,
-    /// Gets the `latest` frames, if `identify` is to ask for them.
-    pub(crate) previews: Option<crate::observe::PreviewObserver>,
 }
 
 impl Socket {
@@ -303,17 +287,7 @@ impl Socket {
         request.headers_mut().insert("sec-websocket-protocol", subprotocol);
         request.headers_mut().insert("user-agent", HeaderValue::from_static(USER_AGENT));
         match timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")? {
-            Ok((stream, _)) => Ok(Self {
-                stream,
-                encoding,
-                is_blocked: false,
-                rates: None,
-                have_keys_changed: None,
-                wants_totals: false,
-                wants_streamed: false,
-                streamed: None,
-                previews: None,
-            }),
+            Ok((stream, _)) => Ok(Self { stream, encoding, is_blocked: false }),
             Err(tungstenite::Error::Http(response)) => {
                 let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
                 let refusal = Refusal::with_headers(&answer, response.headers());
@@ -323,41 +297,17 @@ impl Socket {
         }
     }
 
-    /// The rates that `welcome` has named, once it was received.
-    pub fn rates(&self) -> Option<Rates> {
-        self.rates
-    }
-
     /// Sends a frame.
     ///
     /// # Errors
     /// When the connection is gone.
     pub async fn send(&mut self, frame: &ClientFrame) -> Result<()> {
-        self.send_checked(frame, &Checks::new()).await
-    }
-
-    /// Sends a frame with the check values of its positions.
-    pub(crate) async fn send_checked(&mut self, frame: &ClientFrame, checks: &Checks) -> Result<()> {
-        let message = self.encode(frame, checks)?;
+        let message = self.encode(frame)?;
         self.send_raw(message).await
     }
 
-    /// Asks for `changed` frames in the `identify` that follows.
-    pub(crate) fn watch_keys(&mut self) {
-        self.have_keys_changed = Some(false);
-    }
-
-    /// Whether the user's keys, or what the server wants of them, may have changed since the last call.
-    pub(crate) fn take_key_change(&mut self) -> bool {
-        self.have_keys_changed.as_mut().is_some_and(std::mem::take)
-    }
-
-    fn encode(&self, frame: &ClientFrame, checks: &Checks) -> Result<Message> {
-        let mut features = Features::default();
-        (features.changes, features.totals) = (self.have_keys_changed.is_some(), self.wants_totals);
-        features.streamed = self.wants_streamed;
-        (features.latest, features.previews) = (self.previews.is_some(), self.previews.is_some());
-        let bytes = self.encoding.encode_checked(frame, features, checks);
+    fn encode(&self, frame: &ClientFrame) -> Result<Message> {
+        let bytes = self.encoding.encode_client(frame);
         Ok(match self.encoding {
             Encoding::Json => Message::text(String::from_utf8(bytes)?),
             Encoding::MessagePack => Message::binary(bytes),
@@ -366,17 +316,14 @@ impl Socket {
 
     /// Sends frames without waiting, until there is none or the connection takes no more. Then [`Self::receive_or_unblock`] says
     /// when to go on.
-    pub(crate) fn send_while_ready(
-        &mut self,
-        mut next: impl FnMut() -> Option<(ClientFrame, Checks)>,
-    ) -> Result<()> {
+    pub(crate) fn send_while_ready(&mut self, mut next: impl FnMut() -> Option<ClientFrame>) -> Result<()> {
         let context = &mut task::Context::from_waker(Waker::noop());
         self.is_blocked = true;
         loop {
             let Poll::Ready(ready) = self.stream.poll_ready_unpin(context) else { return Ok(()) };
             ready?;
-            let Some((frame, checks)) = next() else { break };
-            let message = self.encode(&frame, &checks)?;
+            let Some(frame) = next() else { break };
+            let message = self.encode(&frame)?;
             self.stream.start_send_unpin(message)?;
         }
         if let Poll::Ready(sent) = self.stream.poll_flush_unpin(context) {
@@ -426,7 +373,7 @@ impl Socket {
         self.received(message)
     }
 
-    fn received(&mut self, message: Option<Result<Message, tungstenite::Error>>) -> Received {
+    fn received(&self, message: Option<Result<Message, tungstenite::Error>>) -> Received {
         match message {
             Some(Ok(Message::Text(text))) => self.decode(text.as_bytes()),
             Some(Ok(Message::Binary(bytes))) => self.decode(&bytes),
@@ -438,36 +385,10 @@ impl Socket {
         }
     }
 
-    fn decode(&mut self, bytes: &[u8]) -> Received {
+    fn decode(&self, bytes: &[u8]) -> Received {
         match self.encoding.decode_server(bytes) {
-            Ok(frame) => {
-                if matches!(frame, ServerFrame::Welcome(_)) {
-                    self.rates = self.encoding.decode_rates(bytes);
-                }
-                Received::Frame(Box::new(frame))
-            }
-            Err(_)
-                if self.wants_streamed
-                    && let Some(frame) = self.encoding.decode_streamed(bytes) =>
-            {
-                self.streamed = Some(Box::new(frame));
-                Received::Alive
-            }
-            Err(_)
-                if let Some(observe) = &self.previews
-                    && let Some(latest) = self.encoding.decode_latest(bytes) =>
-            {
-                observe(&latest);
-                Received::Alive
-            }
-            Err(_) if self.wants_totals && self.encoding.decode_totals(bytes).is_some() => Received::Alive,
-            Err(error) => match (&mut self.have_keys_changed, self.encoding.decode_changed(bytes)) {
-                (Some(have_changed), Some(changed)) => {
-                    *have_changed |= changed.preferences;
-                    Received::Alive
-                }
-                _ => Received::Unreadable(error),
-            },
+            Ok(frame) => Received::Frame(Box::new(frame)),
+            Err(error) => Received::Unreadable(error),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, sync::Arc};
 
-use protocol::{ClientFrame, RoomId, ServerFrame, server::Latest};
+use protocol::{ClientFrame, RoomId, ServerFrame};
 
 use crate::record::Seen;
 
@@ -24,21 +24,19 @@ pub enum Observed<'a> {
 #[derive(Clone)]
 pub struct Observer {
     observe: Arc<dyn Fn(Observed<'_>) + Send + Sync>,
-    pub(crate) previews: Option<PreviewObserver>,
+    pub(crate) wants_previews: bool,
 }
-
-pub(crate) type PreviewObserver = Arc<dyn Fn(&Latest) + Send + Sync>;
 
 impl Observer {
     /// Calls this function.
     pub fn new(observe: impl Fn(Observed<'_>) + Send + Sync + 'static) -> Self {
-        Self { observe: Arc::new(observe), previews: None }
+        Self { observe: Arc::new(observe), wants_previews: false }
     }
 
-    /// Has the client ask for the previews of rooms that are not open, and calls this function with each `latest` frame.
+    /// Has the client ask for the previews of rooms that are not open, which arrive as [`ServerFrame::Latest`].
     #[must_use]
-    pub fn with_previews(self, observe: impl Fn(&Latest) + Send + Sync + 'static) -> Self {
-        Self { previews: Some(Arc::new(observe)), ..self }
+    pub fn with_previews(self) -> Self {
+        Self { wants_previews: true, ..self }
     }
 
     pub(crate) fn tell(&self, observed: Observed<'_>) {

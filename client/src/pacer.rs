@@ -7,15 +7,6 @@ use protocol::{
     limits::{Rate, Rates},
 };
 
-/// The default rates of servers. Early versions name none: these apply once such a server has asked the client to wait.
-const ASSUMED: Rates = Rates {
-    frames: Rate { per_second: 50, burst: 100 },
-    sends: Rate { per_second: 30, burst: 60 },
-    opens: Rate { per_second: 10, burst: 60 },
-    history: Rate { per_second: 10, burst: 30 },
-    pings: Rate { per_second: 10, burst: 20 },
-};
-
 /// Which rate a frame counts against. Each also counts against [`Self::Frames`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RateKind {
@@ -59,7 +50,7 @@ pub(crate) struct Pacer {
 }
 
 impl Pacer {
-    /// The rates of a new connection, if its server names any.
+    /// Sets the rates of a new connection. Without rates, no frame is held back.
     pub(crate) fn set_rates(&mut self, rates: Option<Rates>) {
         self.rates = rates;
     }
@@ -80,7 +71,6 @@ impl Pacer {
 
     /// The server has refused a frame as too early, for example because the user also sends on other devices. No burst follows.
     pub(crate) fn slow_down(&mut self, kind: RateKind, now: Duration) {
-        self.rates.get_or_insert(ASSUMED);
         if let Some((_, ahead)) = self.pace(kind) {
             let full_at = &mut self.full_at[kind as usize];
             *full_at = (now + ahead).max(*full_at);
@@ -109,6 +99,14 @@ impl Pacer {
 mod tests {
     use super::*;
 
+    const RATES: Rates = Rates {
+        frames: Rate { per_second: 50, burst: 100 },
+        sends: Rate { per_second: 30, burst: 60 },
+        opens: Rate { per_second: 10, burst: 60 },
+        history: Rate { per_second: 10, burst: 30 },
+        pings: Rate { per_second: 10, burst: 20 },
+    };
+
     /// Sends frames as early as it may; returns when.
     fn send(pacer: &mut Pacer, kind: RateKind, count: usize) -> Vec<Duration> {
         let mut now = Duration::ZERO;
@@ -126,9 +124,9 @@ mod tests {
     fn each_kind_keeps_to_its_rate_also_if_the_first_frames_arrive_late() {
         for kind in RateKind::ALL {
             let mut pacer = Pacer::default();
-            pacer.set_rates(Some(ASSUMED));
+            pacer.set_rates(Some(RATES));
             let sent = send(&mut pacer, kind, 1_000);
-            let Rate { per_second, burst } = kind.rate(&ASSUMED);
+            let Rate { per_second, burst } = kind.rate(&RATES);
             let late = Duration::from_millis(400);
             for (before, at) in sent.iter().enumerate() {
                 let allowed =
@@ -142,15 +140,15 @@ mod tests {
     #[test]
     fn every_frame_counts_against_the_rate_of_all_frames() {
         let mut pacer = Pacer::default();
-        pacer.set_rates(Some(Rates { frames: Rate { per_second: 1, burst: 1 }, ..ASSUMED }));
+        pacer.set_rates(Some(Rates { frames: Rate { per_second: 1, burst: 1 }, ..RATES }));
         pacer.take(RateKind::Opens, Duration::ZERO);
         assert!(RateKind::ALL.iter().all(|kind| !pacer.allows(*kind, Duration::from_millis(999))));
     }
 
     #[test]
-    fn a_server_that_names_no_rates_gets_the_default_ones_after_its_first_refusal() {
+    fn no_burst_follows_a_refusal() {
         let mut pacer = Pacer::default();
-        assert_eq!(send(&mut pacer, RateKind::Sends, 1_000)[999], Duration::ZERO);
+        pacer.set_rates(Some(RATES));
         pacer.slow_down(RateKind::Sends, Duration::ZERO);
         assert!(send(&mut pacer, RateKind::Sends, 31)[30] >= Duration::from_secs(1));
     }

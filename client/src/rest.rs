@@ -385,7 +385,7 @@ impl Rest {
     /// A page of a room's or a thread's messages as they are now.
     ///
     /// # Errors
-    /// As [`Self::register`]. A server of version 0.2.0 responds with `not_found`.
+    /// As [`Self::register`].
     pub async fn timeline(&self, room: RoomId, query: TimelineQuery) -> Result<TimelinePage> {
         self.fetch(Method::GET, &query.path(room), None).await
     }

@@ -78,7 +78,7 @@ impl Rest {
     /// Asks for a device code. The user sees `label` before they approve it, and later in their list of devices.
     ///
     /// # Errors
-    /// As [`Self::register`]. Servers of release `8844b0a6` refuse it as `not_found`.
+    /// As [`Self::register`].
     pub async fn device_code(&self, label: &str) -> Result<DeviceCode> {
         let body = json!({ "client": "cli", "device_label": label });
         Self::new(self.server().clone()).fetch(Method::POST, "/v1/device-codes", Some(body)).await

@@ -7,9 +7,9 @@ use std::{
 
 use protocol::{
     Body, ClientFrame, Entry, ErrorCode, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId,
-    client::{Checks, Close, History, HistoryFrom, Identify, Open, Refresh, RequestId, Resume, Send},
+    client::{Close, History, HistoryFrom, Identify, Open, Refresh, RequestId, Resume, Send},
     entry::BodyError,
-    limits::{self, Limits, Rates},
+    limits::{self, Limits},
 };
 
 use crate::{
@@ -149,11 +149,6 @@ impl ClientState {
         self.requests.push_front(ClientFrame::Refresh(Refresh { id: 0, token }));
     }
 
-    /// The rates that the `welcome` of this connection names.
-    pub(crate) fn set_rates(&mut self, rates: Option<Rates>) {
-        self.pacer.set_rates(rates);
-    }
-
     fn observe(&self, observed: Observed<'_>) {
         if let Some(observer) = &self.observer {
             observer.tell(observed);
@@ -263,31 +258,26 @@ impl ClientState {
                 continue;
             };
             if resume.len() < limits::OPEN_ROOMS {
-                resume.insert(*id, Resume { after, open: true, incarnation: Some(incarnation) });
+                let check = room.check_value(after);
+                resume.insert(*id, Resume { after, open: true, incarnation: Some(incarnation), check });
                 room.stream = StreamState::Opening { id: None, after: Some(after) };
             }
         }
-        let (token, client) = (Some(token), Some(client.to_owned()));
-        let frame = ClientFrame::Identify(Identify { id: None, token, ticket: None, client, resume });
+        let wants_previews = self.observer.as_ref().is_some_and(|observer| observer.wants_previews);
+        let frame = ClientFrame::Identify(Identify {
+            token: Some(token),
+            client: Some(client.to_owned()),
+            resume,
+            // `changed` announces new keys. During an update, the server may be of version 0.4.0.
+            changes: self.encryption.is_some(),
+            latest: wants_previews,
+            previews: wants_previews,
+            totals: self.has_paged_room_list,
+            streamed: self.wants_streamed,
+            ..Identify::default()
+        });
         self.observe(Observed::Sent(&frame));
         frame
-    }
-
-    /// The check values of the positions in a frame.
-    pub(crate) fn checks(&self, frame: &ClientFrame) -> Checks {
-        let check = |(room, after): (RoomId, Seq)| {
-            let (seq, at) = self.rooms.get(&room).filter(|room| !room.is_ephemeral)?.newest?;
-            (seq == after).then_some((room, at))
-        };
-        match frame {
-            ClientFrame::Identify(identify) => {
-                identify.resume.iter().filter_map(|(room, resume)| check((*room, resume.after))).collect()
-            }
-            ClientFrame::Open(open) => {
-                open.after.and_then(|after| check((open.room, after))).into_iter().collect()
-            }
-            _ => Checks::new(),
-        }
     }
 
     /// The room's log has an entry with this sequence number and time.
@@ -459,6 +449,11 @@ impl RoomState {
         self.wanted && !self.inbox.as_ref().is_some_and(Inbox::is_paused)
     }
 
+    /// The check value of a position, if its entry is known.
+    fn check_value(&self, after: Seq) -> Option<Millis> {
+        self.newest.filter(|(seq, _)| *seq == after && !self.is_ephemeral).map(|(_, at)| at)
+    }
+
     /// The room is not opened again until the application asks for it. `code`: why the server refuses it.
     fn give_up(&mut self, code: Option<ErrorCode>) {
         (self.wanted, self.closed) = (false, Some(WaitError::Closed(code)));
@@ -494,7 +489,8 @@ impl RoomState {
             let (after, incarnation) = self.position.unzip();
             let after = after.or_else(|| self.inbox.as_ref()?.after());
             self.stream = StreamState::Opening { id: Some(id), after };
-            return Some(ClientFrame::Open(Open { id, room, after, incarnation }));
+            let check = after.and_then(|after| self.check_value(after));
+            return Some(ClientFrame::Open(Open { id, room, after, incarnation, check }));
         }
         let after = self.gap_to_fill().filter(|_| pacer.allows(RateKind::History, now))?;
         self.page = Some(id);
@@ -515,8 +511,7 @@ impl RoomState {
     }
 }
 
-/// The code with which every server refuses such a message. Release `d61934f` does not say which message it refuses when it can't
-/// decode the body.
+/// The code with which every server refuses such a message. A very large message would also close the connection.
 fn refusal_of(kind: &Kind, target: Option<Seq>, body: &Body) -> Option<ErrorCode> {
     let is_kind_valid = (1..=limits::KIND_BYTES).contains(&kind.as_str().len());
     if !is_kind_valid || target.is_some_and(|target| target > limits::MAX_COUNTER) {

@@ -3,12 +3,7 @@
 
 use actors::FrameEncoder;
 use bytes::{BufMut, Bytes, BytesMut};
-use protocol::{
-    Encoding, ServerFrame,
-    limits::Rates,
-    server::{Changed, DraftChanged, Latest, Profiles, ReadReceipt, Totals, Welcome},
-    streamed::StreamedFrame,
-};
+use protocol::{Encoding, ServerFrame};
 
 /// The first byte: the flag of a final fragment, and the opcode.
 const FIN: u8 = 0x80;
@@ -26,41 +21,6 @@ pub struct Frames;
 impl FrameEncoder for Frames {
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_server(frame))
-    }
-
-    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_latest(latest))
-    }
-
-    fn encode_streamed(&self, frame: &StreamedFrame, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_streamed(frame))
-    }
-}
-
-impl Frames {
-    /// The first frame of a session.
-    pub(crate) fn welcome(self, welcome: &Welcome, rates: &Rates, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_welcome(welcome, rates))
-    }
-
-    pub(crate) fn receipt(self, receipt: ReadReceipt, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_receipt(receipt))
-    }
-
-    pub(crate) fn draft(self, draft: &DraftChanged, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_draft(draft))
-    }
-
-    pub(crate) fn totals(self, totals: Totals, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_totals(totals))
-    }
-
-    pub(crate) fn profiles(self, profiles: &Profiles, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_profiles(profiles))
-    }
-
-    pub(crate) fn changed(self, changed: &Changed, encoding: Encoding) -> Bytes {
-        with_header(opcode(encoding), &encoding.encode_changed(changed))
     }
 }
 

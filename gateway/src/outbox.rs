@@ -36,11 +36,7 @@ use actors::{
     session::{FrameClass, PushOutcome},
 };
 use bytes::Bytes;
-use protocol::{
-    CloseCode, Encoding, RoomId, WriterId,
-    client::Features,
-    server::{Changed, DraftChanged, ReadReceipt, Totals},
-};
+use protocol::{CloseCode, Encoding, RoomId, WriterId, client::Identify};
 use telemetry::Span;
 use tokio::net::TcpStream;
 
@@ -133,9 +129,17 @@ struct OutboxInner {
     end: Option<CloseCode>,
     /// The session knows that the connection is lost.
     told_dead: bool,
-    /// The optional frames that the client has asked for.
-    features: Features,
+    requested: RequestedFrames,
     totals: WriteTotals,
+}
+
+/// The flags of the client's [`Identify`].
+#[derive(Default)]
+struct RequestedFrames {
+    latest: bool,
+    previews: bool,
+    streamed: bool,
+    totals: bool,
 }
 
 /// What was pushed since the session last took the totals.
@@ -209,7 +213,7 @@ impl SocketOutbox {
             stop: None,
             end: None,
             told_dead: false,
-            features: Features::default(),
+            requested: RequestedFrames::default(),
             totals: WriteTotals::default(),
         };
         let (inner, timer) = (Mutex::new(inner), AtomicU32::new(0));
@@ -220,8 +224,9 @@ impl SocketOutbox {
     }
 
     /// Notes which optional frames the client asks for.
-    pub(crate) fn set_features(&self, features: Features) {
-        self.lock().features = features;
+    pub(crate) fn set_requested_frames(&self, identify: &Identify) {
+        let Identify { latest, previews, streamed, totals, .. } = *identify;
+        self.lock().requested = RequestedFrames { latest, previews, streamed, totals };
     }
 
     fn lock(&self) -> MutexGuard<'_, OutboxInner> {
@@ -417,45 +422,20 @@ impl Outbox for SocketOutbox {
         inner.pending_spans.add(waiting, span);
     }
 
-    fn push_changed(&self, changed: &Changed) {
-        let is_wanted = self.lock().features.changes;
-        if is_wanted {
-            let _ = self.push(&[crate::Frames.changed(changed, self.encoding)], FrameClass::Ephemeral); // best effort
-        }
-    }
-
     fn wants_latest(&self) -> bool {
-        self.lock().features.latest
+        self.lock().requested.latest
     }
 
     fn wants_previews(&self) -> bool {
-        self.lock().features.previews
+        self.lock().requested.previews
     }
 
     fn wants_streamed(&self) -> bool {
-        self.lock().features.streamed
-    }
-
-    fn push_receipt(&self, receipt: ReadReceipt) {
-        let is_wanted = self.lock().features.receipts;
-        if is_wanted {
-            let _ = self.push(&[crate::Frames.receipt(receipt, self.encoding)], FrameClass::Ephemeral); // best effort
-        }
-    }
-
-    fn push_draft(&self, draft: &DraftChanged) {
-        let is_wanted = self.lock().features.drafts;
-        if is_wanted {
-            let _ = self.push(&[crate::Frames.draft(draft, self.encoding)], FrameClass::Ephemeral); // best effort
-        }
+        self.lock().requested.streamed
     }
 
     fn wants_totals(&self) -> bool {
-        self.lock().features.totals
-    }
-
-    fn push_totals(&self, totals: Totals) {
-        let _ = self.push(&[crate::Frames.totals(totals, self.encoding)], FrameClass::Answer); // if it is full, the connection closes
+        self.lock().requested.totals
     }
 
     fn request_report(&self) {

@@ -39,13 +39,13 @@ use std::{
     time::Duration,
 };
 
-use actors::{Notice, Session, rooms::OpenRequest, session::Refusal};
+use actors::{FrameEncoder, Notice, Session, rooms::OpenRequest, session::Refusal};
 use bytes::Bytes;
 use futures_util::{FutureExt, future::FusedFuture};
 use operations::auth::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, Encoding, Millis, PROTOCOL_VERSION, RoomId, ServerFrame, SessionId,
-    client::{Checks, Identify, Resume},
+    client::{Identify, Resume},
     limits::Limits,
     server::Welcome,
 };
@@ -125,8 +125,9 @@ async fn welcome(
         Ok(started) => started,
         Err(end) => return Err((identified.socket, end)),
     };
-    let IdentifiedSocket { socket, identity, request, checks } = identified;
+    let IdentifiedSocket { socket, identity, request } = identified;
     let outbox = socket.outbox().clone();
+    outbox.set_requested_frames(&request);
     let session = Session {
         id: SessionId::from_u128(gateway.random.bits()),
         user: identity.user,
@@ -178,7 +179,7 @@ async fn welcome(
         connected_at,
         diagnostics,
     });
-    let end = active.resume(request.resume, checks).await;
+    let end = active.resume(request.resume).await;
     // The outbox has held everything back until now: `welcome` goes first.
     outbox.release(Some(welcome));
     match end.or_else(|| early.into_iter().find_map(|event| active.handle_early(event))) {
@@ -228,8 +229,9 @@ fn welcome_frame(
         expires_at: identity.expires_at,
         heartbeat_ms: gateway.settings.heartbeat.as_millis() as u64,
         limits: Limits::default(),
+        rates: Some(Box::new(gateway.settings.rates())),
     };
-    Frames.welcome(&welcome, &gateway.settings.rates(), session.outbox.encoding())
+    Frames.encode(&ServerFrame::Welcome(welcome), session.outbox.encoding())
 }
 
 /// An identified session: its socket, what it knows, and the work that it waits for.
@@ -246,8 +248,8 @@ struct ActiveSession {
 
 impl ActiveSession {
     /// Opens the rooms of a resume and gives them a moment to answer. Returns the reason if the session has to end.
-    async fn resume(&mut self, resume: BTreeMap<RoomId, Resume>, checks: Checks) -> Option<SocketEnd> {
-        let end = self.handle(self.context.gateway.now(), SessionInput::Welcomed(resume, checks));
+    async fn resume(&mut self, resume: BTreeMap<RoomId, Resume>) -> Option<SocketEnd> {
+        let end = self.handle(self.context.gateway.now(), SessionInput::Welcomed(resume));
         for _ in 0..YIELDS_BEFORE_WELCOME {
             tokio::task::yield_now().await;
         }
@@ -306,8 +308,6 @@ impl ActiveSession {
     fn input(&mut self, now: Now, event: SocketEvent) -> Result<SessionInput, SocketEnd> {
         match event {
             SocketEvent::Frame(frame) => Ok(SessionInput::Frame(frame)),
-            SocketEvent::CheckedFrame(frame, checks) => Ok(SessionInput::CheckedFrame(frame, checks)),
-            SocketEvent::Authors(request) => Ok(SessionInput::Authors(request)),
             SocketEvent::Control => Ok(SessionInput::ControlFrame),
             SocketEvent::Pong(payload) if !self.diagnostics.pong(now.uptime, &payload) => {
                 Ok(SessionInput::ControlFrame)

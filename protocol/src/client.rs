@@ -9,9 +9,10 @@ use crate::{Body, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId, inpu
 /// The client's own number for a request; the answer repeats it. At most 2^53 - 1.
 pub type RequestId = u64;
 
-/// A frame from a client.
+/// A frame from a client. Later versions add variants.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum ClientFrame {
     /// Authenticates the client and resumes its rooms; the first frame. Answered with `welcome`.
     #[serde(deserialize_with = "input::object")]
@@ -49,10 +50,13 @@ pub enum ClientFrame {
     /// Check that the connection works. Answered with `pong`.
     #[serde(deserialize_with = "input::object")]
     Ping(Ping),
+    /// Read the profiles of users who are or were in an open room. Answered with `profiles`.
+    #[serde(deserialize_with = "input::object")]
+    Authors(Authors),
 }
 
-/// Authenticates the client and resumes its rooms.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
+/// Authenticates the client and resumes its rooms. Later versions add fields, so create it with `..Identify::default()`.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Identify {
     /// The client's number for this request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -69,6 +73,21 @@ pub struct Identify {
     /// The client's position in each room.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", deserialize_with = "positions")]
     pub resume: BTreeMap<RoomId, Resume>,
+    /// Asks a server of version 0.4.0 for [`crate::server::Changed`]. Later servers ignore this field, and always send that frame.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    pub changes: bool,
+    /// Asks for [`crate::server::Latest`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    pub latest: bool,
+    /// Asks for [`crate::server::Totals`] instead of the first heads, if the user is in many rooms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    pub totals: bool,
+    /// With `latest`: asks for only as much of large rooms as a room list needs, and less often.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    pub previews: bool,
+    /// Asks for the frames about [unfinished messages](crate::streamed).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    pub streamed: bool,
 }
 
 /// Reads `resume`, without the rooms that are `null`.
@@ -87,45 +106,7 @@ impl std::fmt::Debug for Identify {
     }
 }
 
-/// The optional frames that an `identify` asks for. These fields are not in [`Identify`], because a new field would break
-/// programs that create one. See [`crate::Encoding::encode_identify`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Features {
-    /// Asks for [`crate::server::Changed`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub changes: bool,
-    /// Asks for [`crate::server::Latest`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub latest: bool,
-    /// Asks for [`crate::server::Totals`] instead of the first heads, if the user is in many rooms.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub totals: bool,
-    /// With `latest`: asks for only as much of large rooms as a room list needs, and less often.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub previews: bool,
-    /// Asks for [`crate::streamed::StreamedFrame`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub streamed: bool,
-    /// Asks for [`crate::server::ReadReceipt`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub receipts: bool,
-    /// Asks for [`crate::server::DraftChanged`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
-    pub drafts: bool,
-}
-
-/// The check values of the positions in an `identify` or `open`: for each room, `at` of the entry `after`. If the log has another
-/// entry there, because a backup was restored, the server answers with `reset`.
-///
-/// They are not in [`Resume`] and [`Open`], because a new field would break programs that create one. See
-/// [`crate::Encoding::encode_checked`].
-pub type Checks = BTreeMap<RoomId, Millis>;
-
-/// Asks for the profiles of users who are or were in an open room. Answered with [`crate::server::Profiles`].
-///
-/// It is no [`ClientFrame`], because a new variant would break programs that match all of them. See
-/// [`crate::Encoding::encode_authors`].
+/// Asks for the profiles of users who are or were in an open room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authors {
     /// The client's number for this request.
@@ -137,8 +118,6 @@ pub struct Authors {
 }
 
 impl Authors {
-    /// The `type` of the frame.
-    pub const KIND: &str = "authors";
     /// Most users in one request.
     pub const MAX_USERS: usize = 20;
 }
@@ -154,6 +133,10 @@ pub struct Resume {
     /// The incarnation of the room that `after` belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incarnation: Option<Incarnation>,
+    /// The check value: `at` of the entry `after`. If the log has another entry there, because a backup was restored, the server
+    /// responds with `reset`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<Millis>,
 }
 
 /// Receive all entries of a room.
@@ -169,6 +152,10 @@ pub struct Open {
     /// The incarnation of the room that `after` belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incarnation: Option<Incarnation>,
+    /// The check value: `at` of the entry `after`. If the log has another entry there, because a backup was restored, the server
+    /// responds with `reset`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<Millis>,
 }
 
 /// Stop receiving the entries of a room.

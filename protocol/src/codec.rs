@@ -9,7 +9,7 @@
 //! assert_eq!(Encoding::Json.decode_client(&bytes).unwrap(), frame);
 //! ```
 
-use std::{borrow::Cow, collections::BTreeMap, fmt};
+use std::fmt;
 
 use serde::{
     Deserialize, Deserializer, Serialize,
@@ -17,13 +17,10 @@ use serde::{
 };
 
 use crate::{
-    Body, ClientFrame, ErrorCode, Incarnation, Millis, RoomId, ServerFrame, WriterId,
-    client::{Authors, Checks, Features, HistoryFrom, Identify, RequestId, Resume},
+    Body, ClientFrame, ErrorCode, Incarnation, RoomId, ServerFrame, WriterId,
+    client::{HistoryFrom, RequestId},
     entry::BodyError,
-    input,
-    limits::{self, Rates},
-    server::{Changed, DraftChanged, Latest, Profiles, ReadReceipt, Totals, Welcome},
-    streamed::StreamedFrame,
+    input, limits,
 };
 
 /// Initial capacity of the output: most frames fit, and need no second allocation.
@@ -58,176 +55,6 @@ impl Encoding {
     /// Encodes a frame of the server.
     pub fn encode_server(self, frame: &ServerFrame) -> Vec<u8> {
         self.encode(frame)
-    }
-
-    /// Encodes a `welcome` with the server's rate limits, which [`Welcome`] does not have: a new field would break
-    /// programs that create one.
-    pub fn encode_welcome(self, welcome: &Welcome, rates: &Rates) -> Vec<u8> {
-        self.encode(&RatedWelcome { kind: "welcome", welcome, rates })
-    }
-
-    /// The rate limits in a `welcome`; `None` if it has none, as from early servers.
-    pub fn decode_rates(self, welcome: &[u8]) -> Option<Rates> {
-        #[derive(Deserialize)]
-        struct Rated {
-            rates: Option<Rates>,
-        }
-        self.decode::<Rated>(welcome).ok()?.rates
-    }
-
-    /// Encodes a `changed`.
-    pub fn encode_changed(self, changed: &Changed) -> Vec<u8> {
-        self.encode(&OptionalFrame::Changed(Cow::Borrowed(changed)))
-    }
-
-    /// Decodes a `changed`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_changed(self, bytes: &[u8]) -> Option<Changed> {
-        let OptionalFrame::Changed(changed) = self.decode(bytes).ok()? else { return None };
-        Some(changed.into_owned())
-    }
-
-    /// Encodes a `latest`.
-    pub fn encode_latest(self, latest: &Latest) -> Vec<u8> {
-        self.encode(&OptionalFrame::Latest(Cow::Borrowed(latest)))
-    }
-
-    /// Decodes a `latest`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_latest(self, bytes: &[u8]) -> Option<Latest> {
-        let OptionalFrame::Latest(latest) = self.decode(bytes).ok()? else { return None };
-        Some(latest.into_owned())
-    }
-
-    /// Encodes a `receipt`.
-    pub fn encode_receipt(self, receipt: ReadReceipt) -> Vec<u8> {
-        self.encode(&OptionalFrame::Receipt(receipt))
-    }
-
-    /// Decodes a `receipt`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_receipt(self, bytes: &[u8]) -> Option<ReadReceipt> {
-        let OptionalFrame::Receipt(receipt) = self.decode(bytes).ok()? else { return None };
-        Some(receipt)
-    }
-
-    /// Encodes a `draft`.
-    pub fn encode_draft(self, draft: &DraftChanged) -> Vec<u8> {
-        self.encode(&OptionalFrame::Draft(Cow::Borrowed(draft)))
-    }
-
-    /// Decodes a `draft`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_draft(self, bytes: &[u8]) -> Option<DraftChanged> {
-        let OptionalFrame::Draft(draft) = self.decode(bytes).ok()? else { return None };
-        Some(draft.into_owned())
-    }
-
-    /// Encodes a `totals`.
-    pub fn encode_totals(self, totals: Totals) -> Vec<u8> {
-        self.encode(&OptionalFrame::Totals(totals))
-    }
-
-    /// Decodes a `totals`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_totals(self, bytes: &[u8]) -> Option<Totals> {
-        let OptionalFrame::Totals(totals) = self.decode(bytes).ok()? else { return None };
-        Some(totals)
-    }
-
-    /// Encodes a frame about an unfinished message.
-    pub fn encode_streamed(self, frame: &StreamedFrame) -> Vec<u8> {
-        self.encode(frame)
-    }
-
-    /// Decodes such a frame, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_streamed(self, bytes: &[u8]) -> Option<StreamedFrame> {
-        self.decode(bytes).ok()
-    }
-
-    /// Encodes a `profiles`.
-    pub fn encode_profiles(self, profiles: &Profiles) -> Vec<u8> {
-        self.encode(&OptionalFrame::Profiles(Cow::Borrowed(profiles)))
-    }
-
-    /// Decodes a `profiles`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
-    pub fn decode_profiles(self, bytes: &[u8]) -> Option<Profiles> {
-        let OptionalFrame::Profiles(profiles) = self.decode(bytes).ok()? else { return None };
-        Some(profiles.into_owned())
-    }
-
-    /// Encodes an `authors`.
-    pub fn encode_authors(self, authors: &Authors) -> Vec<u8> {
-        self.encode(&OptionalRequest::Authors(Cow::Borrowed(authors)))
-    }
-
-    /// Decodes an `authors`, which [`Self::decode_client`] calls unsupported.
-    ///
-    /// # Errors
-    /// When the frame is malformed, or of another kind.
-    pub fn decode_authors(self, bytes: &[u8]) -> Result<Authors, DecodeError> {
-        let invalid = |reason| self.explain(bytes, reason, |kind| kind == Authors::KIND);
-        let OptionalRequest::Authors(authors) = self.decode(bytes).map_err(invalid)?;
-        if authors.id > limits::MAX_COUNTER {
-            return Err(invalid(format!("request ids are at most {}", limits::MAX_COUNTER)));
-        }
-        Ok(authors.into_owned())
-    }
-
-    /// Encodes an `identify` that asks for optional frames.
-    pub fn encode_identify(self, identify: &Identify, features: Features) -> Vec<u8> {
-        self.encode(&IdentifyWithFeatures { kind: "identify", identify, resume: BTreeMap::new(), features })
-    }
-
-    /// Encodes a frame of a client, with the check values of its positions. `features` only applies to an `identify`.
-    pub fn encode_checked(self, frame: &ClientFrame, features: Features, checks: &Checks) -> Vec<u8> {
-        let check = |room: &RoomId| checks.get(room).copied();
-        match frame {
-            ClientFrame::Identify(identify) => {
-                let positions = identify.resume.iter();
-                let resume = positions
-                    .map(|(room, position)| (*room, Checked { position, check: check(room) }))
-                    .collect();
-                let identify = &Identify { resume: BTreeMap::new(), ..identify.clone() };
-                self.encode(&IdentifyWithFeatures { kind: "identify", identify, resume, features })
-            }
-            ClientFrame::Open(open) => self.encode(&Checked { position: frame, check: check(&open.room) }),
-            _ => self.encode(frame),
-        }
-    }
-
-    /// The check values in the `bytes` from which `frame` was decoded.
-    ///
-    /// # Errors
-    /// When a check value is not a time.
-    pub fn decode_checks(self, frame: &ClientFrame, bytes: &[u8]) -> Result<Checks, DecodeError> {
-        #[derive(Deserialize)]
-        struct Position {
-            check: Option<Millis>,
-        }
-        #[derive(Deserialize)]
-        struct Positions {
-            resume: Option<BTreeMap<RoomId, Option<Position>>>,
-        }
-        // Frames without a check value need not be parsed twice.
-        let has_checks = || bytes.windows(5).any(|word| word == b"check");
-        let positions = match frame {
-            ClientFrame::Identify(_) if has_checks() => {
-                self.decode(bytes).map(|Positions { resume }| resume.unwrap_or_default())
-            }
-            ClientFrame::Open(open) if has_checks() => {
-                self.decode(bytes).map(|one| [(open.room, Some(one))].into())
-            }
-            _ => return Ok(Checks::new()),
-        };
-        let positions = positions.map_err(|reason| self.explain(bytes, reason, is_client_kind))?;
-        Ok(positions.into_iter().filter_map(|(room, position)| Some((room, position?.check?))).collect())
-    }
-
-    /// The optional frames that an `identify` asks for. Only `true` asks for one.
-    pub fn decode_features(self, identify: &[u8]) -> Features {
-        // Clients that ask for none need not be parsed twice.
-        let has = |name: &str| identify.windows(name.len()).any(|word| word == name.as_bytes());
-        if ["changes", "latest", "totals", "streamed", "receipts", "drafts"].into_iter().any(has) {
-            self.decode(identify).unwrap_or_default()
-        } else {
-            Features::default()
-        }
     }
 
     /// Encodes a frame of a client.
@@ -328,64 +155,6 @@ impl Encoding {
     }
 }
 
-/// A `welcome` as servers send it.
-#[derive(Serialize)]
-struct RatedWelcome<'a> {
-    #[serde(rename = "type")]
-    kind: &'static str,
-    #[serde(flatten)]
-    welcome: &'a Welcome,
-    rates: &'a Rates,
-}
-
-/// An `identify` with the optional frames that it asks for.
-#[derive(Serialize)]
-struct IdentifyWithFeatures<'a> {
-    #[serde(rename = "type")]
-    kind: &'static str,
-    #[serde(flatten)]
-    identify: &'a Identify,
-    /// Takes the place of [`Identify::resume`].
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    resume: BTreeMap<RoomId, Checked<'a, Resume>>,
-    #[serde(flatten)]
-    features: Features,
-}
-
-/// A position with its check value.
-#[derive(Serialize)]
-struct Checked<'a, T> {
-    #[serde(flatten)]
-    position: &'a T,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    check: Option<Millis>,
-}
-
-/// A frame that the server sends only on request.
-#[derive(Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-enum OptionalFrame<'a> {
-    #[serde(deserialize_with = "input::object")]
-    Changed(Cow<'a, Changed>),
-    #[serde(deserialize_with = "input::object")]
-    Latest(Cow<'a, Latest>),
-    #[serde(deserialize_with = "input::object")]
-    Totals(Totals),
-    Receipt(ReadReceipt),
-    #[serde(deserialize_with = "input::object")]
-    Profiles(Cow<'a, Profiles>),
-    #[serde(deserialize_with = "input::object")]
-    Draft(Cow<'a, DraftChanged>),
-}
-
-/// A frame of a client that [`ClientFrame`] lacks.
-#[derive(Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-enum OptionalRequest<'a> {
-    #[serde(deserialize_with = "input::object")]
-    Authors(Cow<'a, Authors>),
-}
-
 /// The fields that are needed to answer a frame that can't be decoded. Other fields are skipped, so that a text which is
 /// no Unicode in the body of a `send` does not hide which message it is.
 #[derive(Default)]
@@ -453,6 +222,7 @@ fn largest_counter(frame: &ClientFrame) -> u64 {
             Some(HistoryFrom::Before(seq) | HistoryFrom::After(seq) | HistoryFrom::Around(seq)) => seq,
             None => 0,
         }),
+        ClientFrame::Authors(authors) => authors.id,
         ClientFrame::Read(read) => read.seq,
         ClientFrame::Refresh(refresh) => refresh.id,
         ClientFrame::Ping(ping) => ping.id.unwrap_or(0),
@@ -502,7 +272,7 @@ pub enum DecodeError {
 
 const CLIENT_KINDS: &[&str] = &[
     "identify", "open", "close", "send", "history", "read", "typing", "watch", "unwatch", "status",
-    "refresh", "ping",
+    "refresh", "ping", "authors",
 ];
 
 const SERVER_KINDS: &[&str] = &[
@@ -524,9 +294,18 @@ const SERVER_KINDS: &[&str] = &[
     "pong",
     "goodbye",
     "error",
+    "changed",
+    "latest",
+    "totals",
+    "receipt",
+    "draft",
+    "profiles",
+    "streamed",
+    "streamed_text",
+    "streamed_end",
 ];
 
-/// The `type` of every client frame that this version knows.
+/// The `type` of every [`ClientFrame`].
 pub fn client_kinds() -> &'static [&'static str] {
     CLIENT_KINDS
 }
@@ -612,6 +391,13 @@ mod tests {
         packed[half..half + 3].copy_from_slice(&[0xed, 0xa0, 0xbd]);
         let error = Encoding::MessagePack.decode_client(&packed).unwrap_err();
         assert!(matches!(error, DecodeError::Send { n: 4, .. }), "{error:?}");
+    }
+
+    /// Frames are moved through queues by value, so a large variant slows down all others.
+    #[test]
+    fn frames_stay_small() {
+        let sizes = [size_of::<ClientFrame>(), size_of::<ServerFrame>()];
+        assert!(sizes[0] <= 128 && sizes[1] <= 176, "{sizes:?}");
     }
 
     #[test]

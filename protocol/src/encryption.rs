@@ -71,7 +71,7 @@ pub struct SealedBody {
     /// A copy: see [`crate::threads`].
     #[serde(default, deserialize_with = "input::or_default")]
     pub also_in_room: bool,
-    /// The ids of its files, which the server keeps for as long as the message. Release `8844b0a6` refuses this field.
+    /// The ids of its files, which the server keeps for as long as the message.
     #[serde(default, deserialize_with = "input::or_default")]
     pub files: Vec<SealedFile>,
 }

@@ -385,6 +385,9 @@ pub struct RoomChange {
     /// The picture; `Some(None)` removes it.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub avatar: Option<Option<FileId>>,
+    /// Whether the room is read-only from now on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<bool>,
 }
 
 /// Tells a field that is null from one that is missing.

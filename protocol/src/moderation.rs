@@ -1,5 +1,4 @@
-//! Entries that the server adds for administrators. The kinds `pins` and `ban_reason` came after release `d61934f`: its clients
-//! ignore them, as every kind that they don't know, and its servers refuse them.
+//! Entries that the server adds for administrators.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,14 +30,6 @@ pub struct BanReason {
 /// Whether only administrators of the room may cause entries of this kind, unless its [`RoomPermissions`] say otherwise.
 pub fn is_for_administrators(kind: &Kind) -> bool {
     [PINS, BAN_REASON].contains(&kind.as_str())
-}
-
-/// The body of the `room` entry that archives a room, or makes it writable again. It is not part of
-/// [`RoomChange`](crate::entry::RoomChange), because a new field would break programs that list all of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Archival {
-    /// Whether the room is read-only from now on.
-    pub archived: bool,
 }
 
 /// The field of a `membership` entry that is `true` if an administrator of the server has made the change.

@@ -7,12 +7,14 @@ use crate::{
     client::{PresenceStatus, RequestId},
     entry::{Durability, Role},
     input,
-    limits::Limits,
+    limits::{Limits, Rates},
+    streamed::{StreamedEnd, StreamedMessage, StreamedText},
 };
 
-/// A frame from the server.
+/// A frame from the server. Later versions add variants.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum ServerFrame {
     /// The answer to `identify`.
     #[serde(deserialize_with = "input::object")]
@@ -68,6 +70,33 @@ pub enum ServerFrame {
     /// A request was refused, or a frame could not be decoded.
     #[serde(deserialize_with = "input::object")]
     Error(Error),
+    /// Something has changed that clients read through REST.
+    #[serde(deserialize_with = "input::object")]
+    Changed(Changed),
+    /// The new entries of a room that is not open.
+    #[serde(deserialize_with = "input::object")]
+    Latest(Latest),
+    /// The sums of the unread counts of all the user's rooms.
+    #[serde(deserialize_with = "input::object")]
+    Totals(Totals),
+    /// Another member's read mark has moved.
+    #[serde(deserialize_with = "input::object")]
+    Receipt(ReadReceipt),
+    /// One of the user's drafts was stored or deleted.
+    #[serde(deserialize_with = "input::object")]
+    Draft(DraftChanged),
+    /// The answer to `authors`.
+    #[serde(deserialize_with = "input::object")]
+    Profiles(Profiles),
+    /// An unfinished message with its text so far.
+    #[serde(deserialize_with = "input::object")]
+    Streamed(StreamedMessage),
+    /// More text of an unfinished message, or another status.
+    #[serde(deserialize_with = "input::object")]
+    StreamedText(StreamedText),
+    /// An unfinished message is stored or discarded.
+    #[serde(deserialize_with = "input::object")]
+    StreamedEnd(StreamedEnd),
 }
 
 /// The client is identified, and may send other frames.
@@ -92,6 +121,9 @@ pub struct Welcome {
     pub heartbeat_ms: u64,
     /// The limits that apply on this server.
     pub limits: Limits,
+    /// The rate limits of this server. They are boxed to keep [`ServerFrame`] small.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rates: Option<Box<Rates>>,
 }
 
 /// The room is open.
@@ -313,11 +345,7 @@ pub struct OwnStatus {
     pub status: PresenceStatus,
 }
 
-/// Something has changed that clients read through REST. Best effort, and only for connections that ask for it: see
-/// [`crate::client::Features`].
-///
-/// It is no [`ServerFrame`], because a new variant would break programs that match all of them. Decode it with
-/// [`crate::Encoding::decode_changed`].
+/// Something has changed that clients read through REST. Best effort.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changed {
     /// Users whose profile has changed: watched ones, and the user of this connection.
@@ -329,20 +357,18 @@ pub struct Changed {
 }
 
 /// The new entries of a room that is not open, before the [`Heads`] that announces them. Best effort, and only for
-/// connections that ask for it: see [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
-/// [`crate::Encoding::decode_latest`].
+/// connections that ask for it with [`crate::client::Identify::latest`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Latest {
     /// The room.
     pub room: RoomId,
     /// At least one, consecutive and oldest first. They may repeat what the client has, or leave a gap. With
-    /// [`previews`](crate::client::Features::previews), messages between the first and the last may be missing, and texts are cut.
+    /// [`previews`](crate::client::Identify::previews), messages between the first and the last may be missing, and texts are cut.
     pub entries: Vec<Entry>,
 }
 
-/// The sums over all rooms that the user has joined. Only for connections that ask for it ([`crate::client::Features`]), and only for
-/// users in more than [`Self::FEW_ROOMS`] rooms. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
-/// [`crate::Encoding::decode_totals`].
+/// The sums over all rooms that the user has joined. Only for connections that ask for it with
+/// [`crate::client::Identify::totals`], and only for users in more than [`Self::FEW_ROOMS`] rooms.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
     /// The number of rooms.
@@ -368,8 +394,7 @@ impl Totals {
     }
 }
 
-/// Another member's read mark has moved, in a room with read receipts. Best effort, and only for connections that ask for it: see
-/// [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with [`crate::Encoding::decode_receipt`].
+/// Another member's read mark has moved, in a room with read receipts. Best effort.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadReceipt {
     /// The room.
@@ -380,8 +405,7 @@ pub struct ReadReceipt {
     pub seq: Seq,
 }
 
-/// One of the user's drafts was stored or deleted. Best effort, and only for connections that ask for it: see
-/// [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with [`crate::Encoding::decode_draft`].
+/// One of the user's drafts was stored or deleted. Best effort.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DraftChanged {
     /// The room.
@@ -394,8 +418,7 @@ pub struct DraftChanged {
     pub version: Option<String>,
 }
 
-/// The answer to [`crate::client::Authors`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
-/// [`crate::Encoding::decode_profiles`].
+/// The answer to [`crate::client::Authors`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Profiles {
     /// The request that it answers.

@@ -1,29 +1,15 @@
 //! Streamed messages: readers see their text grow, and the log gets one entry when they end. `docs/reference/streaming.md` has the rules.
+//!
+//! Only connections that ask with [`crate::client::Identify::streamed`] receive the frames about unfinished messages.
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Body, Millis, RoomId, Seq, UserId, ids::StreamedId, input};
+use crate::{Body, Millis, RoomId, Seq, UserId, ids::StreamedId};
 
 /// Longest status in characters.
 pub const STATUS_CHARS: usize = 200;
 /// Most additions in one request.
 pub const MAX_ADDITIONS: usize = 256;
-
-/// A frame about an unfinished message, for connections that ask for these ([`crate::client::Features`]). It is no
-/// [`crate::ServerFrame`]: decode it with [`crate::Encoding::decode_streamed`].
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "type")]
-pub enum StreamedFrame {
-    /// The message with its text so far.
-    #[serde(rename = "streamed", deserialize_with = "input::object")]
-    Whole(StreamedMessage),
-    /// More text, or another status.
-    #[serde(rename = "streamed_text", deserialize_with = "input::object")]
-    Text(StreamedText),
-    /// The message is stored or discarded.
-    #[serde(rename = "streamed_end", deserialize_with = "input::object")]
-    End(StreamedEnd),
-}
 
 /// An unfinished message. It replaces an earlier one with its id.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -24,7 +24,7 @@ use rookery_protocol::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::support::{Direction, all_fixtures, optional_fixtures, values};
+use crate::support::{Direction, all_fixtures, values};
 
 /// Many enough to find what is common, few enough for every run: about two seconds in all.
 const CASES: u32 = 2_048;
@@ -66,8 +66,11 @@ fn write<T: Serialize>(encoding: Encoding, value: &T) -> Vec<u8> {
     }
 }
 
-static FIXTURES: LazyLock<Vec<(Direction, Value)>> =
-    LazyLock::new(|| all_fixtures().into_iter().map(|fixture| (fixture.direction, fixture.json())).collect());
+/// Without `profiles`, whose users are any JSON and follow none of the rules for reading frames.
+static FIXTURES: LazyLock<Vec<(Direction, Value)>> = LazyLock::new(|| {
+    let typed = all_fixtures().into_iter().filter(|fixture| fixture.kind() != "profiles");
+    typed.map(|fixture| (fixture.direction, fixture.json())).collect()
+});
 
 fn fixture() -> impl Strategy<Value = (Direction, Value)> {
     any::<Index>().prop_map(|index| index.get(&FIXTURES).clone())
@@ -298,17 +301,6 @@ fn null_is_absent_in_every_field_of_every_frame() {
             *null.pointer_mut(&pointer).unwrap() = Value::Null;
             assert_eq!(outcome(&null), outcome(&absent), "{encoding:?} {null}");
         }
-    }
-}
-
-#[test]
-fn null_is_absent_in_a_changed_frame() {
-    let [_, changed, ..] = optional_fixtures().map(|fixture| fixture.json());
-    for encoding in Encoding::ALL {
-        let decode = |frame: &Value| encoding.decode_changed(&write(encoding, frame));
-        assert!(decode(&changed).is_some());
-        let empty = decode(&json!({ "type": "changed", "profiles": null, "preferences": null })).unwrap();
-        assert!(empty.profiles.is_empty() && !empty.preferences);
     }
 }
 

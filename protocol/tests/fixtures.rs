@@ -4,59 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rookery_protocol::{
     ClientFrame, CloseCode, DecodeError, Encoding, ErrorCode, Kind, ServerFrame,
-    client::Features,
+    client::Identify,
     close::ComeBack,
     codec::{client_kinds, server_kinds},
     entry::{Mask, Membership, MembershipChange, RoomChange},
 };
 use serde_json::{Value, json};
 
-use crate::support::{
-    Direction, Fixture, all_fixtures, checked_fixtures, fixtures, names_in, optional_fixtures, root,
-};
-
-/// The kind that a frame has on the wire. A new frame does not compile until it is named here, and does not pass
-/// until a file of that name exists.
-fn client_kind(frame: &ClientFrame) -> &'static str {
-    match frame {
-        ClientFrame::Identify(_) => "identify",
-        ClientFrame::Open(_) => "open",
-        ClientFrame::Close(_) => "close",
-        ClientFrame::Send(_) => "send",
-        ClientFrame::History(_) => "history",
-        ClientFrame::Read(_) => "read",
-        ClientFrame::Typing(_) => "typing",
-        ClientFrame::Watch(_) => "watch",
-        ClientFrame::Unwatch(_) => "unwatch",
-        ClientFrame::Status(_) => "status",
-        ClientFrame::Refresh(_) => "refresh",
-        ClientFrame::Ping(_) => "ping",
-    }
-}
-
-/// As [`client_kind`].
-fn server_kind(frame: &ServerFrame) -> &'static str {
-    match frame {
-        ServerFrame::Welcome(_) => "welcome",
-        ServerFrame::Opened(_) => "opened",
-        ServerFrame::Closed(_) => "closed",
-        ServerFrame::Entries(_) => "entries",
-        ServerFrame::Gap(_) => "gap",
-        ServerFrame::Reset(_) => "reset",
-        ServerFrame::Heads(_) => "heads",
-        ServerFrame::Ack(_) => "ack",
-        ServerFrame::Refused(_) => "refused",
-        ServerFrame::Page(_) => "page",
-        ServerFrame::ReadMark(_) => "read_mark",
-        ServerFrame::Typing(_) => "typing",
-        ServerFrame::Presence(_) => "presence",
-        ServerFrame::Status(_) => "status",
-        ServerFrame::Refreshed(_) => "refreshed",
-        ServerFrame::Pong(_) => "pong",
-        ServerFrame::Goodbye(_) => "goodbye",
-        ServerFrame::Error(_) => "error",
-    }
-}
+use crate::support::{Direction, Fixture, all_fixtures, fixtures, names_in, root};
 
 fn read_client(encoding: Encoding, bytes: &[u8], name: &str) -> ClientFrame {
     encoding.decode_client(bytes).unwrap_or_else(|error| panic!("client/{name} as {encoding:?}: {error}"))
@@ -113,119 +68,49 @@ fn a_server_frame_is_written_as_it_was_read_in_both_encodings() {
 }
 
 #[test]
-fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do_not_ask() {
-    let [identify, changed, ..] = optional_fixtures();
-    let (json, packed) = (Encoding::Json, Encoding::MessagePack);
-    let features = json.decode_features(identify.text.as_bytes());
-    assert!(features.changes);
-    let ClientFrame::Identify(request) = read_client(json, identify.text.as_bytes(), "identify") else {
-        panic!("it is an identify");
-    };
-    assert_eq!(
-        serde_json::from_slice::<Value>(&json.encode_identify(&request, features)).unwrap(),
-        identify.json()
-    );
-    let bytes = packed.encode_identify(&request, features);
-    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), identify.json());
-    assert_eq!(packed.decode_features(&bytes), features);
-    for other in [json!(null), json!(false), json!("yes")] {
-        let frame = json!({ "type": "identify", "changes": other }).to_string();
-        assert_eq!(json.decode_features(frame.as_bytes()), Features::default());
-    }
-
-    let frame = json.decode_changed(changed.text.as_bytes()).unwrap();
-    assert_eq!(serde_json::from_slice::<Value>(&json.encode_changed(&frame)).unwrap(), changed.json());
-    let bytes = packed.encode_changed(&frame);
-    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), changed.json());
-    assert_eq!(packed.decode_changed(&bytes), Some(frame));
-    assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
-    assert_eq!(json.decode_changed(br#"{"type":"pong","server_time":1}"#), None);
-}
-
-#[test]
-fn check_values_are_written_as_they_were_read_and_must_be_times() {
-    let (json, packed) = (Encoding::Json, Encoding::MessagePack);
-    for fixture in checked_fixtures() {
-        let frame = read_client(json, fixture.text.as_bytes(), &fixture.name);
-        let checks = json.decode_checks(&frame, fixture.text.as_bytes()).unwrap();
-        assert!(checks.values().eq(&[1_798_761_600_000]), "{checks:?}");
-        let [text, bytes] = [json, packed].map(|to| to.encode_checked(&frame, Features::default(), &checks));
-        assert_eq!(serde_json::from_slice::<Value>(&text).unwrap(), fixture.json());
-        assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), fixture.json());
-        assert_eq!(packed.decode_client(&bytes).unwrap(), frame);
-        assert_eq!(packed.decode_checks(&frame, &bytes).unwrap(), checks);
-
-        let with =
-            |value| json.decode_checks(&frame, fixture.text.replace("1798761600000", value).as_bytes());
-        assert!(with("null").unwrap().is_empty());
-        assert!(matches!(with("\"noon\""), Err(DecodeError::Invalid { .. })));
+fn fields_are_written_in_the_order_of_the_fixtures() {
+    let client =
+        client_frames().into_iter().map(|(fixture, frame)| (fixture, Encoding::Json.encode_client(&frame)));
+    let server =
+        server_frames().into_iter().map(|(fixture, frame)| (fixture, Encoding::Json.encode_server(&frame)));
+    let compact = |text: &str| text.split_whitespace().collect::<String>();
+    // The keys of a body or a profile have no fixed order.
+    let is_typed = |fixture: &Fixture| !fixture.text.contains("\"body\"") && fixture.kind() != "profiles";
+    for (fixture, written) in client.chain(server).filter(|(fixture, _)| is_typed(fixture)) {
+        assert_eq!(compact(str::from_utf8(&written).unwrap()), compact(&fixture.text));
     }
 }
 
 #[test]
-fn latest_is_an_optional_frame_too() {
-    let ([_, changed, latest, ..], json, packed) =
-        (optional_fixtures(), Encoding::Json, Encoding::MessagePack);
-    let features = json.decode_features(br#"{"type":"identify","latest":true}"#);
-    assert!(features.latest && !features.changes);
-    let frame = json.decode_latest(latest.text.as_bytes()).unwrap();
-    assert_eq!(serde_json::from_slice::<Value>(&json.encode_latest(&frame)).unwrap(), latest.json());
-    let bytes = packed.encode_latest(&frame);
-    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), latest.json());
-    assert_eq!(packed.decode_latest(&bytes), Some(frame));
-    assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
-    assert_eq!((json.decode_latest(changed.text.as_bytes()), packed.decode_changed(&bytes)), (None, None));
+fn the_rates_are_the_last_field_of_a_welcome() {
+    let (fixture, _) = server_frames().into_iter().find(|(fixture, _)| fixture.name == "welcome").unwrap();
+    let rates = ["frames", "sends", "opens", "history", "pings"]
+        .map(|name| format!(r#""{name}":{{"per_second":1,"burst":2}}"#));
+    let plain: String = fixture.text.split_whitespace().collect();
+    let text = format!(r#"{},"rates":{{{}}}}}"#, plain.strip_suffix('}').unwrap(), rates.join(","));
+    let frame = read_server(Encoding::Json, text.as_bytes(), "welcome");
+    assert_eq!(Encoding::Json.encode_server(&frame), text.as_bytes());
 }
 
 #[test]
-fn a_receipt_is_written_as_it_was_read() {
-    let ([.., fixture, _, _, _], json) = (optional_fixtures(), Encoding::Json);
-    let receipt = json.decode_receipt(fixture.text.as_bytes()).unwrap();
-    assert_eq!(serde_json::from_slice::<Value>(&json.encode_receipt(receipt)).unwrap(), fixture.json());
-    for encoding in Encoding::ALL {
-        assert_eq!(encoding.decode_receipt(&encoding.encode_receipt(receipt)), Some(receipt));
+fn only_true_sets_a_flag_of_an_identify_and_no_other_value_is_an_error() {
+    for value in [json!(true), json!(false), json!(null), json!("yes"), json!(1), json!({})] {
+        let frame = json!({ "type": "identify", "latest": value, "drafts": value, "receipts": value });
+        let expected = Identify { latest: value == true, ..Identify::default() };
+        assert_eq!(
+            Encoding::Json.decode_client(frame.to_string().as_bytes()),
+            Ok(ClientFrame::Identify(expected))
+        );
     }
 }
 
 #[test]
-fn a_draft_is_written_as_it_was_read() {
-    let ([.., fixture, _, _, _, _], json) = (optional_fixtures(), Encoding::Json);
-    assert!(json.decode_features(br#"{"type":"identify","drafts":true}"#).drafts);
-    let draft = json.decode_draft(fixture.text.as_bytes()).unwrap();
-    assert_eq!(serde_json::from_slice::<Value>(&json.encode_draft(&draft)).unwrap(), fixture.json());
-    for encoding in Encoding::ALL {
-        assert_eq!(encoding.decode_draft(&encoding.encode_draft(&draft)).as_ref(), Some(&draft));
-    }
-}
-
-#[test]
-fn totals_authors_and_profiles_are_written_as_they_were_read() {
-    let ([.., totals, authors, profiles], json) = (optional_fixtures(), Encoding::Json);
-    assert!(json.decode_features(br#"{"type":"identify","totals":true}"#).totals);
-    let sums = json.decode_totals(totals.text.as_bytes()).unwrap();
-    let request = json.decode_authors(authors.text.as_bytes()).unwrap();
-    let answer = json.decode_profiles(profiles.text.as_bytes()).unwrap();
-    let write =
-        |to: Encoding| [to.encode_totals(sums), to.encode_authors(&request), to.encode_profiles(&answer)];
-    let expected = [totals, authors, profiles].map(|fixture| fixture.json());
-    assert_eq!(write(json).map(|bytes| serde_json::from_slice::<Value>(&bytes).unwrap()), expected);
-    let packed = write(Encoding::MessagePack);
-    assert_eq!(Encoding::MessagePack.decode_authors(&packed[1]).unwrap(), request);
-    assert_eq!(packed.map(|bytes| rmp_serde::from_slice::<Value>(&bytes).unwrap()), expected);
-    let incomplete = json.decode_authors(br#"{"type":"authors","id":3}"#);
-    assert!(matches!(incomplete, Err(DecodeError::Invalid { id: Some(3), .. })));
-}
-
-#[test]
-fn frames_of_streamed_messages_are_written_as_they_were_read() {
-    let (json, packed) = (Encoding::Json, Encoding::MessagePack);
-    assert!(json.decode_features(br#"{"type":"identify","streamed":true}"#).streamed);
-    for fixture in optional_fixtures() {
-        let frame = json.decode_streamed(fixture.text.as_bytes());
-        assert_eq!(frame.is_some(), fixture.name.starts_with("streamed"), "{}", fixture.name);
-        let Some(frame) = frame else { continue };
-        assert_eq!(serde_json::from_slice::<Value>(&json.encode_streamed(&frame)).unwrap(), fixture.json());
-        assert_eq!(packed.decode_streamed(&packed.encode_streamed(&frame)), Some(frame));
+fn a_check_value_must_be_a_time() {
+    let checked =
+        fixtures(Direction::Client).into_iter().filter(|fixture| fixture.name.ends_with(".checked"));
+    for fixture in checked {
+        let text = fixture.text.replace("1798761600000", "\"noon\"");
+        assert!(matches!(Encoding::Json.decode_client(text.as_bytes()), Err(DecodeError::Invalid { .. })));
     }
 }
 
@@ -250,16 +135,12 @@ fn messagepack_holds_the_same_map_as_json() {
 }
 
 #[test]
-fn every_kind_has_a_fixture_named_after_it() {
-    let client: BTreeSet<_> = client_frames().iter().map(|(_, frame)| client_kind(frame)).collect();
-    assert_eq!(client, client_kinds().iter().copied().collect());
-    let server: BTreeSet<_> = server_frames().iter().map(|(_, frame)| server_kind(frame)).collect();
-    assert_eq!(server, server_kinds().iter().copied().collect());
-    for (fixture, frame) in client_frames() {
-        assert_eq!(fixture.kind(), client_kind(&frame), "client/{}", fixture.name);
-    }
-    for (fixture, frame) in server_frames() {
-        assert_eq!(fixture.kind(), server_kind(&frame), "server/{}", fixture.name);
+fn every_fixture_is_named_after_a_known_kind() {
+    for (direction, kinds) in [(Direction::Client, client_kinds()), (Direction::Server, server_kinds())] {
+        for fixture in fixtures(direction) {
+            assert_eq!(fixture.json()["type"], fixture.kind(), "{}/{}", direction.name(), fixture.name);
+            assert!(kinds.contains(&fixture.kind()), "{}/{}", direction.name(), fixture.name);
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Tells sessions that a profile, preferences or a draft have changed, so that their clients read them again.
 
 use protocol::{
-    UserId,
+    ServerFrame, UserId,
     server::{Changed, DraftChanged},
 };
 
@@ -9,6 +9,7 @@ use super::{Users, presence::PresenceMessage};
 use crate::{
     peers::Priority,
     remote::wire::{PeerMessage, RawId},
+    session::FrameClass,
 };
 
 impl Users {
@@ -34,23 +35,24 @@ impl Users {
     pub(crate) fn show_changed_profile(&self, user: UserId) {
         self.author_profiles.forget(user);
         self.unread.profile_changed(user);
-        self.show_change(user, &Changed { profiles: vec![user], preferences: false });
+        self.show(user, &ServerFrame::Changed(Changed { profiles: vec![user], preferences: false }));
         self.presence.cast(PresenceMessage::ProfileChanged(user));
     }
 
     pub(crate) fn show_changed_preferences(&self, user: UserId) {
-        self.show_change(user, &Changed { profiles: Vec::new(), preferences: true });
+        self.show(user, &ServerFrame::Changed(Changed { profiles: Vec::new(), preferences: true }));
     }
 
     pub(crate) fn show_changed_draft(&self, user: UserId, draft: &DraftChanged) {
-        for socket in self.remote.sessions.of(user) {
-            socket.session.outbox.push_draft(draft);
-        }
+        self.show(user, &ServerFrame::Draft(draft.clone()));
     }
 
-    fn show_change(&self, user: UserId, changed: &Changed) {
+    /// Pushes a frame to the user's sessions on this node. Best effort.
+    pub(super) fn show(&self, user: UserId, frame: &ServerFrame) {
         for socket in self.remote.sessions.of(user) {
-            socket.session.outbox.push_changed(changed);
+            let outbox = &socket.session.outbox;
+            _ = outbox
+                .push(&[self.environment.encode.encode(frame, outbox.encoding())], FrameClass::Ephemeral);
         }
     }
 }

@@ -298,7 +298,8 @@ impl Actor for PresenceActor {
                     self.push(&session, users, FrameClass::Ephemeral);
                 }
                 for (session, profiles) in state.take_changed_profiles() {
-                    session.outbox.push_changed(&Changed { profiles, preferences: false });
+                    let changed = ServerFrame::Changed(Changed { profiles, preferences: false });
+                    self.push_frame(&session, &changed, FrameClass::Ephemeral);
                 }
             }
         }

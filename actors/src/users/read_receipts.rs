@@ -9,7 +9,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, stream};
-use protocol::{RoomId, Seq, UserId, server::ReadReceipt};
+use protocol::{RoomId, Seq, ServerFrame, UserId, server::ReadReceipt};
 use store::{
     StoreError,
     rules::{
@@ -168,9 +168,7 @@ impl Users {
     }
 
     pub(crate) fn show_receipt(&self, to: UserId, receipt: ReadReceipt) {
-        for socket in self.remote.sessions.of(to) {
-            socket.session.outbox.push_receipt(receipt);
-        }
+        self.show(to, &ServerFrame::Receipt(receipt));
     }
 
     fn settings_version(&self) -> u64 {

@@ -349,8 +349,6 @@ impl UnreadActor {
         match output {
             Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
             Output::PushLatest(session, latest, heads) => passes.add(Write::Latest(session, latest, heads)),
-            Output::PushTotals(session, totals) => passes.add(Write::Totals(session, totals)),
-            Output::PushChanged(session, user) => passes.add(Write::Changed(session, user)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 // The task keeps the guard, because its reads go on if the session ends.

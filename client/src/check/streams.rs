@@ -201,7 +201,7 @@ impl Comparison<'_, '_, '_> {
             (Some(Mask::Deleted), _) if deleted_at.is_none() => {
                 self.found(Violation::MaskedWithoutReason { room, client, seq });
             }
-            // What is deleted is erased soon, and servers of release `d61934f` then name that as the reason.
+            // What is deleted is erased soon, so both reasons are valid for it.
             (Some(Mask::Erased), _) if stored.masked != Some(Mask::Erased) && deleted_at.is_none() => {
                 self.found(Violation::MaskedWithoutReason { room, client, seq });
             }

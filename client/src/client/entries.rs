@@ -126,17 +126,4 @@ impl Entries {
         self.shared.wake.notify_one();
         entry
     }
-
-    /// As [`Self::wait_next`], but it only logs entries that can't be read any more, and is `None` when there will be no more.
-    pub async fn next(&mut self) -> Option<Entry> {
-        loop {
-            match self.wait_next().await {
-                Ok(entry) => return Some(entry),
-                Err(error @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
-                    tracing::warn!(room = %self.room, %error, "entries are left out");
-                }
-                Err(_) => return None,
-            }
-        }
-    }
 }

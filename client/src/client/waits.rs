@@ -72,35 +72,6 @@ impl Client {
     }
 }
 
-/// The same waits without an error. They also return when the client has ended, which [`Self::ending`] then says.
-impl Client {
-    /// Waits until the client is connected and identified. Prefer [`Self::wait_connected`].
-    pub async fn connected(&self) {
-        _ = self.wait(|state| state.is_connected().then_some(())).await;
-    }
-
-    /// Waits until a room is open. Prefer [`Self::wait_live`].
-    pub async fn live(&self, room: RoomId) {
-        _ = self.wait(|state| state.is_live(room).then_some(())).await;
-    }
-
-    /// Waits until every message has an answer. Prefer [`Self::wait_settled`].
-    pub async fn settled(&self) {
-        _ = self.wait_settled().await;
-    }
-
-    /// Waits until a message has an answer, and returns it; [`Outcome::Unknown`] if the client ends before. Prefer
-    /// [`Self::wait_answered`].
-    pub async fn answered(&self, message: usize) -> Outcome {
-        self.wait_answered(message).await.unwrap_or(Outcome::Unknown)
-    }
-
-    /// Waits until all entries of a room up to `seq` were received. Prefer [`Self::wait_caught_up`].
-    pub async fn caught_up(&self, room: RoomId, seq: Seq) {
-        _ = self.wait(|state| state.is_caught_up(room, seq).then_some(())).await;
-    }
-}
-
 fn refused(state: &ClientState) -> Option<WaitError> {
     let error = state.connect_error().filter(|_| state.ending().is_none())?;
     error.lasting_refusal().cloned().map(WaitError::Handshake)

@@ -82,6 +82,7 @@ fn welcome() -> ServerFrame {
         expires_at: 600_000,
         heartbeat_ms: 25_000,
         limits: Limits::default(),
+        rates: None,
     })
 }
 

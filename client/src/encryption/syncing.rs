@@ -87,7 +87,7 @@ impl KeySync<'_> {
 
     async fn check_account(&mut self) -> Result<(), Error> {
         let mut status = match self.encryption.lock().await?.account().await {
-            // Such as a server that does not know encryption.
+            // Another attempt would be refused, too.
             Err(error) if lasting_refusal(&error).is_some() => return Ok(()),
             status => status?,
         };

@@ -50,10 +50,6 @@ impl ClientState {
         self.encryption = Some(EncryptionState::default());
     }
 
-    pub(crate) fn has_encryption(&self) -> bool {
-        self.encryption.is_some()
-    }
-
     /// Notes what a frame says about keys.
     pub(super) fn follow_keys(&mut self, frame: &ServerFrame) {
         let Some(encryption) = &mut self.encryption else { return };
@@ -74,6 +70,7 @@ impl ClientState {
                     }
                 }
             }
+            ServerFrame::Changed(changed) if changed.preferences => self.need_full_sync(),
             ServerFrame::Opened(opened) => self.resync(opened.room),
             ServerFrame::Gap(gap) => self.resync(gap.room),
             ServerFrame::Reset(reset) => self.resync(reset.room),
@@ -120,6 +117,18 @@ impl ClientState {
 
     pub(crate) fn take_sync_needs(&mut self) -> SyncNeeds {
         self.encryption.as_mut().map(|encryption| std::mem::take(&mut encryption.needs)).unwrap_or_default()
+    }
+
+    /// Whether a frame causes no event, because its text would bypass decryption.
+    pub(super) fn is_hidden(&self, frame: &ServerFrame) -> bool {
+        match frame {
+            // In an encrypted room, only the server could have written an unfinished message.
+            ServerFrame::Streamed(message) => self.is_encrypted(message.room),
+            ServerFrame::StreamedText(added) => self.is_encrypted(added.room),
+            ServerFrame::StreamedEnd(end) => self.is_encrypted(end.room),
+            ServerFrame::Latest(_) => self.encryption.is_some(),
+            _ => false,
+        }
     }
 
     /// Holds back the event for a frame if it has to be decrypted, or has to follow one that does. Returns whether it is held.

@@ -1,6 +1,6 @@
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Entry, ErrorCode, RoomId, ServerFrame, entry::Durability, server, streamed::StreamedFrame};
+use protocol::{Entry, ErrorCode, RoomId, ServerFrame, entry::Durability, server};
 
 use super::{ClientState, StreamState};
 use crate::{
@@ -16,7 +16,7 @@ const RETRY: Duration = Duration::from_millis(500);
 impl ClientState {
     /// Handles a frame from the server.
     pub(crate) fn received(&mut self, frame: ServerFrame, now: Duration) {
-        if !self.hold_frame(&frame) {
+        if !self.is_hidden(&frame) && !self.hold_frame(&frame) {
             self.events.send(|| Event::Received(Arc::new(frame.clone())));
         }
         self.observe(Observed::Received(&frame));
@@ -49,31 +49,14 @@ impl ClientState {
                     }
                 }
             }
-            ServerFrame::ReadMark(_)
-            | ServerFrame::Typing(_)
-            | ServerFrame::Presence(_)
-            | ServerFrame::Status(_)
-            | ServerFrame::Refreshed(_)
-            | ServerFrame::Pong(_)
-            | ServerFrame::Goodbye(_) => {}
-        }
-    }
-
-    /// Passes on a frame about an unfinished message. In an encrypted room, only the server could have written it.
-    pub(crate) fn received_streamed(&self, frame: StreamedFrame) {
-        let room = match &frame {
-            StreamedFrame::Whole(whole) => whole.room,
-            StreamedFrame::Text(added) => added.room,
-            StreamedFrame::End(end) => end.room,
-        };
-        if !self.is_encrypted(room) {
-            self.events.send(|| Event::Streamed(Arc::new(frame)));
+            _ => {}
         }
     }
 
     fn welcomed(&mut self, welcome: &server::Welcome) {
         (self.is_connected, self.connect_error) = (true, None);
         self.limits = welcome.limits;
+        self.pacer.set_rates(welcome.rates.as_deref().copied());
         self.record.connections += 1;
     }
 

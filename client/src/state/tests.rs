@@ -34,8 +34,15 @@ fn reading(after: Option<Seq>) -> ClientState {
     state
 }
 
+fn identify(state: &mut ClientState) -> Identify {
+    let ClientFrame::Identify(identify) = state.identify("a token".to_owned(), "test") else {
+        panic!("no identify")
+    };
+    identify
+}
+
 fn connect(state: &mut ClientState) {
-    state.identify("a token".to_owned(), "test");
+    identify(state);
     state.received(ServerFrame::Welcome(welcome()), NOW);
 }
 
@@ -51,6 +58,7 @@ pub(super) fn welcome() -> Welcome {
         expires_at: 1_000,
         heartbeat_ms: 1_000,
         limits: Limits::default(),
+        rates: None,
     }
 }
 
@@ -202,7 +210,7 @@ fn frames_of_every_kind_wait_for_their_rate_and_hold_up_no_other_kind() {
     let mut state = ClientState::new(UserId::from_u128(1), WriterId::from_u128(3));
     let (one, many) =
         (limits::Rate { per_second: 1, burst: 1 }, limits::Rate { per_second: 100, burst: 100 });
-    state.set_rates(Some(Rates { frames: many, sends: one, opens: one, history: one, pings: one }));
+    let rates = limits::Rates { frames: many, sends: one, opens: one, history: one, pings: one };
     for room in [ROOM, RoomId::from_u128(10)] {
         state.read(room, Some(0));
         state.room(room).stream = StreamState::Open;
@@ -210,7 +218,7 @@ fn frames_of_every_kind_wait_for_their_rate_and_hold_up_no_other_kind() {
         state.open(RoomId::from_u128(room.as_u128() + 10));
         state.send(room, Kind::Message, None, Body::text("hello").unwrap());
     }
-    connect(&mut state);
+    state.received(ServerFrame::Welcome(Welcome { rates: Some(Box::new(rates)), ..welcome() }), NOW);
     (0..2).for_each(|_| assert!(state.request(ClientFrame::Ping(protocol::client::Ping { id: None }))));
     for now in [NOW, Duration::from_millis(1_010)] {
         let sent: Vec<_> =
@@ -247,12 +255,15 @@ fn a_message_that_every_server_refuses_is_refused_at_once_and_holds_up_no_other(
 }
 
 #[test]
-fn the_rates_of_a_welcome_are_read_in_both_encodings() {
-    let rate = |per_second| limits::Rate { per_second, burst: 9 };
-    let rates = Rates { frames: rate(1), sends: rate(2), opens: rate(3), history: rate(4), pings: rate(5) };
-    for encoding in protocol::Encoding::ALL {
-        assert_eq!(encoding.decode_rates(&encoding.encode_welcome(&welcome(), &rates)), Some(rates));
-        assert_eq!(encoding.decode_rates(&encoding.encode_server(&ServerFrame::Welcome(welcome()))), None);
+fn a_client_with_encryption_asks_for_changes_and_syncs_its_keys_after_one() {
+    let mut state = reading(None);
+    assert!(!identify(&mut state).changes);
+    state.enable_encryption();
+    assert!(identify(&mut state).changes);
+    for preferences in [false, true] {
+        let changed = protocol::server::Changed { profiles: Vec::new(), preferences };
+        state.received(ServerFrame::Changed(changed), NOW);
+        assert_eq!(state.take_sync_needs().account, preferences);
     }
 }
 
@@ -293,20 +304,19 @@ fn a_position_has_a_check_value_only_if_its_entry_is_known() {
     state.note_entry(ROOM, 7, 700);
     state.read(ROOM, Some(7));
     connect(&mut state);
-    let open = state.next_frame(NOW).unwrap();
-    assert_eq!(state.checks(&open), [(ROOM, 700)].into());
+    let Some(ClientFrame::Open(open)) = state.next_frame(NOW) else { panic!("the room is not opened") };
+    assert_eq!(open.check, Some(700));
 
     let resumed = |state: &mut ClientState| {
         state.lost(NOW);
-        let identify = state.identify("a token".to_owned(), "test");
-        state.checks(&identify)
+        identify(state).resume[&ROOM].check
     };
     opened(&mut state, 7, 8);
     entries(&mut state, [8]);
-    assert_eq!(resumed(&mut state), [(ROOM, entry(8).at)].into());
+    assert_eq!(resumed(&mut state), Some(entry(8).at));
     state.received(
         ServerFrame::Reset(protocol::server::Reset { room: ROOM, head: 8, incarnation: LIFE }),
         NOW,
     );
-    assert_eq!(resumed(&mut state), Checks::new());
+    assert_eq!(resumed(&mut state), None);
 }

@@ -80,14 +80,14 @@ impl NewStream {
         Self { id, ..self.clone() }
     }
 
-    /// `rooms/ROOM/COLLECTION/ID`, percent-encoded.
-    pub(super) fn path(&self, collection: &str) -> String {
+    /// `rooms/ROOM/streams/ID`, percent-encoded.
+    pub(super) fn path(&self) -> String {
         let byte = |byte: u8| match byte {
             b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => char::from(byte).to_string(),
             _ => format!("%{byte:02X}"),
         };
         let [room, id] = [&self.room, &self.id].map(|text| text.bytes().map(byte).collect::<String>());
-        format!("rooms/{room}/{collection}/{id}")
+        format!("rooms/{room}/streams/{id}")
     }
 }
 

@@ -7,7 +7,7 @@ use std::{
 
 use protocol::{
     Entry, Kind, RoomId, Seq, ServerFrame, StreamedId, UserId,
-    streamed::{StreamedFrame, StreamedMark, StreamedMessage},
+    streamed::{StreamedMark, StreamedMessage},
 };
 
 use crate::{
@@ -68,7 +68,6 @@ impl UnfinishedMessages {
     pub fn apply(&mut self, event: &Event, now: Duration) {
         match event {
             Event::Received(frame) => self.received(frame, now),
-            Event::Streamed(frame) => self.streamed(frame),
             Event::Encrypted(room) => _ = self.rooms.remove(room),
             Event::Missed(_) | Event::Ended(_) => {
                 self.rooms.values_mut().for_each(|room| room.messages.clear())
@@ -103,14 +102,8 @@ impl UnfinishedMessages {
                 *self.room(reset.room) = RoomMessages { position: reset.head, ..RoomMessages::default() };
             }
             ServerFrame::Closed(closed) => _ = self.rooms.remove(&closed.room),
-            _ => {}
-        }
-    }
-
-    fn streamed(&mut self, frame: &StreamedFrame) {
-        match frame {
-            StreamedFrame::Whole(whole) => self.room(whole.room).whole(whole),
-            StreamedFrame::Text(added) => {
+            ServerFrame::Streamed(whole) => self.room(whole.room).whole(whole),
+            ServerFrame::StreamedText(added) => {
                 let found = self.room(added.room).find(added.id);
                 let Some(one) = found.filter(|one| one.expires_at.is_none() && !one.is_ahead) else { return };
                 one.received.push_str(&added.text);
@@ -119,12 +112,13 @@ impl UnfinishedMessages {
                     one.message.text.clone_from(&one.received);
                 }
             }
-            StreamedFrame::End(end) => {
+            ServerFrame::StreamedEnd(end) => {
                 let room = self.room(end.room);
                 let Some(one) = room.find(end.id) else { return };
                 one.stored_as = Some(end.seq.unwrap_or(0));
                 room.advance(room.position);
             }
+            _ => {}
         }
     }
 
@@ -210,16 +204,16 @@ mod tests {
         let (body, target, asked_by, status) = (Body::text(text).unwrap(), None, None, None);
         let whole =
             StreamedMessage { room: ROOM, id: ID, version, from: BOT, at: 0, target, asked_by, body, status };
-        Event::Streamed(StreamedFrame::Whole(whole).into())
+        Event::Received(ServerFrame::Streamed(whole).into())
     }
 
     fn add(text: &str) -> Event {
         let added = StreamedText { room: ROOM, id: ID, text: text.to_owned(), status: None };
-        Event::Streamed(StreamedFrame::Text(added).into())
+        Event::Received(ServerFrame::StreamedText(added).into())
     }
 
     fn end(seq: Option<Seq>) -> Event {
-        Event::Streamed(StreamedFrame::End(StreamedEnd { room: ROOM, id: ID, seq }).into())
+        Event::Received(ServerFrame::StreamedEnd(StreamedEnd { room: ROOM, id: ID, seq }).into())
     }
 
     fn opened() -> Event {

@@ -6,11 +6,10 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Error, Result, anyhow};
+use anyhow::{Result, anyhow};
 use futures_util::{Stream, StreamExt};
-use protocol::{ErrorCode, LeaseId, RoomId, Seq, WriterId, limits::BODY_BYTES, streamed::EndReason};
-use ring::digest::{SHA256, digest};
-use serde_json::{Value, json};
+use protocol::{ErrorCode, LeaseId, RoomId, streamed::EndReason};
+use serde_json::json;
 use tokio::{
     sync::Notify,
     time::{sleep, timeout},
@@ -32,8 +31,6 @@ pub const MAX_PARTS: usize = 20;
 const KEEP_ALIVE: Duration = Duration::from_millis(400);
 /// Between the additions of a writer who waits for another.
 const POLL: Duration = Duration::from_secs(1);
-/// Bytes of an ordinary message that are left for what the server adds, such as the ids of mentioned users.
-const RESERVED_BYTES: usize = 2_048;
 
 /// A text has filled [`MAX_PARTS`] messages. They are stored, and the rest was not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -90,7 +87,7 @@ impl StreamWriter {
     }
 
     /// Writes a message, and returns when it has ended. `items` is polled only once this writer holds the message, and is dropped
-    /// when a member stops the message or another writer takes over. A server that can't stream gets ordinary messages.
+    /// when a member stops the message or another writer takes over.
     ///
     /// # Errors
     /// The error of a failed item, after the message was stored as interrupted; [`TooLong`]; a [`Refusal`]; or when the server has
@@ -167,47 +164,6 @@ impl StreamWriter {
     fn plain_rooms(&self) -> MutexGuard<'_, HashSet<RoomId>> {
         self.plain_rooms.lock().expect("no holder panics")
     }
-
-    /// Stores a text as an ordinary message, once for its id.
-    async fn send_whole(&self, part: &NewStream, text: &str) -> Result<Option<Seq>> {
-        if let Some(room) = self.encryptable_room(part) {
-            // The room may have become encrypted. Unlike a start, this request has the text.
-            self.plain_rooms().remove(&room);
-            repeat(|| self.require_plain(room)).await?;
-        }
-        let NewStream { room, id, fields } = part;
-        let mut body = fields["body"].as_object().cloned().unwrap_or_default();
-        body.insert("text".to_owned(), text.into());
-        let kind = if fields["reply_to"].is_null() { "message" } else { "reply" };
-        let (method, path, request) = if self.is_backend {
-            (HttpMethod::PUT, part.path("messages"), part.clone().field("text", text).fields)
-        } else if let Some(seq) = id.strip_prefix("answer-").and_then(|seq| seq.parse::<Seq>().ok()) {
-            (
-                HttpMethod::PUT,
-                format!("rooms/{room}/entries/{seq}/answer"),
-                json!({ "kind": kind, "body": body }),
-            )
-        } else {
-            let author: Value = self.requests.rest.fetch(HttpMethod::GET, "/v1/me", None).await?;
-            let hash = digest(&SHA256, format!("{} {id}", author["id"]).as_bytes());
-            let writer = WriterId::from_bytes(*hash.as_ref().first_chunk().expect("the hash has 32 bytes"));
-            let entry =
-                json!({ "kind": kind, "target": fields["reply_to"], "body": body, "writer": writer, "n": 1 });
-            (HttpMethod::POST, format!("rooms/{room}/entries"), entry)
-        };
-        let is_numbered = method == HttpMethod::POST;
-        match self.requests.call(method, &path, request).await {
-            Ok(stored) => Ok(stored["seq"].as_u64()),
-            Err(error) => match error.downcast_ref() {
-                Some(Refusal { code: Some(ErrorCode::Conflict | ErrorCode::Stored), seq, .. })
-                    if is_numbered =>
-                {
-                    Ok(*seq)
-                }
-                _ => Err(error),
-            },
-        }
-    }
 }
 
 /// The text that a message's stream extends, and that the shared request reads.
@@ -279,16 +235,12 @@ impl Attempt<'_> {
 
     /// Writes a part or waits for it. Returns as [`Self::run`].
     async fn end_part(&mut self, part: &NewStream, is_last: bool) -> Result<bool> {
-        let (path, start) =
-            (part.path("streams"), part.clone().field("lease", self.lease.to_string()).fields);
+        let (path, start) = (part.path(), part.clone().field("lease", self.lease.to_string()).fields);
         let (mut is_first, mut is_own) = (true, false);
         self.sent.end = None;
         loop {
-            let started = match self.writer.requests.call(HttpMethod::PUT, &path, start.clone()).await {
-                Err(error) if is_first && is_unsupported(&error) => return self.collect(part).await,
-                started => serde_json::from_value(started?)?,
-            };
-            let next = match started {
+            let started = self.writer.requests.call(HttpMethod::PUT, &path, start.clone()).await?;
+            let next = match serde_json::from_value(started)? {
                 Started::Open { stream, capacity } => {
                     is_own = true;
                     self.hold(stream, capacity, is_last).await?
@@ -389,36 +341,6 @@ impl Attempt<'_> {
             }
         }
     }
-
-    /// Collects a part, and sends it as an ordinary message. Returns as [`Self::run`].
-    async fn collect(&mut self, part: &NewStream) -> Result<bool> {
-        self.text
-            .lock()
-            .begin_part(BODY_BYTES.saturating_sub(RESERVED_BYTES + part.fields.to_string().len()));
-        self.has_begun = true;
-        if let Some(source) = &mut self.source {
-            self.text.fill_from(source).await;
-        }
-        self.sent.end = self.text.lock().end();
-        if self.sent.end == Some(EndReason::Interrupted) {
-            // An ordinary message can't say that it is incomplete.
-            return Ok(false);
-        }
-        let text = self.text.lock().part_text().to_owned();
-        if !text.trim().is_empty() {
-            self.sent.seqs.extend(self.writer.send_whole(part, &text).await?);
-        }
-        Ok(true)
-    }
-}
-
-/// Whether a start is refused because the update to 0.3.0 is not finalised, or because a server of version 0.2.0 lacks the route. If the
-/// room is missing instead, the ordinary message is refused, too.
-fn is_unsupported(error: &Error) -> bool {
-    let refusal = error.downcast_ref::<Refusal>();
-    refusal.is_some_and(|refusal| {
-        refusal.code == Some(ErrorCode::Conflict) || matches!(refusal.status, 404 | 405)
-    })
 }
 
 #[cfg(test)]

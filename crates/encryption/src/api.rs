@@ -210,7 +210,7 @@ pub struct NewCommit {
     pub last_key: Option<Bytes>,
     /// Older room keys that `last_key` does not lead to.
     pub shared_keys: Vec<SealedForDevice>,
-    /// For each person: the new room key, and older ones that they get with this commit. Release `8844b0a6` sends and stores none.
+    /// For each person: the new room key, and older ones that they get with this commit. Commits that release `8844b0a6` has stored have none.
     #[serde(default, deserialize_with = "protocol::input::or_default")]
     pub recovery_keys: Vec<SealedForRecovery>,
     /// Commits whose room keys the sending device lacks.

@@ -1,7 +1,7 @@
 //! The files of a sealed message. Their descriptors have keys, so the server gets only their ids.
 //!
-//! Clients of release `8844b0a6` would offer the encrypted bytes of `files` for download. So the sealed body has the descriptors in
-//! another field, and a note at the end of its text, which later clients remove.
+//! The sealed body has the descriptors in `$files`, so that a client that can't decrypt files does not offer their encrypted bytes for
+//! download.
 
 use protocol::{Body, Kind, encryption::SealedFile, files::files_of};
 use serde_json::{Map, Value, json};
@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 const FILES: &str = "files";
 /// The field that has `files` while the body is sealed.
 const HIDDEN: &str = "$files";
+/// Ends the text of the messages with files that version 0.4.0 and earlier have sealed.
 const NOTE: &str = "(This message has files. Update your app to open them.)";
 const BEFORE_NOTE: &str = "\n\n";
 
@@ -19,12 +20,8 @@ pub(crate) fn hide(kind: &Kind, body: &Body) -> (String, Vec<SealedFile>) {
         return (body.as_json().to_owned(), ids);
     }
     let mut fields: Map<String, Value> = body.parse().unwrap_or_default();
-    let text = match fields.get("text").and_then(Value::as_str) {
-        None | Some("") => NOTE.to_owned(),
-        Some(text) => [text, BEFORE_NOTE, NOTE].concat(),
-    };
     let files = fields.remove(FILES).unwrap_or_default();
-    fields.extend([("text".to_owned(), text.into()), (HIDDEN.to_owned(), files)]);
+    fields.insert(HIDDEN.to_owned(), files);
     (Value::Object(fields).to_string(), ids)
 }
 
@@ -51,16 +48,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn older_clients_see_a_note_and_no_files_and_later_ones_see_what_was_written() {
+    fn only_the_field_of_the_files_is_renamed() {
         let id = FileId::from_u128(7);
-        for text in ["", "Our plan", "Two lines\n\n", NOTE] {
-            let written =
-                json!({ "text": text, "files": [{ "id": id, "name": "plan.pdf" }], "thread": true });
-            let (hidden, ids) = hide(&Kind::Reply, &Body::new(&written).unwrap());
-            let old: Value = serde_json::from_str(&hidden).unwrap();
-            assert!(old["text"].as_str().unwrap().ends_with(NOTE) && old.get(FILES).is_none(), "{old}");
-            assert_eq!(ids, [SealedFile { id }]);
-            assert_eq!(json!(reveal(Body::new(&old).unwrap())), written);
+        let files = json!([{ "id": id, "name": "plan.pdf" }]);
+        let written = json!({ "text": "Our plan", "files": files });
+        let (hidden, ids) = hide(&Kind::Reply, &Body::new(&written).unwrap());
+        let hidden: Value = serde_json::from_str(&hidden).unwrap();
+        assert_eq!(hidden, json!({ "text": "Our plan", "$files": files }));
+        assert_eq!(ids, [SealedFile { id }]);
+        assert_eq!(json!(reveal(Body::new(&hidden).unwrap())), written);
+    }
+
+    #[test]
+    fn the_note_in_a_stored_message_is_removed() {
+        for (stored, text) in [(NOTE.to_owned(), ""), (format!("Our plan\n\n{NOTE}"), "Our plan")] {
+            let stored = Body::new(&json!({ "text": stored, "$files": [] })).unwrap();
+            assert_eq!(json!(reveal(stored)), json!({ "text": text, "files": [] }));
         }
     }
 }

@@ -154,7 +154,7 @@ async fn show(screen: &mut Screen, session: Session, accounts: &Accounts) -> Res
     effects.keep(state.drafts());
     let client = effects.client();
     // Whatever is not sent by then is in the queue file.
-    let _ = timeout(LAST_SENDS, client.settled()).await;
+    let _ = timeout(LAST_SENDS, client.wait_settled()).await;
     let _ = timeout(LAST_SENDS, client.saved()).await;
     Ok(next)
 }

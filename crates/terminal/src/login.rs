@@ -77,13 +77,11 @@ impl Login<'_> {
     /// `None` for the browser.
     async fn ask_name(&self) -> Result<Option<String>> {
         let offer = self.anonymous.call(HttpMethod::GET, "/v1/registration", None).await?.body;
-        match offer["sign_in"]["passwords"].as_bool() {
-            Some(false) => Ok(None),
-            Some(true) => Ok(Some(ask(&format!("User name at {} (empty: use a browser): ", self.url))?)
-                .filter(|name| !name.is_empty())),
-            // Earlier releases have only passwords.
-            None => ask(&format!("User name at {}: ", self.url)).map(Some),
+        if offer["sign_in"]["passwords"] == false {
+            return Ok(None);
         }
+        let name = ask(&format!("User name at {} (empty: use a browser): ", self.url))?;
+        Ok(Some(name).filter(|name| !name.is_empty()))
     }
 
     async fn with_password(&self, name: &str, is_new: bool) -> Result<Account> {
@@ -120,15 +118,7 @@ impl Login<'_> {
     }
 
     async fn with_device_code(&self, opens_browser: bool) -> Result<Account> {
-        let is_unknown = |error: &anyhow::Error| {
-            error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 404)
-        };
-        let code = match self.anonymous.device_code(LABEL).await {
-            Err(error) if is_unknown(&error) => {
-                bail!("this server has no sign-in through a browser: use --name")
-            }
-            code => code?,
-        };
+        let code = self.anonymous.device_code(LABEL).await?;
         let (page, user_code) = (inline(&code.verification_uri), inline(&code.user_code));
         writeln!(stderr(), "Open {page} in a browser, and approve the code {user_code}. Waiting for that …")?;
         if opens_browser {
@@ -136,7 +126,9 @@ impl Login<'_> {
         }
         let devices = self.accounts.devices_at(&self.url)?;
         let rest = match self.anonymous.sign_in_with_device_code(&code, &devices).await {
-            Err(error) if is_unknown(&error) => bail!("the code was denied, or has expired"),
+            Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 404) => {
+                bail!("the code was denied, or has expired")
+            }
             rest => rest?,
         };
         if devices.contains(&rest.session().device) {

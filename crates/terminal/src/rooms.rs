@@ -1,7 +1,7 @@
 //! The user's rooms, and how people name them.
 
 use anyhow::Result;
-use client::rest::{HttpMethod, Refusal};
+use client::rest::HttpMethod;
 use protocol::{
     Entry, RoomId, Seq, UserId,
     entry::{Durability, Role, Visibility},
@@ -107,18 +107,11 @@ pub(crate) async fn joined(session: &Session) -> Result<Vec<Room>> {
     }
 }
 
-/// The rooms with the latest activity and with `text` in their name. From a server of version 0.2.0, all rooms.
+/// The rooms with the latest activity and with `text` in their name.
 pub(crate) async fn recent(session: &Session, text: &str) -> Result<Items<Room>> {
     let path = format!("/v1/me/rooms?limit={PAGE}&q={}", encoded(text));
-    match session.call::<Items<Room>>(HttpMethod::GET, &path, None).await {
-        Ok(page) => {
-            Ok(Items { items: page.items.into_iter().map(|room| room.noted(session)).collect(), ..page })
-        }
-        Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 404) => {
-            Ok(Items { items: joined(session).await?, next: None })
-        }
-        Err(error) => Err(error),
-    }
+    let page: Items<Room> = session.call(HttpMethod::GET, &path, None).await?;
+    Ok(Items { items: page.items.into_iter().map(|room| room.noted(session)).collect(), ..page })
 }
 
 /// The room that somebody means: its id, its name with or without `#`, or `@` and the name of a person.

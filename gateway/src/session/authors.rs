@@ -1,10 +1,10 @@
 //! Answers `authors`. Unlike a REST request, it needs no read to authenticate the reader.
 
 use actors::{
-    Session,
+    FrameEncoder, Session,
     session::{FrameClass, PushOutcome, Refusal},
 };
-use protocol::{ErrorCode, client::Authors, server::Profiles};
+use protocol::{ErrorCode, ServerFrame, client::Authors, server::Profiles};
 
 use super::gateway_context::GatewayContext;
 use crate::Frames;
@@ -21,8 +21,9 @@ pub(super) async fn answer(
         let profile = gateway.users.author_profile(request.room, user, move |store| read(store, user, now));
         profiles.users.extend(profile.await?);
     }
+    let bytes = Frames.encode(&ServerFrame::Profiles(profiles), session.outbox.encoding());
     // It may be larger than the reserve for answers.
-    match session.outbox.push(&[Frames.profiles(&profiles, session.outbox.encoding())], FrameClass::Stream) {
+    match session.outbox.push(&[bytes], FrameClass::Stream) {
         PushOutcome::Taken | PushOutcome::Dead => Ok(()),
         PushOutcome::Full => Err(Refusal::new(
             ErrorCode::Overloaded,

@@ -2,11 +2,7 @@
 
 use actors::session::Refusal;
 use operations::auth::{Credential, Identifier, Identity, refusals::refusal_text};
-use protocol::{
-    ClientFrame, CloseCode, ErrorCode,
-    client::{Checks, Identify},
-    limits,
-};
+use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
 use store::rules::programs::bots::Scope;
 
 use super::{
@@ -33,8 +29,6 @@ pub(super) struct IdentifiedSocket {
     pub(super) identity: Identity,
     /// The client's frame: its request id and the rooms that it resumes.
     pub(super) request: Identify,
-    /// The check values of the positions in that frame.
-    pub(super) checks: Checks,
 }
 
 /// A socket that is to be closed, and why.
@@ -52,9 +46,9 @@ impl UnidentifiedSocket {
         let deadline = self.socket.settings().identify_timeout;
         let identified = tokio::time::timeout(deadline, self.first_identify(identifier)).await;
         match identified.unwrap_or(Err(SocketEnd::Close(CloseCode::IdentifyTimeout))) {
-            Ok((identity, request, checks)) => {
+            Ok((identity, request)) => {
                 drop(self.permit);
-                Ok(IdentifiedSocket { socket: self.socket, identity, request, checks })
+                Ok(IdentifiedSocket { socket: self.socket, identity, request })
             }
             Err(ending) => Err((self.socket, ending)),
         }
@@ -63,15 +57,15 @@ impl UnidentifiedSocket {
     async fn first_identify(
         &mut self,
         identifier: &dyn Identifier,
-    ) -> Result<(Identity, Identify, Checks), SocketEnd> {
-        let (request, checks) = self.first_frame().await?;
+    ) -> Result<(Identity, Identify), SocketEnd> {
+        let request = self.first_frame().await?;
         if request.resume.len() > limits::RESUME_ROOMS {
             let message = format!("at most {} rooms can be resumed", limits::RESUME_ROOMS);
             self.refuse(request.id, ErrorCode::TooMany, message);
             return Err(SocketEnd::Close(CloseCode::ProtocolError));
         }
         match self.check(&request, identifier).await {
-            Ok(identity) => Ok((identity, request, checks)),
+            Ok(identity) => Ok((identity, request)),
             Err(code) => {
                 self.refuse(request.id, code, refusal_text(code).to_owned());
                 Err(refused_end(code))
@@ -80,22 +74,12 @@ impl UnidentifiedSocket {
     }
 
     /// Nothing but an `identify` may come first.
-    async fn first_frame(&mut self) -> Result<(Identify, Checks), SocketEnd> {
+    async fn first_frame(&mut self) -> Result<Identify, SocketEnd> {
         let mut controls = 0;
         loop {
             match self.socket.next().await {
-                SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => {
-                    return Ok((request, Checks::new()));
-                }
-                SocketEvent::CheckedFrame(frame, checks) => {
-                    let ClientFrame::Identify(request) = *frame else {
-                        return Err(SocketEnd::Close(CloseCode::ProtocolError));
-                    };
-                    return Ok((request, checks));
-                }
-                SocketEvent::Frame(_) | SocketEvent::Authors(_) => {
-                    return Err(SocketEnd::Close(CloseCode::ProtocolError));
-                }
+                SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => return Ok(request),
+                SocketEvent::Frame(_) => return Err(SocketEnd::Close(CloseCode::ProtocolError)),
                 SocketEvent::Control | SocketEvent::Pong(_) if controls < EARLY_CONTROLS => controls += 1,
                 SocketEvent::Control | SocketEvent::Pong(_) => {
                     return Err(SocketEnd::Close(CloseCode::Flood));

@@ -7,7 +7,7 @@ use actors::{Notice, rooms::CheckedPosition, session::Refusal, users::Allowance}
 use operations::auth::Identity;
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
-    client::{Authors, Checks, History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
+    client::{Authors, History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
     server::{self, Closed, Goodbye, Page, Refused},
 };
 
@@ -15,13 +15,9 @@ use protocol::{
 #[derive(Debug)]
 pub(super) enum SessionInput {
     /// The client is identified and resumes these rooms.
-    Welcomed(BTreeMap<RoomId, Resume>, Checks),
+    Welcomed(BTreeMap<RoomId, Resume>),
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
-    /// The client sent a frame with check values.
-    CheckedFrame(Box<ClientFrame>, Checks),
-    /// The client sent `authors`.
-    Authors(Authors),
     /// The client sent a WebSocket ping or pong.
     ControlFrame,
     /// An actor tells the session something.

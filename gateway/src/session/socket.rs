@@ -9,10 +9,7 @@ use std::{
 
 use actors::{FrameEncoder, Notice, Outbox, session::FrameClass};
 use bytes::Bytes;
-use protocol::{
-    ClientFrame, CloseCode, DecodeError, Encoding, ServerFrame,
-    client::{Authors, Checks},
-};
+use protocol::{ClientFrame, CloseCode, DecodeError, Encoding, ServerFrame};
 use tokio_tungstenite::tungstenite::{
     Error as WebSocketError, Message, error::CapacityError, protocol::CloseFrame,
 };
@@ -33,10 +30,6 @@ use crate::{
 pub(super) enum SocketEvent {
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
-    /// The client sent an `identify` or `open` with check values.
-    CheckedFrame(Box<ClientFrame>, Checks),
-    /// The client sent `authors`.
-    Authors(Authors),
     /// A ping, or a pong without payload.
     Control,
     /// A pong with this payload.
@@ -162,18 +155,7 @@ impl SessionSocket {
         if encoding != self.outbox.encoding() {
             return SocketEvent::Ended(SocketEnd::Close(CloseCode::ProtocolError));
         }
-        let frame = encoding.decode_client(bytes);
-        if matches!(frame, Ok(ClientFrame::Identify(_))) {
-            self.outbox.set_features(encoding.decode_features(bytes));
-        }
-        if matches!(&frame, Err(DecodeError::Unsupported { kind, .. }) if kind == Authors::KIND) {
-            let request = encoding.decode_authors(bytes);
-            return request.map_or_else(|error| SocketEvent::Frame(Err(error)), SocketEvent::Authors);
-        }
-        match frame.and_then(|frame| Ok((encoding.decode_checks(&frame, bytes)?, frame))) {
-            Ok((checks, frame)) if !checks.is_empty() => SocketEvent::CheckedFrame(Box::new(frame), checks),
-            read => SocketEvent::Frame(read.map(|(_, frame)| frame)),
-        }
+        SocketEvent::Frame(encoding.decode_client(bytes))
     }
 
     /// Adds what the outbox has counted to the metrics, and frees memory that an idle connection does not need.

@@ -20,7 +20,7 @@ use operations::auth::{Identity, Rights};
 use protocol::{
     ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
     UserId,
-    client::{Checks, PresenceStatus, RequestId},
+    client::{PresenceStatus, RequestId},
     server::Pong,
 };
 
@@ -87,10 +87,8 @@ impl SessionState {
 
     pub(super) fn handle(&mut self, now: Now, input: SessionInput) -> Vec<SessionAction> {
         match input {
-            SessionInput::Welcomed(resume, checks) => self.resume(resume, &checks),
-            SessionInput::Frame(frame) => self.frame(now, frame, &Checks::new()),
-            SessionInput::CheckedFrame(frame, checks) => self.frame(now, Ok(*frame), &checks),
-            SessionInput::Authors(request) => self.authors(now, request),
+            SessionInput::Welcomed(resume) => self.resume(resume),
+            SessionInput::Frame(frame) => self.frame(now, frame),
             SessionInput::ControlFrame => self.control_frame(now),
             SessionInput::Notice(notice) => self.notice(now, notice),
             SessionInput::OpenRefused { room, refusal } => self.open_refused(now, room, refusal),
@@ -200,23 +198,18 @@ impl SessionState {
         }
     }
 
-    fn frame(
-        &mut self,
-        now: Now,
-        frame: Result<ClientFrame, DecodeError>,
-        checks: &Checks,
-    ) -> Vec<SessionAction> {
+    fn frame(&mut self, now: Now, frame: Result<ClientFrame, DecodeError>) -> Vec<SessionAction> {
         self.heard_at = now.uptime;
         if let Err(wait) = self.frames.take(self.settings.frames, now.uptime) {
             return self.too_often(now, frame, wait);
         }
         match frame {
-            Ok(frame) => self.understood(now, frame, checks),
+            Ok(frame) => self.understood(now, frame),
             Err(error) => vec![undecodable(error)],
         }
     }
 
-    fn understood(&mut self, now: Now, frame: ClientFrame, checks: &Checks) -> Vec<SessionAction> {
+    fn understood(&mut self, now: Now, frame: ClientFrame) -> Vec<SessionAction> {
         if let Some(refusal) = self.rights.as_deref().and_then(|rights| scopes::refusal(*rights, &frame)) {
             return vec![refusal];
         }
@@ -224,7 +217,7 @@ impl SessionState {
             ClientFrame::Identify(again) => {
                 refused(again.id, ErrorCode::Conflict, "already identified".into())
             }
-            ClientFrame::Open(open) => self.open(now, open, checks.get(&open.room).copied()),
+            ClientFrame::Open(open) => self.open(now, open),
             ClientFrame::Close(close) => self.close(close),
             ClientFrame::Send(send) => vec![SessionAction::ForwardSend(Box::new(send))],
             ClientFrame::History(history) => self.history(now, history),
@@ -241,6 +234,8 @@ impl SessionState {
             ClientFrame::Status(status) => vec![SessionAction::SetStatus(status.status)],
             ClientFrame::Refresh(refresh) => self.work(Some(refresh.id), Work::Refresh(refresh)),
             ClientFrame::Ping(ping) => self.ping(now, ping.id),
+            ClientFrame::Authors(request) => self.authors(request),
+            _ => refused(None, ErrorCode::Unsupported, "unknown frame type".into()),
         }
     }
 
@@ -343,11 +338,7 @@ fn id_of(frame: &ClientFrame) -> Option<RequestId> {
         ClientFrame::History(history) => Some(history.id),
         ClientFrame::Refresh(refresh) => Some(refresh.id),
         ClientFrame::Ping(ping) => ping.id,
-        ClientFrame::Send(_)
-        | ClientFrame::Read(_)
-        | ClientFrame::Typing(_)
-        | ClientFrame::Watch(_)
-        | ClientFrame::Unwatch(_)
-        | ClientFrame::Status(_) => None,
+        ClientFrame::Authors(request) => Some(request.id),
+        _ => None,
     }
 }

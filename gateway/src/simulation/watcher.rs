@@ -65,7 +65,7 @@ impl Watcher {
     ) -> Self {
         let notes =
             Notes { events: Arc::default(), store: Arc::clone(&servers.database.memory), rooms, began };
-        let (frames, previews) = (notes.clone(), notes.clone());
+        let frames = notes.clone();
         let observer = Observer::new(move |observed| match observed {
             Observed::Received(frame) => {
                 Event::in_frame(frame, |room| frames.index(room)).into_iter().for_each(|it| frames.add(it))
@@ -73,14 +73,11 @@ impl Watcher {
             Observed::Lost => frames.add(Event::Lost),
             Observed::Sent(_) | Observed::Seen(..) => {}
         });
-        let observer = observer.with_previews(move |latest| {
-            previews
-                .index(latest.room)
-                .into_iter()
-                .for_each(|room| previews.add(Event::preview(room, latest)));
-        });
-        let client =
-            Client::start_observed(settings(user, device, random, servers, Arc::default()), began, observer);
+        let client = Client::start_observed(
+            settings(user, device, random, servers, Arc::default()),
+            began,
+            observer.with_previews(),
+        );
         Self { user: UserId::from_u128(user), client, notes }
     }
 

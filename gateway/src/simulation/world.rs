@@ -307,14 +307,16 @@ impl World {
         let deadline = Instant::now() + CALM;
         for person in &self.people {
             let arrived = async {
-                person.client.settled().await;
+                person.client.wait_settled().await?;
                 for room in self.rooms {
                     let head = self.rows(room).await.len() as Seq;
                     open_again(&person.client, room).await;
-                    person.client.caught_up(room, head).await;
+                    person.client.wait_caught_up(room, head).await?;
                 }
+                Ok::<_, client::WaitError>(())
             };
-            if tokio::time::timeout_at(deadline, arrived).await.is_err() || person.client.ending().is_some() {
+            let has_arrived = tokio::time::timeout_at(deadline, arrived).await == Ok(Ok(()));
+            if !has_arrived || person.client.ending().is_some() {
                 self.wrong.push(format!("progress: {} waits: {}", person.user, person.client.waiting()));
             }
         }
@@ -461,7 +463,11 @@ async fn open_again(client: &Client, room: RoomId) {
     for _ in 0..3 {
         client.open(room);
         sleep(Duration::from_millis(200)).await;
-        let _ = timeout(CALM / 4, client.live(room)).await; // the end of the run finds out
+        // After a refusal, the servers get the whole time to recover. The end of the run finds out whether they have.
+        let deadline = Instant::now() + CALM / 4;
+        if let Ok(Err(_)) = tokio::time::timeout_at(deadline, client.wait_live(room)).await {
+            tokio::time::sleep_until(deadline).await;
+        }
     }
 }
 

@@ -85,7 +85,7 @@ async fn a_server_in_use_is_backed_up_and_restored_without_its_sign_ins_and_eras
     within("the stream", client.wait_live(room)).await.unwrap();
     send(&client, room, 2 * BEFORE + 100).await;
     assert!(server.export(room).head() > newest);
-    let resume = Resume { after: newest, open: true, incarnation: Some(Incarnation(1)) };
+    let resume = Resume { after: newest, open: true, incarnation: Some(Incarnation(1)), check: None };
     let (mut socket, _) = socket(&alice, Encoding::Json, BTreeMap::from([(room, resume)])).await;
     let reset = frame_that(&mut socket, |frame| match frame {
         ServerFrame::Reset(reset) => Some(reset.room),

@@ -149,7 +149,7 @@ impl Pair {
 }
 
 async fn stored(client: &Client, message: usize) -> Seq {
-    match within("an answer", client.answered(message)).await {
+    match within("an answer", client.wait_answered(message)).await.unwrap() {
         Outcome::Acked(seq) | Outcome::Stored(Some(seq)) => seq,
         other => panic!("{other:?}"),
     }
@@ -208,7 +208,8 @@ async fn all_kinds_of_entries_are_sealed_from_the_moment_that_encryption_is_swit
     pair.ada.assert_sent_no_secret();
 
     let without_keys = Client::builder(pair.ada.rest.clone()).start().unwrap();
-    let refused = within("a refusal", without_keys.answered(pair.queue(&without_keys, "clear"))).await;
+    let refused =
+        within("a refusal", without_keys.wait_answered(pair.queue(&without_keys, "clear"))).await.unwrap();
     assert_eq!(refused, Outcome::Refused(ErrorCode::Encrypted));
 }
 
@@ -241,7 +242,7 @@ async fn messages_are_stored_once_and_in_order_through_new_keys_and_restarts() {
         .await;
         client = next.unwrap();
     }
-    within("all answers", client.settled()).await;
+    within("all answers", client.wait_settled()).await.unwrap();
     assert_eq!((client.pending(), pair.ada.texts(pair.room).await), (Vec::new(), texts));
     pair.bob.assert_sent_no_secret();
 }
@@ -264,7 +265,7 @@ async fn messages_of_an_earlier_process_are_not_repeated_in_the_clear() {
         .write_file("unsent.json", &json!({ "user": pair.bob.user(), "queues": [queue] }).to_string());
     pair.encrypt().await;
     let client = pair.bob.builder().queue_file(file).start().unwrap();
-    within("all answers", client.settled()).await;
+    within("all answers", client.wait_settled()).await.unwrap();
     assert_eq!(client.pending(), []);
     assert_eq!(pair.ada.texts(room).await, ["secret, but stored", "secret"]);
     pair.bob.assert_sent_no_secret();
@@ -312,7 +313,7 @@ async fn keys_are_private_and_end_with_their_sign_in() {
     assert!(Client::builder(bob.rest.clone()).encryption(ada.keys.clone()).start().is_err());
 
     let client = ada.client();
-    within("the connection", client.connected()).await;
+    within("the connection", client.wait_connected()).await.unwrap();
     ada.rest.fetch::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await.unwrap();
     assert_eq!(within("the end", client.ended()).await, Ending::SignedOut);
     assert!(!ada.folder(&server).exists() && bob.folder(&server).exists());

@@ -224,7 +224,7 @@ async fn a_server_speaks_tls_with_the_certificate_it_is_given() {
     let alice = Rest::new(address.clone()).register("alice", PASSWORD).await.unwrap();
     let mut socket = Socket::connect(&address, Encoding::Json, "").await.unwrap();
     let token = Some(alice.session().access_token.clone());
-    let identify = Identify { id: None, token, ticket: None, client: None, resume: BTreeMap::new() };
+    let identify = Identify { token, ..Identify::default() };
     socket.send(&ClientFrame::Identify(identify)).await.unwrap();
     assert!(matches!(frame(&mut socket).await, ServerFrame::Welcome(_)));
     let plain = Address::at(&server.url().replace("https://", "http://")).unwrap();

@@ -23,7 +23,7 @@ const FLOOD: u64 = 30;
 const WRITER: WriterId = WriterId::from_u128(0x0e5);
 
 async fn open(person: &Rest, room: RoomId, after: Seq) -> Socket {
-    let resume = Resume { after, open: true, incarnation: None };
+    let resume = Resume { after, open: true, incarnation: None, check: None };
     let (mut socket, _) = socket(person, Encoding::Json, BTreeMap::from([(room, resume)])).await;
     frame_that(&mut socket, |frame| matches!(frame, ServerFrame::Opened(_)).then_some(())).await;
     socket

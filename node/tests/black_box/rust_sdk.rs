@@ -182,7 +182,6 @@ async fn the_end_of_a_client_ends_every_wait_and_refuses_new_messages() {
             client.wait_answered(last),
             client.wait_caught_up(room, 5_000),
             client.wait_live(never),
-            async { tokio::join!(client.settled(), client.live(never), client.caught_up(room, 5_000)) },
             ada.call(HttpMethod::DELETE, "/v1/sessions/current", None),
         )
     };
@@ -191,7 +190,7 @@ async fn the_end_of_a_client_ends_every_wait_and_refuses_new_messages() {
     assert_eq!((settled, answered), (Err(Ending::SignedOut), Err(Ending::SignedOut)));
     assert_eq!((caught_up, live), (Err(ended.clone()), Err(ended.clone())));
     assert_eq!(client.wait_connected().await, Err(ended.clone()));
-    assert_eq!((client.answered(last).await, client.ended().await), (Outcome::Unknown, Ending::SignedOut));
+    assert_eq!(client.ended().await, Ending::SignedOut);
     assert_eq!(client.try_send(room, Kind::Message, None, text("late")), Err(Busy));
     assert_eq!(client.send(room, Kind::Message, None, text("late")).await, Err(Ending::SignedOut));
     while next(&mut entries).await.is_ok() {}

@@ -57,7 +57,7 @@ struct StreamReader {
 impl StreamReader {
     /// Opens the room after entry `at`.
     async fn open(rest: &Rest, room: RoomId, at: Seq, incarnation: Option<Incarnation>) -> Self {
-        let resume = Resume { after: at, open: true, incarnation };
+        let resume = Resume { after: at, open: true, incarnation, check: None };
         let (mut socket, _) = socket(rest, Encoding::Json, BTreeMap::from([(room, resume)])).await;
         let opened = |frame| match frame {
             ServerFrame::Opened(Opened { incarnation, .. }) => Some(incarnation),

@@ -109,7 +109,7 @@ async fn ready(server: &Server) {
 }
 
 fn open(room: RoomId) -> ClientFrame {
-    ClientFrame::Open(Open { id: 1, room, after: Some(0), incarnation: None })
+    ClientFrame::Open(Open { id: 1, room, after: Some(0), incarnation: None, check: None })
 }
 
 /// Whether the room was opened, or why not. `None` if the connection ended or the room was not available.

@@ -22,8 +22,7 @@ use crate::{
 /// A socket that has sent this token, and the first frame that it got.
 pub(crate) async fn identify(server: &Server, token: &str) -> (Socket, ServerFrame) {
     let mut socket = Socket::connect(&server.address(), Encoding::Json, "").await.unwrap();
-    let identify =
-        Identify { id: None, token: Some(token.to_owned()), ticket: None, client: None, resume: [].into() };
+    let identify = Identify { token: Some(token.to_owned()), ..Identify::default() };
     socket.send(&ClientFrame::Identify(identify)).await.unwrap();
     let first = frame(&mut socket).await;
     (socket, first)
@@ -160,7 +159,7 @@ async fn an_assignment_and_a_read_receipt_reach_connections_on_all_nodes() {
     put("settings", json!({ "read_receipts": true })).await;
     put("rooms/ticket", json!({ "members": ["customer"] })).await;
     put("rooms/ticket/messages/1", json!({ "text": "Help", "from": "customer" })).await;
-    let identify = json!({ "type": "identify", "token": sign_in_customer(first, &key, "agent").await, "receipts": true });
+    let identify = json!({ "type": "identify", "token": sign_in_customer(first, &key, "agent").await });
     let mut sockets = Vec::new();
     for server in &nodes.servers {
         let url = socket_url(server);

@@ -55,8 +55,12 @@ impl Installation {
     }
 
     async fn resume_socket(&mut self, was_restored: bool) {
-        let position =
-            self.socket_position.take().unwrap_or(Resume { after: 0, open: true, incarnation: None });
+        let position = self.socket_position.take().unwrap_or(Resume {
+            after: 0,
+            open: true,
+            incarnation: None,
+            check: None,
+        });
         let resume = [(self.rooms.lobby.parse().unwrap(), position)].into();
         let (mut socket, _) = socket(&self.sessions["ann"], Encoding::Json, resume).await;
         let mut was_reset = false;
@@ -69,7 +73,11 @@ impl Installation {
             self.violations
                 .add(format!("a resumed socket gets {} reset", if was_reset { "a" } else { "no" }));
         }
-        self.socket_position =
-            Some(Resume { after: opened.head, open: true, incarnation: Some(opened.incarnation) });
+        self.socket_position = Some(Resume {
+            after: opened.head,
+            open: true,
+            incarnation: Some(opened.incarnation),
+            check: None,
+        });
     }
 }

@@ -5,10 +5,13 @@ use client::{
     net::{Message, Received, Socket},
     rest::HttpMethod,
 };
-use protocol::{DecodeError, Encoding, RoomId, Seq, ServerFrame, UserId, WriterId};
+use protocol::{Encoding, RoomId, Seq, ServerFrame, UserId, WriterId};
 use serde_json::{Value, json};
 
-use super::{clients::frame, within};
+use super::{
+    clients::{frame, frame_that},
+    within,
+};
 
 /// The socket of a web client.
 pub(crate) struct Browser {
@@ -25,7 +28,7 @@ impl Browser {
         let socket = Socket::connect(person.server(), Encoding::Json, "").await.unwrap();
         let mut browser = Self { socket, writer, sent: 0, latest: 0 };
         let token = &person.session().access_token;
-        browser.send(json!({ "type": "identify", "token": token, "changes": true, "latest": true })).await;
+        browser.send(json!({ "type": "identify", "token": token, "latest": true })).await;
         assert!(matches!(frame(&mut browser.socket).await, ServerFrame::Welcome(_)));
         browser.expect(|frame| matches!(frame, ServerFrame::Heads(_)).then_some(())).await;
         browser
@@ -42,15 +45,13 @@ impl Browser {
                 match self.socket.receive().await {
                     Received::Frame(frame) => match *frame {
                         ServerFrame::Error(error) => panic!("{error:?}"),
+                        ServerFrame::Latest(_) => self.latest += 1,
                         frame => {
                             if let Some(found) = pick(frame) {
                                 return found;
                             }
                         }
                     },
-                    Received::Unreadable(DecodeError::Unsupported { kind, .. }) => {
-                        self.latest += usize::from(kind == "latest")
-                    }
                     Received::Alive => {}
                     other => panic!("no frame but {other:?}"),
                 }
@@ -75,18 +76,7 @@ impl Browser {
     /// Asks for the profile of an author in an open room.
     pub(crate) async fn load_author(&mut self, room: RoomId, author: UserId) {
         self.send(json!({ "type": "authors", "id": 3, "room": room, "users": [author] })).await;
-        within("a profile", async {
-            loop {
-                match self.socket.receive().await {
-                    Received::Unreadable(DecodeError::Unsupported { kind, .. }) if kind == "profiles" => {
-                        return;
-                    }
-                    Received::End(end) => panic!("{end:?}"),
-                    _ => {}
-                }
-            }
-        })
-        .await;
+        frame_that(&mut self.socket, |frame| matches!(frame, ServerFrame::Profiles(_)).then_some(())).await;
     }
 
     /// Types and sends a message. All of them must go to one room.

@@ -38,7 +38,7 @@ pub(crate) async fn socket(
 ) -> (Socket, Welcome) {
     let mut socket = Socket::connect(rest.server(), encoding, "").await.unwrap();
     let token = Some(rest.session().access_token.clone());
-    let identify = Identify { id: None, token, ticket: None, client: None, resume };
+    let identify = Identify { token, resume, ..Identify::default() };
     socket.send(&ClientFrame::Identify(identify)).await.unwrap();
     match frame(&mut socket).await {
         ServerFrame::Welcome(welcome) => (socket, welcome),

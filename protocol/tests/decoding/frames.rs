@@ -3,10 +3,11 @@
 use proptest::{collection, option, prelude::*};
 use rookery_protocol::{
     Body, ClientFrame, CloseCode, DeviceId, Entry, ErrorCode, Incarnation, Kind, RoomId, ServerFrame,
-    SessionId, UserId, WriterId, client,
+    SessionId, StreamedId, UserId, WriterId, client,
     entry::{Durability, Mask, Role},
     limits::{Limits, MAX_COUNTER},
     server,
+    streamed::{StreamedEnd, StreamedMessage, StreamedText},
 };
 use serde_json::Value;
 
@@ -92,14 +93,33 @@ fn durability() -> impl Strategy<Value = Durability> {
 }
 
 fn identify() -> impl Strategy<Value = ClientFrame> {
-    let resume = (counter(), any::<bool>(), option::of(incarnation()))
-        .prop_map(|(after, open, incarnation)| client::Resume { after, open, incarnation });
+    let resume = (counter(), any::<bool>(), option::of(incarnation()), maybe_counter())
+        .prop_map(|(after, open, incarnation, check)| client::Resume { after, open, incarnation, check });
     let rooms = collection::btree_map(room(), resume, 0..4);
-    (maybe_counter(), option::of(words()), option::of(words()), option::of(words()), rooms).prop_map(
-        |(id, token, ticket, client, resume)| {
-            ClientFrame::Identify(client::Identify { id, token, ticket, client, resume })
-        },
+    (
+        maybe_counter(),
+        option::of(words()),
+        option::of(words()),
+        option::of(words()),
+        rooms,
+        any::<[bool; 5]>(),
     )
+        .prop_map(
+            |(id, token, ticket, client, resume, [changes, latest, totals, previews, streamed])| {
+                ClientFrame::Identify(client::Identify {
+                    id,
+                    token,
+                    ticket,
+                    client,
+                    resume,
+                    changes,
+                    latest,
+                    totals,
+                    previews,
+                    streamed,
+                })
+            },
+        )
 }
 
 fn send() -> impl Strategy<Value = ClientFrame> {
@@ -122,8 +142,9 @@ fn watch() -> impl Strategy<Value = client::Watch> {
 }
 
 pub(crate) fn client_frame() -> impl Strategy<Value = ClientFrame> {
-    let open = (counter(), room(), maybe_counter(), option::of(incarnation()))
-        .prop_map(|(id, room, after, incarnation)| client::Open { id, room, after, incarnation });
+    let open = (counter(), room(), maybe_counter(), option::of(incarnation()), maybe_counter()).prop_map(
+        |(id, room, after, incarnation, check)| client::Open { id, room, after, incarnation, check },
+    );
     prop_oneof![
         identify(),
         open.prop_map(ClientFrame::Open),
@@ -137,6 +158,9 @@ pub(crate) fn client_frame() -> impl Strategy<Value = ClientFrame> {
         presence().prop_map(|status| ClientFrame::Status(client::Status { status })),
         (counter(), words()).prop_map(|(id, token)| ClientFrame::Refresh(client::Refresh { id, token })),
         maybe_counter().prop_map(|id| ClientFrame::Ping(client::Ping { id })),
+        (counter(), room(), watch()).prop_map(|(id, room, client::Watch { users })| ClientFrame::Authors(
+            client::Authors { id, room, users }
+        )),
     ]
 }
 
@@ -179,6 +203,7 @@ fn welcome() -> impl Strategy<Value = ServerFrame> {
                 expires_at,
                 heartbeat_ms,
                 limits,
+                rates: None,
             })
         },
     )
@@ -283,6 +308,67 @@ fn session_frame() -> impl Strategy<Value = ServerFrame> {
     ]
 }
 
+fn news_frame() -> impl Strategy<Value = ServerFrame> {
+    prop_oneof![
+        (collection::vec(user(), 0..4), any::<bool>()).prop_map(|(profiles, preferences)| {
+            ServerFrame::Changed(server::Changed { profiles, preferences })
+        }),
+        (room(), entries()).prop_map(|(room, entries)| ServerFrame::Latest(server::Latest { room, entries })),
+        (counter(), counter(), counter(), counter()).prop_map(|(rooms, unread_rooms, unread, mentions)| {
+            ServerFrame::Totals(server::Totals { rooms, unread_rooms, unread, mentions })
+        }),
+        (room(), user(), counter()).prop_map(|(room, user, seq)| ServerFrame::Receipt(server::ReadReceipt {
+            room,
+            user,
+            seq
+        })),
+        (room(), maybe_counter(), option::of("[0-9a-f]{32}")).prop_map(|(room, thread, version)| {
+            ServerFrame::Draft(server::DraftChanged { room, thread, version })
+        }),
+        (counter(), collection::vec(words().prop_map(|name| serde_json::json!({ "name": name })), 0..4))
+            .prop_map(|(id, users)| ServerFrame::Profiles(server::Profiles { id, users })),
+    ]
+}
+
+fn streamed_frame() -> impl Strategy<Value = ServerFrame> {
+    let id = || any::<u128>().prop_map(StreamedId::from_u128);
+    let status = || option::of(".{1,20}");
+    prop_oneof![
+        (
+            room(),
+            id(),
+            any::<u32>(),
+            user(),
+            counter(),
+            maybe_counter(),
+            option::of(user()),
+            body(),
+            status()
+        )
+            .prop_map(|(room, id, version, from, at, target, asked_by, body, status)| {
+                ServerFrame::Streamed(StreamedMessage {
+                    room,
+                    id,
+                    version,
+                    from,
+                    at,
+                    target,
+                    asked_by,
+                    body,
+                    status,
+                })
+            }),
+        (room(), id(), words(), status()).prop_map(|(room, id, text, status)| ServerFrame::StreamedText(
+            StreamedText { room, id, text, status }
+        )),
+        (room(), id(), maybe_counter()).prop_map(|(room, id, seq)| ServerFrame::StreamedEnd(StreamedEnd {
+            room,
+            id,
+            seq
+        })),
+    ]
+}
+
 pub(crate) fn server_frame() -> impl Strategy<Value = ServerFrame> {
-    prop_oneof![1 => welcome(), 1 => opened(), 1 => refused(), 9 => room_frame(), 6 => session_frame()]
+    prop_oneof![1 => welcome(), 1 => opened(), 1 => refused(), 9 => room_frame(), 6 => session_frame(), 6 => news_frame(), 3 => streamed_frame()]
 }

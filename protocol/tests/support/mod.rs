@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use rookery_protocol::codec::client_kinds;
 use serde_json::Value;
 
 /// Who sends the frame of a fixture.
@@ -26,7 +27,7 @@ impl Direction {
     }
 }
 
-/// One file: `protocol/fixtures/<direction>/<kind>[.<variant>].json`.
+/// One file: `protocol/fixtures/<folder>/<kind>[.<variant>].json`.
 #[derive(Debug)]
 pub(crate) struct Fixture {
     pub(crate) direction: Direction,
@@ -66,51 +67,27 @@ pub(crate) fn names_in(folder: &Path) -> Vec<String> {
     names
 }
 
+/// The fixtures in the folder of this direction, and its frames in `optional/`.
 pub(crate) fn fixtures(direction: Direction) -> Vec<Fixture> {
-    let folder = root().join(direction.name());
-    names_in(&folder)
-        .into_iter()
-        .map(|file| Fixture {
-            direction,
-            text: fs::read_to_string(folder.join(&file)).expect("a readable file"),
-            name: file
-                .strip_suffix(".json")
-                .unwrap_or_else(|| panic!("{file} is no JSON fixture"))
-                .to_owned(),
-        })
-        .collect()
+    let is_own =
+        |fixture: &Fixture| client_kinds().contains(&fixture.kind()) == (direction == Direction::Client);
+    let mut fixtures = fixtures_in(direction.name(), direction);
+    fixtures.extend(fixtures_in("optional", direction).into_iter().filter(is_own));
+    fixtures
+}
+
+pub(crate) fn fixtures_in(folder: &str, direction: Direction) -> Vec<Fixture> {
+    let folder = root().join(folder);
+    let read = |file: String| Fixture {
+        direction,
+        text: fs::read_to_string(folder.join(&file)).expect("a readable file"),
+        name: file.strip_suffix(".json").unwrap_or_else(|| panic!("{file} is no JSON fixture")).to_owned(),
+    };
+    names_in(&folder).into_iter().map(read).collect()
 }
 
 pub(crate) fn all_fixtures() -> Vec<Fixture> {
     Direction::ALL.into_iter().flat_map(fixtures).collect()
-}
-
-/// An `identify` that asks for an optional frame, and these frames. `ClientFrame` and `ServerFrame` can't hold them.
-pub(crate) fn optional_fixtures() -> [Fixture; 11] {
-    [
-        (Direction::Client, "identify"),
-        (Direction::Server, "changed"),
-        (Direction::Server, "latest"),
-        (Direction::Server, "streamed"),
-        (Direction::Server, "streamed_text"),
-        (Direction::Server, "streamed_end"),
-        (Direction::Server, "draft"),
-        (Direction::Server, "receipt"),
-        (Direction::Server, "totals"),
-        (Direction::Client, "authors"),
-        (Direction::Server, "profiles"),
-    ]
-    .map(|(direction, name)| optional_fixture(direction, name))
-}
-
-/// The frames with a check value, which `ClientFrame` can't hold.
-pub(crate) fn checked_fixtures() -> [Fixture; 2] {
-    ["identify.checked", "open.checked"].map(|name| optional_fixture(Direction::Client, name))
-}
-
-fn optional_fixture(direction: Direction, name: &str) -> Fixture {
-    let text = fs::read_to_string(root().join(format!("optional/{name}.json"))).expect("a readable file");
-    Fixture { direction, name: name.to_owned(), text }
 }
 
 /// Every value inside `value`, itself included, with its JSON pointer.

@@ -84,6 +84,7 @@ impl RoomRecord {
         self.history = groups::history_of(self.room, change.history.unwrap_or(self.history));
         self.slow_mode_s = change.slow_mode_s.unwrap_or(self.slow_mode_s);
         self.avatar = change.avatar.unwrap_or(self.avatar);
+        self.archived = change.archived.unwrap_or(self.archived);
         self.deleted |= change.deleted;
     }
 }

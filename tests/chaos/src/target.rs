@@ -51,7 +51,7 @@ pub struct Pods {
     pub selector: String,
 }
 
-/// Promises that can't be checked without access to the servers' processes and database, or that release `d61934f` did not make.
+/// Promises that can't be checked without access to the servers' processes and database.
 const UNCHECKED: [Invariant; 3] = [Invariant::OneWriter, Invariant::Bounded, Invariant::SameLog];
 
 /// Runs users against the servers, and checks what they saw.

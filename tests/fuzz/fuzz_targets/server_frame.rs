@@ -7,7 +7,10 @@ use protocol::Encoding;
 
 fuzz_target!(|bytes: &[u8]| {
     for encoding in Encoding::ALL {
-        if let Ok(frame) = encoding.decode_server(bytes) {
+        if let Ok(frame) = encoding.decode_server(bytes)
+            // A profile is any JSON, whose fractions need not survive a round trip.
+            && !matches!(frame, protocol::ServerFrame::Profiles(_))
+        {
             let again = encoding.decode_server(&encoding.encode_server(&frame));
             assert_eq!(again.expect("an encoded frame can be read"), frame);
         }

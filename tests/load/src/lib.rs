@@ -94,22 +94,21 @@ impl WebPage {
             "/v1/sessions/refresh" if http.rest.session().refresh_token.is_none() => {}
             "/v1/sessions/refresh" => _ = http.rest.refresh().await?,
             "/v1/me/rooms" => {
-                let page = http.get_or(&path, "/v1/rooms?limit=100").await?;
+                let page: Value = http.call(method, &path, None).await?.parse()?;
                 self.rooms = Vec::deserialize(&page["items"])?;
                 self.add_users(&page["items"], "/peer/id");
             }
             "/v1/rooms/{room}/timeline" => {
-                let page =
-                    http.get_or(&path, &format!("/v1/rooms/{}/entries?limit=100", self.open_room)).await?;
-                self.add_users(page.get("items").unwrap_or(&page["entries"]), "/from");
+                let page: Value = http.call(method, &path, None).await?.parse()?;
+                self.add_users(&page["items"], "/from");
             }
             "/v1/users/query" => {
                 http.call(method, &path, Some(json!({ "ids": self.users() }))).await?.parse::<Value>()?;
             }
             route => {
                 let answer = http.call(method, &path, None).await?;
-                // A server without file storage has no uploads, and an older one has no drafts.
-                if !(answer.status == 404 && (route.ends_with("/uploads") || route.ends_with("/drafts"))) {
+                // A server without file storage has no uploads.
+                if !(answer.status == 404 && route.ends_with("/uploads")) {
                     answer.parse::<Value>()?;
                 }
             }
@@ -138,14 +137,6 @@ impl<'a> HttpConnection<'a> {
         // Its errors are those of the responses.
         task.spawn(async move { _ = connection.await });
         Ok(Self { rest, sender, _task: task })
-    }
-
-    /// Gets `path`, or `older` from a server of version 0.2.0, which lacks that route.
-    async fn get_or(&mut self, path: &str, older: &str) -> Result<Value> {
-        match self.call("GET", path, None).await? {
-            Answer { status: 404, .. } => self.call("GET", older, None).await?.parse(),
-            answer => answer.parse(),
-        }
     }
 
     async fn call(&mut self, method: &str, path: &str, body: Option<Value>) -> Result<Answer> {

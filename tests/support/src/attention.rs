@@ -62,15 +62,11 @@ impl Event {
             ServerFrame::ReadMark(ReadMark { room, seq, unread, mentions }) => {
                 Vec::from_iter(index(room).map(|room| Self::Mark { room, seq, unread, mentions }))
             }
+            ServerFrame::Latest(Latest { room, ref entries }) => {
+                let entries = entries.iter().map(|entry| (entry.seq, text_start(entry))).collect();
+                Vec::from_iter(index(room).map(|room| Self::Preview { room, entries }))
+            }
             _ => Vec::new(),
-        }
-    }
-
-    /// The event for a `latest` frame of the room with this index.
-    pub fn preview(room: usize, latest: &Latest) -> Self {
-        Self::Preview {
-            room,
-            entries: latest.entries.iter().map(|entry| (entry.seq, text_start(entry))).collect(),
         }
     }
 }

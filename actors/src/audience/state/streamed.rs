@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 
 use protocol::{
-    Entry, Seq, SessionId, StreamedId,
-    streamed::{StreamedEnd, StreamedFrame, StreamedMark, StreamedMessage, StreamedText},
+    Entry, Seq, ServerFrame, SessionId, StreamedId,
+    streamed::{StreamedEnd, StreamedMark, StreamedMessage, StreamedText},
 };
 use store::rules::programs::streamed::body_with;
 use tokio::time::Instant;
@@ -171,9 +171,10 @@ impl GrowingMessage {
         };
         let (after, encoding) = (position.and_then(|position| position.length), session.outbox.encoding());
         let bytes = self.frames.entry(after).or_default().get(encoding, || {
-            let frame =
-                self.end.map_or_else(|| text_frame(&self.message, &self.text, after), StreamedFrame::End);
-            builder.encode.encode_streamed(&frame, encoding)
+            let frame = self
+                .end
+                .map_or_else(|| text_frame(&self.message, &self.text, after), ServerFrame::StreamedEnd);
+            builder.encode.encode(&frame, encoding)
         });
         if session.outbox.push(&[bytes], class) == PushOutcome::Taken {
             self.positions
@@ -183,10 +184,10 @@ impl GrowingMessage {
 }
 
 /// The frame for a member that has `after` bytes of the text.
-fn text_frame(message: &StreamedMessage, text: &str, after: Option<usize>) -> StreamedFrame {
+fn text_frame(message: &StreamedMessage, text: &str, after: Option<usize>) -> ServerFrame {
     let StreamedMessage { room, id, .. } = *message;
     match after {
-        Some(length) => StreamedFrame::Text(StreamedText {
+        Some(length) => ServerFrame::StreamedText(StreamedText {
             room,
             id,
             text: text[length..].to_owned(),
@@ -194,7 +195,7 @@ fn text_frame(message: &StreamedMessage, text: &str, after: Option<usize>) -> St
         }),
         None => {
             let body = body_with(&message.body, text, None).expect("the room accepts only text that fits");
-            StreamedFrame::Whole(StreamedMessage { body, ..message.clone() })
+            ServerFrame::Streamed(StreamedMessage { body, ..message.clone() })
         }
     }
 }

@@ -3,7 +3,7 @@
 use protocol::{
     ErrorCode, Kind, Millis, Seq, UserId,
     entry::{Durability, Membership, MembershipChange, Role, RoomChange},
-    moderation::{Archival, BY_ADMINISTRATOR},
+    moderation::BY_ADMINISTRATOR,
     unread::UNREAD,
 };
 use serde_json::json;
@@ -90,9 +90,8 @@ impl RoomState {
             AdminCommand::Remove(user) => change(user, Membership::Kicked, None),
             AdminCommand::SetRole { user, role } => change(user, Membership::Role, Some(role)),
             AdminCommand::SetArchived(archived) => {
-                self.record.iter_mut().for_each(|record| record.archived = archived);
-                let body = to_body(&Archival { archived });
-                return self.enqueue_room_with_body(by, &RoomChange::default(), body, now, trace);
+                let change = RoomChange { archived: Some(archived), ..RoomChange::default() };
+                return self.enqueue_room(by, &change, now, trace);
             }
             AdminCommand::Announce => return self.enqueue_room(by, &RoomChange::default(), now, trace),
             AdminCommand::Delete => {

@@ -79,7 +79,7 @@ impl RoomState {
         }
     }
 
-    /// Refuses an edit that would put other words beside the backend's `trusted`. Clients keep that field through edits, so
+    /// Refuses an edit that would put other words beside the backend's `trusted`. A client may keep that field through edits, so
     /// removing it would not protect their users. Deleting the backend's edit would bring back an earlier value.
     pub(super) fn check_trusted_target(
         &self,

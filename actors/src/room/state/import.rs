@@ -4,7 +4,6 @@ use protocol::{
     Body, ErrorCode, Kind, Millis, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, RoomChange, Visibility},
     imported::IMPORTED,
-    moderation::Archival,
 };
 use serde_json::json;
 use store::{rules::reading::openings::OPENS_HISTORY, traits::log::Row};
@@ -102,9 +101,8 @@ impl RoomState {
             }
             ImportedContent::Member { change, .. } => self.enqueue_imported_member(from, &change, at),
             ImportedContent::Archival => {
-                self.record.iter_mut().for_each(|record| record.archived = true);
-                let body = marked(&Archival { archived: true }, at);
-                self.enqueue_room_with_body(from, &RoomChange::default(), body, at, UNTRACED);
+                let change = RoomChange { archived: Some(true), ..RoomChange::default() };
+                self.enqueue_room_with_body(from, &change, marked(&change, at), at, UNTRACED);
             }
             ImportedContent::Opening => {
                 let (visibility, history) = (Some(Visibility::Public), Some(HistoryAccess::All));

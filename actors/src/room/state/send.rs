@@ -37,7 +37,7 @@ const MAX_PARKED: usize = limits::WINDOW_SENDS * 2;
 impl RoomState {
     pub(super) fn send(&mut self, mut send: SendRequest, now: Millis, out: &mut Vec<RoomOutput>) {
         if send.entry.kind == Kind::Deletion {
-            // Whatever a client sends with a deletion would outlive what is deleted.
+            // A body that a client sends with a deletion would outlive what is deleted.
             send.entry.body = Body::empty();
         } else if let Some(body) = without_mark(&send.entry.body) {
             // Not refused, because a client may copy all fields of a message that it edits or forwards.

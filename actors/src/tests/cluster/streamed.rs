@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Body, LeaseId, WriterId, entry::Durability, streamed::StreamedFrame};
+use protocol::{Body, LeaseId, ServerFrame, WriterId, entry::Durability};
 use serde_json::Value;
 use store::rules::programs::streamed::UnfinishedMessage;
 use tokio::time::sleep;
@@ -60,12 +60,13 @@ async fn write(cluster: &Cluster, offset: usize, text: &str) -> StreamedReply {
 /// The text of each frame.
 async fn delivered(reader: &RecordingOutbox) -> Vec<String> {
     sleep(DELIVERY).await;
-    let text = |frame: &StreamedFrame| match frame {
-        StreamedFrame::Whole(message) => {
+    let text = |frame: &ServerFrame| match frame {
+        ServerFrame::Streamed(message) => {
             message.body.parse::<Value>().unwrap()["text"].as_str().unwrap().to_owned()
         }
-        StreamedFrame::Text(addition) => addition.text.clone(),
-        StreamedFrame::End(_) => "END".to_owned(),
+        ServerFrame::StreamedText(addition) => addition.text.clone(),
+        ServerFrame::StreamedEnd(_) => "END".to_owned(),
+        other => panic!("{other:?}"),
     };
     reader.streamed.lock().unwrap().iter().map(text).collect()
 }

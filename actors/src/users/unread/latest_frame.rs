@@ -6,7 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use protocol::{Encoding, Entry, RoomId, Seq, UserId, server::Latest};
+use protocol::{Encoding, Entry, RoomId, Seq, ServerFrame, UserId, server::Latest};
 use store::rules::reading::readable::{oldest_revealed, restricted};
 
 use super::preview::preview_of;
@@ -15,7 +15,7 @@ use crate::session::{FrameEncoder, Outbox};
 /// A frame that is encoded once for each encoding.
 #[derive(Debug)]
 pub(super) struct LatestFrame {
-    pub(super) latest: Latest,
+    pub(super) frame: ServerFrame,
     json: OnceLock<Bytes>,
     message_pack: OnceLock<Bytes>,
 }
@@ -26,7 +26,7 @@ impl LatestFrame {
             Encoding::Json => &self.json,
             Encoding::MessagePack => &self.message_pack,
         };
-        bytes.get_or_init(|| encoder.encode_latest(&self.latest, encoding)).clone()
+        bytes.get_or_init(|| encoder.encode(&self.frame, encoding)).clone()
     }
 }
 
@@ -90,7 +90,11 @@ impl<'a> LatestFrames<'a> {
             let entries = if is_preview { preview_of(entries) } else { entries };
             let latest =
                 Some(Latest { room: self.room, entries }).filter(|latest| !latest.entries.is_empty())?;
-            Some(Arc::new(LatestFrame { latest, json: OnceLock::new(), message_pack: OnceLock::new() }))
+            Some(Arc::new(LatestFrame {
+                frame: ServerFrame::Latest(latest),
+                json: OnceLock::new(),
+                message_pack: OnceLock::new(),
+            }))
         };
         self.frames.entry((first.max(self.oldest_shown), after, is_preview)).or_insert_with(frame).clone()
     }

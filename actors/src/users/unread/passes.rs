@@ -5,10 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use protocol::{
-    RoomId, ServerFrame, SessionId, UserId,
-    server::{Changed, Totals},
-};
+use protocol::{RoomId, ServerFrame, SessionId, UserId};
 use tokio::{
     task::{JoinSet, yield_now},
     time::Instant,
@@ -40,9 +37,6 @@ pub(super) enum Write {
     Frame(Session, ServerFrame, FrameClass),
     /// Entries, and then heads.
     Latest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
-    Totals(Session, Totals),
-    /// This user's profile has changed.
-    Changed(Session, UserId),
     Notice(Session, Notice),
 }
 
@@ -58,21 +52,13 @@ impl Write {
                     None => _ = session.outbox.push(&entries, FrameClass::Ephemeral), // best effort
                 }
             }
-            Self::Totals(session, totals) => session.outbox.push_totals(totals),
-            Self::Changed(session, user) => {
-                session.outbox.push_changed(&Changed { profiles: vec![user], preferences: false });
-            }
             Self::Notice(session, notice) => session.outbox.notify(notice),
         }
         None
     }
 
     fn share(&self, shares: usize) -> usize {
-        let (Self::Frame(session, ..)
-        | Self::Latest(session, ..)
-        | Self::Totals(session, _)
-        | Self::Changed(session, _)
-        | Self::Notice(session, _)) = self;
+        let (Self::Frame(session, ..) | Self::Latest(session, ..) | Self::Notice(session, _)) = self;
         let id = session.id.as_u128();
         ((id ^ (id >> 64)) % shares as u128) as usize
     }

@@ -56,9 +56,6 @@ pub(super) enum Output {
     Push(Session, ServerFrame, FrameClass),
     /// Entries, and the heads that announce them unless all of these wait for a lookup.
     PushLatest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
-    PushTotals(Session, Totals),
-    /// This user's profile has changed.
-    PushChanged(Session, UserId),
     Notify(Session, Notice),
     /// Its answer goes to [`UnreadState::answered`].
     Query(Query),

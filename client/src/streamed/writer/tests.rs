@@ -1,6 +1,7 @@
 //! A writer against scripted responses, with a paused clock.
 
 use futures_util::{future::join_all, stream};
+use protocol::Seq;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream};
 
@@ -139,20 +140,19 @@ async fn an_endless_text_is_interrupted_in_its_last_part() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_cannot_stream_gets_an_ordinary_answer() {
+async fn a_refused_start_is_an_error_and_sends_no_text() {
     for refusal in [json!({ "status": 409, "code": "conflict" }), json!({ "status": 404 })] {
-        let (writer, log) = scripted(vec![refusal, json!({ "seq": 2 })]);
-        assert_eq!(writer.send(&message(), stream::iter(["a", "b"])).await.unwrap().seqs, [2]);
-        let answer = json!({ "kind": "reply", "body": { "text": "ab" } });
-        assert_eq!(log.lock().unwrap()[1], ("/v1/rooms/r/entries/1/answer".to_owned(), answer));
+        let (writer, log) = scripted(vec![refusal]);
+        assert!(writer.send(&message(), stream::iter(["a", "b"])).await.unwrap_err().is::<Refusal>());
+        assert_eq!(log.lock().unwrap().len(), 1);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_encrypted_room_gets_no_text_even_if_the_server_cannot_stream() {
+async fn an_encrypted_room_gets_no_text() {
     let (plain, encrypted) = (json!({}), json!({ "encrypted": true }));
-    let conflict = json!({ "status": 409, "code": "conflict" });
-    for responses in [vec![encrypted.clone()], vec![plain, conflict, encrypted]] {
+    let refusal = json!({ "status": 409, "code": "encrypted" });
+    for responses in [vec![encrypted], vec![plain, refusal]] {
         let (writer, log) = scripted(responses);
         let message = NewStream::new(RoomId::from_u128(1), "answer-1");
         let error = writer.send(&message, stream::iter(["secret"])).await.unwrap_err();

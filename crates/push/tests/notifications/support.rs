@@ -85,14 +85,6 @@ impl FrameEncoder for NullEncoder {
     fn encode(&self, _: &ServerFrame, _: Encoding) -> Bytes {
         Bytes::new()
     }
-
-    fn encode_streamed(&self, _: &protocol::streamed::StreamedFrame, _: Encoding) -> Bytes {
-        Bytes::new()
-    }
-
-    fn encode_latest(&self, _: &protocol::server::Latest, _: Encoding) -> Bytes {
-        Bytes::new()
-    }
 }
 
 struct NullOutbox;

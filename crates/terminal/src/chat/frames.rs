@@ -95,11 +95,8 @@ impl ChatState {
                 self.page_ended(error.id);
                 self.notice(error.message.clone(), now);
             }
-            ServerFrame::Ack(_)
-            | ServerFrame::Refused(_)
-            | ServerFrame::Refreshed(_)
-            | ServerFrame::Pong(_)
-            | ServerFrame::Goodbye(_) => {}
+            ServerFrame::Streamed(message) => self.meet([message.from]),
+            _ => {}
         }
         self.refresh();
     }

@@ -208,7 +208,7 @@ pub(crate) struct ChatState {
     pub(crate) has_focus: bool,
     notice: Option<(String, Millis)>,
     pub(crate) page: Option<RequestId>,
-    /// A page of messages has failed on this connection, as it does with a server of version 0.2.0.
+    /// A page of messages has failed on this connection, so older messages are read from the log instead.
     pub(crate) pages_log: bool,
     pub(crate) last_request: RequestId,
     read_at: Millis,
@@ -244,7 +244,6 @@ impl ChatState {
                 self.terminal(event, now);
             }
             Input::Client(Event::Received(frame)) => self.received(&frame, now),
-            Input::Client(Event::Streamed(frame)) => self.streamed(&frame),
             Input::Client(Event::Disconnected) => {
                 (self.is_online, self.page, self.is_changed) = (false, None, true);
             }

@@ -4,19 +4,12 @@ use client::{messages::ShownMessage, streamed::UnfinishedMessage};
 use protocol::{
     Millis,
     entry::Role,
-    streamed::{EndReason, StreamedFrame, StreamedMark},
+    streamed::{EndReason, StreamedMark},
 };
 
 use super::state::{ChatState, Output, Request};
 
 impl ChatState {
-    pub(crate) fn streamed(&mut self, frame: &StreamedFrame) {
-        if let StreamedFrame::Whole(whole) = frame {
-            self.meet([whole.from]);
-        }
-        self.refresh();
-    }
-
     /// The unfinished messages of the current room or thread. In an encrypted room, only the server could have written one.
     pub(crate) fn shown_unfinished(&self) -> impl Iterator<Item = &UnfinishedMessage> {
         let room = self.current.filter(|room| !self.is_encrypted(*room));

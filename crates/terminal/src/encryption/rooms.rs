@@ -18,7 +18,7 @@ use crate::{
 
 const CONSEQUENCES: &str = "This can't be undone. No outside cryptographer has reviewed it yet.\n\n\
     The server can't read new messages, so these won't work here: link previews, webhooks, commands that programs \
-    answer, text in push notifications, and older apps.\n\n\
+    answer, text in push notifications, and apps that lack encryption.\n\n\
     It still sees earlier messages, the name and topic, who writes when, and who is mentioned.";
 const ENCRYPTED: &str = "This room is encrypted (beta).";
 

@@ -135,7 +135,7 @@ async fn answer(
     }
     let body = sendable_body(&kind, request.body)?;
     require_durable(Some(&access.room))?;
-    // A bot may take an imported message for a new one.
+    // A bot may mistake an imported message for a new one.
     let question = rest.store.rows_at(room, &[seq.clamp(1, MAX_COUNTER)].into()).await?;
     if question.iter().any(store::traits::log::Row::is_imported) {
         return Ok(Answer(StoredAnswer { seq: None }));

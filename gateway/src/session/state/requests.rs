@@ -52,12 +52,8 @@ impl SessionState {
         }
     }
 
-    pub(super) fn authors(&mut self, now: Now, request: Authors) -> Vec<SessionAction> {
+    pub(super) fn authors(&mut self, request: Authors) -> Vec<SessionAction> {
         let id = Some(request.id);
-        self.heard_at = now.uptime;
-        if let Err(wait) = self.frames.take(self.settings.frames, now.uptime) {
-            return self.abused(now).map_or_else(|| limited(id, wait), |end| vec![end]);
-        }
         if request.users.len() > Authors::MAX_USERS {
             return refused(id, ErrorCode::TooMany, format!("at most {} users at once", Authors::MAX_USERS));
         }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use actors::{rooms::CheckedPosition, session::Refusal};
 use protocol::{
     ErrorCode, Incarnation, Millis, RoomId, Seq,
-    client::{Checks, Close, Open, RequestId, Resume},
+    client::{Close, Open, RequestId, Resume},
     limits,
     server::Page,
 };
@@ -26,7 +26,7 @@ const LOST_INCARNATION: Incarnation = Incarnation(0);
 
 impl SessionState {
     /// Opens the rooms that were open on the client's last connection.
-    pub(super) fn resume(&mut self, resume: BTreeMap<RoomId, Resume>, checks: &Checks) -> Vec<SessionAction> {
+    pub(super) fn resume(&mut self, resume: BTreeMap<RoomId, Resume>) -> Vec<SessionAction> {
         let open = resume.into_iter().filter(|(_, resume)| resume.open);
         let ask = |(room, resume): (RoomId, Resume)| {
             if let Err(refusal) = self.rights().require_room(Some(room)) {
@@ -35,13 +35,13 @@ impl SessionState {
             if self.rooms.len() >= limits::OPEN_ROOMS {
                 return SessionAction::closed(room, None, Some(ErrorCode::TooMany));
             }
-            self.ask(room, None, Some(resume.after), resume.incarnation, checks.get(&room).copied())
+            self.ask(room, None, Some(resume.after), resume.incarnation, resume.check)
         };
         open.map(ask).collect()
     }
 
-    pub(super) fn open(&mut self, now: Now, open: Open, check: Option<Millis>) -> Vec<SessionAction> {
-        let Open { id, room, after, incarnation } = open;
+    pub(super) fn open(&mut self, now: Now, open: Open) -> Vec<SessionAction> {
+        let Open { id, room, after, incarnation, check } = open;
         let refuse = |code, message: &str| {
             vec![SessionAction::error(Some(id), Some(room), Refusal::new(code, message))]
         };

@@ -2,7 +2,7 @@
 
 use actors::session::Refusal;
 use operations::auth::Rights;
-use protocol::{ClientFrame, RoomId};
+use protocol::{ClientFrame, ErrorCode, RoomId};
 use store::rules::programs::bots::Scope;
 
 use crate::session::messages::{SessionAction, refused_frame};
@@ -21,12 +21,16 @@ pub(super) fn refusal(rights: Rights, frame: &ClientFrame) -> Option<SessionActi
         ClientFrame::History(page) => (Some(page.id), Some(page.room), rights.require_room(Some(page.room))),
         ClientFrame::Read(read) => (None, Some(read.room), rights.require_room(Some(read.room))),
         ClientFrame::Watch(_) => (None, None, rights.require_room(None)),
-        ClientFrame::Identify(_)
+        // `authors` needs an open room.
+        ClientFrame::Authors(_)
+        | ClientFrame::Identify(_)
         | ClientFrame::Close(_)
         | ClientFrame::Unwatch(_)
         | ClientFrame::Status(_)
         | ClientFrame::Refresh(_)
         | ClientFrame::Ping(_) => return None,
+        // A new frame is refused until it has a rule here.
+        _ => (None, None, Err(Refusal::new(ErrorCode::Forbidden, "this token does not allow this frame"))),
     };
     allowed.err().map(|refusal| SessionAction::error(id, room, refusal))
 }

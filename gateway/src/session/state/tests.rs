@@ -50,7 +50,13 @@ fn notify(state: &mut SessionState, notice: Notice) -> Vec<SessionAction> {
 }
 
 fn open(id: RequestId, number: u128) -> ClientFrame {
-    ClientFrame::Open(Open { id, room: room(number), after: Some(5), incarnation: Some(INCARNATION) })
+    ClientFrame::Open(Open {
+        id,
+        room: room(number),
+        after: Some(5),
+        incarnation: Some(INCARNATION),
+        check: None,
+    })
 }
 
 fn close(id: RequestId, number: u128) -> ClientFrame {
@@ -170,13 +176,7 @@ mod frames {
         let mut state = session();
         let offline = ClientFrame::Status(Status { status: PresenceStatus::Offline });
         assert_eq!(error_codes(&client_sends(&mut state, offline)), [(None, ErrorCode::Invalid)]);
-        let again = protocol::client::Identify {
-            id: Some(1),
-            token: None,
-            ticket: None,
-            client: None,
-            resume: BTreeMap::new(),
-        };
+        let again = protocol::client::Identify { id: Some(1), ..Default::default() };
         let again = client_sends(&mut state, ClientFrame::Identify(again));
         assert_eq!(error_codes(&again), [(Some(1), ErrorCode::Conflict)]);
     }
@@ -356,10 +356,15 @@ mod rooms {
     #[test]
     fn a_resume_opens_what_was_open_up_to_the_limit() {
         let mut state = session();
-        let resume = |number: u128| Resume { after: 5, open: number != 0, incarnation: Some(INCARNATION) };
+        let resume = |number: u128| Resume {
+            after: 5,
+            open: number != 0,
+            incarnation: Some(INCARNATION),
+            check: None,
+        };
         let resume =
             (0..=limits::OPEN_ROOMS as u128 + 1).map(|number| (room(number), resume(number))).collect();
-        let actions = state.handle(at(0), SessionInput::Welcomed(resume, Checks::new()));
+        let actions = state.handle(at(0), SessionInput::Welcomed(resume));
         assert_eq!(actions.len(), limits::OPEN_ROOMS + 1);
         assert_eq!(actions[0], opens(None, 1, Some(5)));
         assert_eq!(actions.last(), Some(&closed(None, 51, Some(ErrorCode::TooMany))));
@@ -380,8 +385,8 @@ mod rooms {
     #[test]
     fn an_overloaded_room_is_retried_for_a_resume_and_refused_for_an_open() {
         let mut state = session();
-        let resume = Resume { after: 5, open: true, incarnation: Some(INCARNATION) };
-        state.handle(at(0), SessionInput::Welcomed(BTreeMap::from([(room(1), resume)]), Checks::new()));
+        let resume = Resume { after: 5, open: true, incarnation: Some(INCARNATION), check: None };
+        state.handle(at(0), SessionInput::Welcomed(BTreeMap::from([(room(1), resume)])));
         let refused = |state: &mut SessionState| {
             state.handle(at(0), SessionInput::OpenRefused { room: room(1), refusal: overloaded() })
         };
@@ -402,8 +407,8 @@ mod rooms {
     #[test]
     fn a_resumed_room_that_is_unavailable_is_retried() {
         let mut state = session();
-        let resume = Resume { after: 5, open: true, incarnation: Some(INCARNATION) };
-        state.handle(at(0), SessionInput::Welcomed(BTreeMap::from([(room(1), resume)]), Checks::new()));
+        let resume = Resume { after: 5, open: true, incarnation: Some(INCARNATION), check: None };
+        state.handle(at(0), SessionInput::Welcomed(BTreeMap::from([(room(1), resume)])));
         let shut = Notice::RoomClosed { room: room(1), id: None, code: ErrorCode::Unavailable };
         assert_eq!(notify(&mut state, shut), []);
         assert_eq!(
@@ -748,12 +753,11 @@ mod check_values {
 
     #[test]
     fn each_room_is_asked_after_its_own_check_which_is_repeated_after_a_failure() {
-        let (mut state, resume) =
-            (session(), Resume { after: 5, open: true, incarnation: Some(INCARNATION) });
-        let rooms = [1, 2, 3].map(|number| (room(number), resume));
-        let checks = [1, 2].map(|number| (room(number), POSITION.check));
+        let mut state = session();
+        let resume = |check| Resume { after: 5, open: true, incarnation: Some(INCARNATION), check };
+        let rooms = [1, 2, 3].map(|number| (room(number), resume((number < 3).then_some(POSITION.check))));
         let check = |number| SessionAction::CheckPosition(room(number), POSITION);
-        let actions = state.handle(at(0), SessionInput::Welcomed(rooms.into(), checks.into()));
+        let actions = state.handle(at(0), SessionInput::Welcomed(rooms.into()));
         assert_eq!(actions, [check(1), check(2), opens(None, 3, Some(5))]);
 
         assert_eq!(checked(&mut state, 1, Err(overloaded())), []);
@@ -769,7 +773,9 @@ mod check_values {
     fn an_open_whose_check_fails_is_refused_and_can_be_repeated() {
         let mut state = session();
         for id in [7, 8] {
-            let frame = SessionInput::CheckedFrame(Box::new(open(id, 1)), [(room(1), POSITION.check)].into());
+            let (incarnation, check) = (Some(INCARNATION), Some(POSITION.check));
+            let open = Open { id, room: room(1), after: Some(5), incarnation, check };
+            let frame = SessionInput::Frame(Ok(ClientFrame::Open(open)));
             assert_eq!(state.handle(at(0), frame), [SessionAction::CheckPosition(room(1), POSITION)]);
             assert_eq!(
                 error_codes(&checked(&mut state, 1, Err(overloaded()))),

@@ -19,7 +19,7 @@ impl World {
         let began = Instant::now();
         (0..PEOPLE).for_each(|who| self.say(who, 0, Kind::Message, 0, 0, Extra::None));
         let waits = self.people.iter().map(async |person| {
-            timeout(CALM, person.client.settled()).await.unwrap();
+            timeout(CALM, person.client.wait_settled()).await.unwrap().unwrap();
             began.elapsed()
         });
         let mut times = futures_util::future::join_all(waits).await;

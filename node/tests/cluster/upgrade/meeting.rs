@@ -37,14 +37,18 @@ struct Participant {
 impl Participant {
     async fn enter(person: Rest, encoding: Encoding, room: RoomId) -> Self {
         let (mut socket, _) = socket(&person, encoding, BTreeMap::new()).await;
-        socket.send(&ClientFrame::Open(Open { id: 1, room, after: None, incarnation: None })).await.unwrap();
+        socket
+            .send(&ClientFrame::Open(Open { id: 1, room, after: None, incarnation: None, check: None }))
+            .await
+            .unwrap();
         let (incarnation, position) = opened(&mut socket, room).await;
         Self { person, socket, encoding, room, incarnation, position, sent: 0 }
     }
 
     /// Goes on where it was, on another server.
     async fn move_to(&mut self, server: &Server) {
-        let resume = Resume { after: self.position, open: true, incarnation: Some(self.incarnation) };
+        let resume =
+            Resume { after: self.position, open: true, incarnation: Some(self.incarnation), check: None };
         self.person = on(server, &self.person);
         (self.socket, _) = socket(&self.person, self.encoding, BTreeMap::from([(self.room, resume)])).await;
         assert_eq!(opened(&mut self.socket, self.room).await, (self.incarnation, self.position));

@@ -10,7 +10,7 @@ use protocol::{
     Body, Entry, InviteId, Kind, RoomId, Seq, UserId,
     encryption::COMMIT,
     entry::{Durability, HistoryAccess, Mask, MembershipChange, RoomChange, Visibility},
-    moderation::{Archival, PermissionsEntry},
+    moderation::PermissionsEntry,
 };
 
 use crate::{
@@ -178,7 +178,6 @@ impl StateReplay {
             let is_newer = self.openings.last().is_none_or(|newest| newest.seq < row.seq);
             self.openings.extend(Opening::in_entry(record, &change, body, row.seq).filter(|_| is_newer));
             record.apply(&change);
-            record.archived = body.parse().map_or(record.archived, |Archival { archived }| archived);
             record.permissions =
                 body.parse().map_or(record.permissions, |PermissionsEntry { permissions }| permissions);
         } else if row.kind == Kind::Membership {

@@ -390,7 +390,7 @@ async fn a_blocked_user_is_not_counted_as_unread_and_sees_no_receipts() {
     shop.done("PUT settings", json!({ "read_receipts": true })).await;
     let (ada, sam) = (shop.sign_in("ada").await, shop.sign_in("sam").await);
     let rooms = [shop.room("deal", &["ada", "sam"]).await, shop.room("group", &["ada", "sam"]).await];
-    let identify = json!({ "type": "identify", "token": ada.token, "changes": true });
+    let identify = json!({ "type": "identify", "token": ada.token });
     let mut other_device = SocketClient::identified_by(&gateway, identify).await;
     server.put(&format!("/v1/me/blocks/{}", sam.id)).by(&ada).send().await.expect(204);
     assert_eq!(other_device.receive("changed").await["preferences"], true);

@@ -119,6 +119,7 @@ async fn a_public_room_is_like_one_that_never_existed_on_every_route_and_in_ever
                     "send" => {
                         (json!({ "room": public, "kind": "message", "body": { "text": "Hi" } }), "refused")
                     }
+                    "authors" => (json!({ "id": 1, "room": public, "users": [ann.id] }), "error"),
                     "watch" => (json!({ "users": [ann.id] }), "presence"),
                     "typing" => (json!({ "room": public }), ""),
                     // These name no room and no user, or only end something.

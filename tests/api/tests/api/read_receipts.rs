@@ -21,10 +21,6 @@ async fn read(server: &RestServer, user: &SignedInUser, room: RoomId, seq: Seq) 
     assert!(answer.status.is_success(), "{}", answer.text);
 }
 
-fn identify(user: &SignedInUser) -> Value {
-    json!({ "type": "identify", "token": user.token, "receipts": true })
-}
-
 #[tokio::test]
 async fn a_backend_switches_receipts_on_for_rooms_of_up_to_twenty_people() {
     let server = server().await;
@@ -34,7 +30,7 @@ async fn a_backend_switches_receipts_on_for_rooms_of_up_to_twenty_people() {
         shop.sign_in("buyer").await,
         shop.sign_in("seller").await,
     );
-    let mut socket = SocketClient::identified_by(&gateway, identify(&buyer)).await;
+    let mut socket = SocketClient::identified(&gateway, &buyer.token).await;
     let seq = server.send_message(&buyer, room, "Available?").await;
     assert_eq!(receipts(&server, &buyer, room).await, Value::Null);
     shop.done("PUT settings", json!({ "read_receipts": true })).await;
@@ -74,7 +70,7 @@ async fn users_exchange_receipts_only_in_accepted_conversations_while_both_want_
         (json!([]), Value::Null)
     );
     server.put(&format!("/v1/direct/{}", ann.id)).by(&bob).send().await.expect(200);
-    let mut socket = SocketClient::identified_by(&gateway, identify(&ann)).await;
+    let mut socket = SocketClient::identified(&gateway, &ann.token).await;
     read(&server, &bob, named, 2).await;
     read(&server, &bob, room, seq).await;
     assert_eq!(

@@ -68,8 +68,7 @@ async fn a_device_replaces_and_deletes_only_the_version_that_it_has_seen() {
 async fn the_users_connections_hear_of_each_change() {
     let server = server().await;
     let ((ann, room), gateway) = (server.ann_and_room().await, gateway_of(&server).await);
-    let identify = json!({ "type": "identify", "token": server.sign_in("ann").await.token, "drafts": true });
-    let mut phone = SocketClient::identified_by(&gateway, identify).await;
+    let mut phone = SocketClient::identified(&gateway, &server.sign_in("ann").await.token).await;
     phone.receive("heads").await;
     let draft =
         save(&server, &ann, room, json!({ "thread": 2, "body": {"text": "Hi"} })).await.expect(200).json();

@@ -155,6 +155,14 @@ const TABLE: &[(&str, [&str; 11])] = &[
         ],
     ),
     ("ping", ["4200", "pong", "pong", "pong", "pong", "pong", "pong", "pong", "pong", "pong", "4104"]),
+    // The room has to be open, which only members can achieve.
+    (
+        "authors",
+        [
+            "4200", "invalid", "invalid", "invalid", "profiles", "profiles", "profiles", "invalid",
+            "profiles", "profiles", "4104",
+        ],
+    ),
 ];
 
 #[tokio::test]
@@ -201,6 +209,7 @@ fn frame(kind: &str, caller: Caller, writer: u128) -> Value {
         "status" => json!({ "type": kind, "status": "away" }),
         "refresh" => json!({ "type": kind, "id": 9, "token": number(caller).to_string() }),
         "ping" => json!({ "type": kind, "id": 9 }),
+        "authors" => json!({ "type": kind, "id": 9, "room": room, "users": [user(1)] }),
         other => panic!("no frame for {other}"),
     }
 }
@@ -215,7 +224,7 @@ async fn outcome(server: &SocketServer, caller: Caller, kind: &str) -> String {
         client.receive("welcome").await;
         client.receive("status").await;
     }
-    if kind == "typing" && matches!(caller, Member | Muted | Blocked | Admin | Owner) {
+    if matches!(kind, "typing" | "authors") && matches!(caller, Member | Muted | Blocked | Admin | Owner) {
         client.open(ROOM, None).await;
     }
     if kind == "typing" && caller != Anonymous {
@@ -263,7 +272,7 @@ async fn answer(client: &mut SocketClient, kind: &str) -> String {
     loop {
         let frame = client.next().await;
         match frame["type"].as_str().unwrap() {
-            "heads" | "entries" | "typing" => {}
+            "heads" | "entries" | "typing" | "changed" => {}
             // An earlier message has marked the room as read.
             "read_mark" if kind != "read" => {}
             "error" | "refused" => return frame["code"].as_str().unwrap().to_owned(),

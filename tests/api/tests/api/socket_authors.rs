@@ -13,7 +13,7 @@ async fn a_reader_gets_the_profiles_of_an_open_room_and_hears_of_their_changes()
     let (ann, room) = server.ann_and_room().await;
     let (bob, eve) = (server.new_member(&ann, room, "bob").await, server.sign_up("eve").await);
     let gateway = gateway_of(&server).await;
-    let identify = json!({ "type": "identify", "token": bob.token, "changes": true });
+    let identify = json!({ "type": "identify", "token": bob.token });
     let mut reader = SocketClient::identified_by(&gateway, identify).await;
     reader.receive("heads").await;
     let request = json!({ "type": "authors", "id": 7, "room": room, "users": [ann.id, eve.id] });

@@ -82,3 +82,33 @@ async fn a_socket_for_one_room_hears_nothing_of_the_others() {
     let heard = json!(socket.set_aside).to_string();
     assert!(heard.contains(&room.to_string()) && !heard.contains(&other.to_string()), "{heard}");
 }
+
+#[tokio::test]
+async fn changes_drafts_and_receipts_reach_a_socket_without_flags_unless_it_is_for_one_room() {
+    let server = server().await;
+    let gateway = gateway_of(&server).await;
+    let shop = server.backend("shop").await;
+    shop.done("PUT settings", json!({ "read_receipts": true })).await;
+    let order = shop.room("order", &["buyer", "seller"]).await;
+    let (buyer, seller) = (shop.sign_in("buyer").await, shop.sign_in("seller").await);
+    let (ann, room) = server.ann_and_room().await;
+    let bot = server.create_bot(&ann, "helper", json!({ "scopes": ["read"], "room": room })).await;
+    server.add_bot(&ann, &bot, room).await;
+    let mut customer = identify(&gateway, &buyer, json!({})).await;
+    let mut limited = identify(&gateway, &bot, json!({})).await;
+
+    let draft = protocol::server::DraftChanged { room: order, thread: None, version: None };
+    for user in [bot.id, buyer.id] {
+        server.actors.users.preferences_changed(user);
+        server.actors.users.draft_changed(user, &draft);
+    }
+    let seq = server.send_message(&buyer, order, "Available?").await;
+    let read = server.put(&format!("/v1/rooms/{order}/read")).by(&seller).json(json!({ "seq": seq }));
+    assert!(read.send().await.status.is_success());
+    for kind in ["changed", "draft", "receipt"] {
+        customer.receive(kind).await;
+    }
+    limited.send_frame(json!({ "type": "ping" })).await;
+    limited.receive("pong").await;
+    assert_eq!(json!(limited.set_aside), json!([]));
+}

@@ -78,7 +78,7 @@ async fn a_client_that_pings_too_often_is_told_to_wait_and_stays_connected() {
 async fn what_a_client_does_not_have_may_be_null_or_empty() {
     let server = server().await;
     for identify in [
-        json!({ "type": "identify", "token": "1.4", "id": null, "ticket": null, "resume": null, "changes": null }),
+        json!({ "type": "identify", "token": "1.4", "id": null, "ticket": null, "resume": null, "latest": null }),
         json!({ "type": "identify", "token": "", "ticket": "ticket-1", "client": "", "resume": {} }),
     ] {
         let mut client = server.connect().await;
@@ -102,13 +102,7 @@ async fn a_client_can_choose_message_pack() {
     let server = server().await;
     let request = server.request(&[("sec-websocket-protocol", "rookery.v1.msgpack")]);
     let mut client = server.connect_with(request).await.unwrap();
-    let identify = client::Identify {
-        id: Some(1),
-        token: Some("1".into()),
-        ticket: None,
-        client: None,
-        resume: Default::default(),
-    };
+    let identify = client::Identify { id: Some(1), token: Some("1".into()), ..Default::default() };
     let bytes = Encoding::MessagePack.encode_client(&protocol::ClientFrame::Identify(identify));
     client.send(Message::binary(bytes)).await;
     let Message::Binary(bytes) = client.socket.next().await.unwrap().unwrap() else { panic!("not binary") };
@@ -268,24 +262,17 @@ async fn a_flood_is_slowed_down_and_then_closed() {
 }
 
 #[tokio::test]
-async fn only_connections_that_ask_for_changes_are_told_of_them() {
+async fn changes_reach_the_user_and_watchers_whatever_their_flags_say() {
     let server = server().await;
     server.create_room(1, &[2]).await;
-    let asking = |token: &str| json!({ "type": "identify", "token": token, "changes": true });
-    let (mut own, mut watcher) =
-        (server.client_with(asking("1")).await, server.client_with(asking("2")).await);
-    let mut released = server.client(1).await;
-    for client in [&mut watcher, &mut released] {
-        client.send_frame(json!({ "type": "watch", "users": [user(1)] })).await;
-        client.receive("presence").await;
-    }
+    let mut own = server.client(1).await;
+    let mut watcher = server.client_with(json!({ "type": "identify", "token": "2", "changes": false })).await;
+    watcher.send_frame(json!({ "type": "watch", "users": [user(1)] })).await;
+    watcher.receive("presence").await;
     server.actors.users.preferences_changed(user(1));
     server.actors.users.profile_changed(user(1));
     assert_eq!(own.receive("changed").await, json!({ "type": "changed", "preferences": true }));
     for client in [&mut own, &mut watcher] {
         assert_eq!(client.receive("changed").await, json!({ "type": "changed", "profiles": [user(1)] }));
     }
-    released.send_frame(json!({ "type": "ping" })).await;
-    released.receive("pong").await;
-    assert!(released.set_aside.iter().all(|frame| frame["type"] != "changed"));
 }

@@ -15,7 +15,7 @@ use operations::{
     file_service::{FileAccess, FileParts, FileService, FileSettings},
     mail::{Mail, Mailer},
 };
-use protocol::{DeviceId, Encoding, RoomId, Seq, SessionId, UserId, WriterId, server::Changed};
+use protocol::{DeviceId, Encoding, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId, server::Changed};
 use rookery_gateway::{Frames, limits::Rate};
 use rookery_gateway_rest::{
     Advice, Health, MessageSearch, RestParts, RestSettings, route_list, router, routes::Route,
@@ -25,6 +25,7 @@ use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
 use serde_json::{Value, json};
 use store::{Store, drivers::memory::MemoryStore};
 use tokio::sync::mpsc;
+use tokio_tungstenite::tungstenite::protocol::frame::FrameSocket;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub use super::requests::*;
@@ -37,7 +38,7 @@ pub const ORIGIN: &str = "http://chat.test";
 /// A PNG file with two red and two green pixels.
 pub const PICTURE: &[u8] = b"\x89PNG\x0d\x0a\x1a\x0a\x00\x00\x00\x0dIHDR\x00\x00\x00\x02\x00\x00\x00\x02\x08\x02\x00\x00\x00\xfd\xd4\x9as\x00\x00\x00\x11IDATx\x9cc\xf8\xcf\xc0\x00D`\xe2?\x03\x00\x1d\xf0\x03\xfd\xa03\x09\x89\x00\x00\x00\x00IEND\xaeB`\x82";
 
-/// The outbox of a socket that only records what the actors tell its session.
+/// The outbox of a socket that only records what the actors tell its session, and `changed` frames.
 #[derive(Default)]
 pub struct RecordingOutbox(Mutex<Vec<Notice>>, Mutex<Vec<Changed>>);
 
@@ -56,12 +57,14 @@ impl Outbox for RecordingOutbox {
         Encoding::Json
     }
 
-    fn push(&self, _: &[bytes::Bytes], _: FrameClass) -> PushOutcome {
+    fn push(&self, frames: &[bytes::Bytes], _: FrameClass) -> PushOutcome {
+        for bytes in frames {
+            let payload = FrameSocket::new(&bytes[..]).read(None).unwrap().unwrap().into_payload();
+            if let ServerFrame::Changed(changed) = Encoding::Json.decode_server(&payload).unwrap() {
+                self.1.lock().unwrap().push(changed);
+            }
+        }
         PushOutcome::Taken
-    }
-
-    fn push_changed(&self, changed: &Changed) {
-        self.1.lock().unwrap().push(changed.clone());
     }
 
     fn settle(&self, _: RoomId, _: WriterId, _: u64) -> bool {

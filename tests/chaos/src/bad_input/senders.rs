@@ -94,7 +94,7 @@ async fn over_one_socket(
     let (mut answers, mut socket) = tokio::io::split(socket.into_stream());
     let ping = masked(encoding, &encoding.encode_client(&ClientFrame::Ping(Ping { id: None })));
     let token = Some(rest.session().access_token.clone());
-    let identify = Identify { id: None, token, ticket: None, client: None, resume: Default::default() };
+    let identify = Identify { token, ..Identify::default() };
     let identify = encoding.encode_client(&ClientFrame::Identify(identify));
     socket.write_all(&masked(encoding, &identify)).await?;
     let mut pace = interval(FRAME_PACE);

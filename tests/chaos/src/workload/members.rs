@@ -72,7 +72,7 @@ async fn open_again(guest: &Participant, rooms: &Rooms, room: usize) {
         for _ in 0..4 {
             client.open(rooms.id(room));
             tokio::time::sleep(AGAIN).await;
-            client.live(rooms.id(room)).await;
+            _ = client.wait_live(rooms.id(room)).await; // the next round opens it again
         }
     };
     // When it takes longer, the end of the run opens it once more.

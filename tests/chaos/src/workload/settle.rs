@@ -37,11 +37,11 @@ pub(super) async fn arrive(participants: &[Participant], rooms: &Rooms) {
     for participant in participants {
         let Some(client) = participant.client() else { continue };
         let arrived = async {
-            client.settled().await;
+            _ = client.wait_settled().await;
             for room in participant.wanted() {
                 client.open(rooms.id(room));
                 if let Some(head) = heads[room] {
-                    client.caught_up(rooms.id(room), head).await;
+                    _ = client.wait_caught_up(rooms.id(room), head).await;
                 }
             }
         };

@@ -162,7 +162,6 @@ fn observer(
     connected_to: impl Fn() -> String + Send + Sync + 'static,
     heads: Heads,
 ) -> Observer {
-    let (previewed, previews) = (Arc::clone(&rooms), recorder.clone());
     let observer = Observer::new(move |observed| match observed {
         Observed::Received(frame) => {
             match frame {
@@ -184,7 +183,5 @@ fn observer(
         Observed::Lost => recorder.record(ClientEvent::Attention(Event::Lost)),
         Observed::Sent(_) | Observed::Seen(..) => {}
     });
-    observer.with_previews(move |latest| {
-        previews.record(ClientEvent::Attention(Event::preview(previewed.index(latest.room), latest)))
-    })
+    observer.with_previews()
 }

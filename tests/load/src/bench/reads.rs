@@ -155,7 +155,7 @@ async fn page(socket: &mut FrameSocket, room: RoomId, from: Option<HistoryFrom>)
 /// A connection that identifies itself with its first request.
 async fn connect(server: &Server, token: &str) -> Result<FrameSocket> {
     let (mut socket, token) = (FrameSocket::connect(server, ROOKERY_PATH).await?, Some(token.to_owned()));
-    let identify = Identify { id: None, token, ticket: None, client: None, resume: Default::default() };
+    let identify = Identify { token, ..Identify::default() };
     socket.send(&encode(&ClientFrame::Identify(identify)));
     Ok(socket)
 }

@@ -11,7 +11,7 @@ use clap::Args;
 use client::{Client, Event, Events, Rest, net::Server, rest::HttpMethod, streamed::UnfinishedMessages};
 use data_encoding::BASE64URL_NOPAD;
 use futures_util::future::try_join_all;
-use protocol::{Encoding, Kind, LeaseId, RoomId, ServerFrame, streamed::StreamedFrame};
+use protocol::{Encoding, Kind, LeaseId, RoomId, ServerFrame};
 use ring::hmac;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -196,13 +196,15 @@ impl Reader {
             );
             unfinished.apply(&event, Duration::ZERO);
             let (room, words) = match &event {
-                Event::Streamed(frame) => {
-                    self.bytes += Encoding::Json.encode_streamed(frame).len();
+                Event::Received(frame) if !matches!(**frame, ServerFrame::Entries(_)) => {
                     let room = match &**frame {
-                        StreamedFrame::Whole(whole) => whole.room,
-                        StreamedFrame::Text(added) => added.room,
-                        StreamedFrame::End(_) => continue,
+                        ServerFrame::Streamed(whole) => Some(whole.room),
+                        ServerFrame::StreamedText(added) => Some(added.room),
+                        ServerFrame::StreamedEnd(_) => None,
+                        _ => continue,
                     };
+                    self.bytes += Encoding::Json.encode_server(frame).len();
+                    let Some(room) = room else { continue };
                     let Some(shown) = unfinished.of(room).first() else { continue };
                     (room, shown.message.text.len() / WORD.len())
                 }

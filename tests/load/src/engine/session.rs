@@ -132,11 +132,11 @@ impl UserSession {
             if let Some((after, incarnation)) = joined.stream.position() {
                 joined.stream.phase = StreamPhase::Opening;
                 let incarnation = Some(incarnation);
-                resume.insert(joined.stream.room, Resume { after, open: true, incarnation });
+                resume.insert(joined.stream.room, Resume { after, open: true, incarnation, check: None });
             }
         }
         let (id, client) = (Some(self.next_id()), Some(NAME.to_owned()));
-        let identify = Identify { id, token: Some(token), ticket: None, client, resume };
+        let identify = Identify { id, token: Some(token), client, resume, ..Identify::default() };
         self.requests.push(ClientFrame::Identify(identify));
         let fresh = self.rooms.iter().filter(|joined| joined.stream.position().is_none());
         for room in fresh.map(|joined| joined.stream.room).collect::<Vec<_>>() {
@@ -276,7 +276,7 @@ impl UserSession {
 
     fn open(&mut self, room: RoomId) {
         let id = self.next_id();
-        self.requests.push(ClientFrame::Open(Open { id, room, after: None, incarnation: None }));
+        self.requests.push(ClientFrame::Open(Open { id, room, after: None, incarnation: None, check: None }));
     }
 
     fn next_id(&mut self) -> RequestId {

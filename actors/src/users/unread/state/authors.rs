@@ -1,8 +1,9 @@
 //! Tells the readers of a room when the profile of one of its authors changes. A node keeps one set of authors for all readers.
 
-use protocol::{RoomId, UserId};
+use protocol::{RoomId, ServerFrame, UserId, server::Changed};
 
 use super::{Output, UnreadState};
+use crate::session::FrameClass;
 
 /// Authors of all rooms together: some 10 MB. Changes of further ones are not announced, as if a `changed` were dropped.
 const MAX_AUTHORS: usize = 200_000;
@@ -21,12 +22,15 @@ impl UnreadState {
 
     /// Tells the sessions of other users that have such a room open.
     pub(crate) fn profile_changed(&self, author: UserId, out: &mut Vec<Output>) {
+        let changed = ServerFrame::Changed(Changed { profiles: vec![author], preferences: false });
         let from = self.authors.range((author, RoomId::from_u128(0))..);
         for (_, room) in from.take_while(|(user, _)| *user == author) {
             let members = self.rooms.get(room).into_iter().flat_map(|watched| &watched.members);
             let sessions = members.filter(|user| **user != author).flat_map(|user| self.told_sessions(*user));
             let readers = sessions.filter(|to| to.open.contains(room));
-            out.extend(readers.map(|to| Output::PushChanged(to.session.clone(), author)));
+            out.extend(
+                readers.map(|to| Output::Push(to.session.clone(), changed.clone(), FrameClass::Ephemeral)),
+            );
         }
     }
 }

@@ -108,7 +108,7 @@ impl UnreadState {
         for output in out {
             match output {
                 Output::Push(session, frame, _) => effects.frames.push((session.id.as_u128(), frame)),
-                Output::PushLatest(..) | Output::PushTotals(..) | Output::PushChanged(..) => {
+                Output::PushLatest(..) => {
                     panic!("no session gets that here")
                 }
                 Output::Notify(session, notice) => effects.notices.push((session.id.as_u128(), notice)),

@@ -2,9 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use protocol::{RoomId, UserId, server::Totals};
+use protocol::{RoomId, ServerFrame, UserId, server::Totals};
 
 use super::{Output, UnreadState};
+use crate::session::FrameClass;
 
 /// The users who receive totals, and what has changed since these were sent.
 #[derive(Default)]
@@ -99,7 +100,11 @@ impl UnreadState {
         summed.progress = progress;
         if progress == Progress::Current && summed.sent.replace(totals) != Some(totals) {
             let sessions = self.told_sessions(user).filter(|to| to.wants_totals);
-            out.extend(sessions.map(|to| Output::PushTotals(to.session.clone(), totals)));
+            out.extend(
+                sessions.map(|to| {
+                    Output::Push(to.session.clone(), ServerFrame::Totals(totals), FrameClass::Answer)
+                }),
+            );
         }
     }
 }

@@ -9,8 +9,8 @@ const ID: StreamedId = StreamedId::from_u128(7);
 impl Screen {
     fn streamed(&mut self, mut frame: Value) {
         (frame["room"], frame["id"]) = (json!(ENGINES), json!(ID));
-        let frame = Encoding::Json.decode_streamed(frame.to_string().as_bytes()).unwrap();
-        self.put(Input::Client(Event::Streamed(frame.into())));
+        let frame = Encoding::Json.decode_server(frame.to_string().as_bytes()).unwrap();
+        self.put(Input::Client(Event::Received(frame.into())));
     }
 
     /// Bob begins to answer a question.

@@ -32,6 +32,7 @@ pub(super) const NOT_SENT: &[(&str, &str)] = &[
     ("status", "is about the sender alone"),
     ("refresh", "is about signing in"),
     ("ping", "is about the connection"),
+    ("authors", "needs an open room, and is about no message"),
 ];
 /// The other frames of the server, with the reason.
 pub(super) const NOT_AWAITED: &[(&str, &str)] = &[
@@ -42,6 +43,14 @@ pub(super) const NOT_AWAITED: &[(&str, &str)] = &[
     ("refreshed", "is about signing in"),
     ("pong", "is about the connection"),
     ("goodbye", "is about the connection"),
+    ("receipt", "is compared when it comes"),
+    ("draft", "is compared when it comes"),
+    ("profiles", "answers `authors`"),
+    ("latest", "goes only to connections that ask for it"),
+    ("totals", "goes only to connections that ask for it"),
+    ("streamed", "goes only to connections that ask for it"),
+    ("streamed_text", "goes only to connections that ask for it"),
+    ("streamed_end", "goes only to connections that ask for it"),
 ];
 /// Stands for the frames that nobody has asked for.
 pub(super) const LIVE: &str = "what a connected client is told";
@@ -63,7 +72,7 @@ impl Socket {
         let mut socket =
             Self { client: SocketClient::new(socket, 0), learned: BTreeMap::new(), has_open_room: false };
         let token = &world.user(viewer).token;
-        let identify = json!({ "type": "identify", "token": token, "changes": true, "resume": resume });
+        let identify = json!({ "type": "identify", "token": token, "resume": resume });
         socket.ask(world, identify, &["welcome"]).await;
         let lobby = format!("room {}", json!(world.landmarks.lobby));
         socket.until(|learned| learned.contains_key(&lobby)).await;

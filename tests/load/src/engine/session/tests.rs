@@ -140,7 +140,10 @@ fn unanswered_messages_are_sent_again_unchanged_after_a_resume() {
     fixture.session.connect("a token".to_owned(), 2_000);
     let sent = fixture.sent();
     let [ClientFrame::Identify(identify), ClientFrame::Send(again)] = &sent[..] else { panic!("{sent:?}") };
-    assert_eq!(identify.resume[&ROOM], Resume { after: 10, open: true, incarnation: Some(Incarnation(1)) });
+    assert_eq!(
+        identify.resume[&ROOM],
+        Resume { after: 10, open: true, incarnation: Some(Incarnation(1)), check: None }
+    );
     assert_eq!(*again, send);
     // It was stored: reading it from the log answers it, without an `ack`.
     fixture.opened(10, 11);

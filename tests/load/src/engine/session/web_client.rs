@@ -94,7 +94,7 @@ impl WebClient {
 
     /// The positions of the closed rooms, for `identify`.
     pub(super) fn resume(&self) -> BTreeMap<RoomId, Resume> {
-        let position = |after| Resume { after, open: false, incarnation: None };
+        let position = |after| Resume { after, open: false, incarnation: None, check: None };
         self.closed.iter().filter_map(|closed| Some((closed.room, position(closed.head?)))).collect()
     }
 
