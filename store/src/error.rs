@@ -37,9 +37,8 @@ pub enum StoreError {
     },
     /// Releases that this program can't run beside may still use the keyspace.
     #[error(
-        "releases before {previous} can still use this keyspace. Stop all its servers and run `rookery migrate`, which locks these releases \
-         out. To avoid the downtime, update to {previous} and finalise that update first",
-        previous = crate::traits::updates::Release::PREVIOUS
+        "releases before 0.4.0 can still use this keyspace. Stop all its servers and run `rookery migrate`, which locks these releases \
+         out. To avoid the downtime, update to 0.4.0 and finalise that update first"
     )]
     OutdatedKeyspace,
     /// An older version of the program has created the tables, and this one needs more of them.

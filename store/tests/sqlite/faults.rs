@@ -211,7 +211,7 @@ fn a_store_of_a_later_version_is_refused() {
     let db = rusqlite::Connection::open(folder.path().join("rookery.db")).unwrap();
     db.execute("UPDATE schema_version SET version = 99", []).unwrap();
     let error = open(folder.path()).unwrap_err();
-    assert_eq!(error, StoreError::NewerSchema { found: 99, known: 10 });
+    assert_eq!(error, StoreError::NewerSchema { found: 99, known: 11 });
 }
 
 #[tokio::test]

@@ -83,7 +83,7 @@ async fn an_older_database_is_copied_for_its_user_alone_and_then_brought_up_to_d
     drop(open(folder.path()).unwrap());
     let copy = file("rookery.schema-1.db");
     assert_eq!(databases(folder.path()), [file("rookery.db"), copy.clone()], "one copy for one change");
-    assert_eq!((version(&file("rookery.db")), version(&copy)), (10, 1));
+    assert_eq!((version(&file("rookery.db")), version(&copy)), (11, 1));
     assert_eq!(fs::metadata(&copy).unwrap().permissions().mode() & 0o777, 0o600);
 
     // The copy can be used as a database.
@@ -119,5 +119,5 @@ fn without_a_copy_the_tables_stay_as_they_are() {
     assert_eq!(version(&folder.path().join("rookery.db")), 1);
     fs::remove_dir(in_the_way).unwrap();
     drop(open(folder.path()).unwrap());
-    assert_eq!(version(&folder.path().join("rookery.db")), 10);
+    assert_eq!(version(&folder.path().join("rookery.db")), 11);
 }

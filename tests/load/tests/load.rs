@@ -1,7 +1,5 @@
 //! The load generator against the real binary: few people for few seconds, with everything that it checks.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::{fs, path::Path, process::Command};
 
 use serde_json::Value;

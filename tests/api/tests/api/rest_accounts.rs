@@ -256,7 +256,7 @@ async fn a_web_sign_in_keeps_its_refresh_token_in_a_cookie() {
     let reply = server.post("/v1/sessions").header("origin", ORIGIN).json(body).send().await.expect(200);
     assert!(reply.json().get("refresh_token").is_none());
     let line = reply.headers[header::SET_COOKIE].to_str().unwrap();
-    for part in ["HttpOnly", "SameSite=Strict", "Path=/v1/sessions", "Secure", "Max-Age=2592000"] {
+    for part in ["HttpOnly", "SameSite=Strict", "Path=/;", "Secure", "Max-Age=2592000"] {
         assert!(line.contains(part), "{line}");
     }
     let cookie = format!("__Host-rookery_refresh={}", reply.cookie().unwrap());

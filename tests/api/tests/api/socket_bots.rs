@@ -110,5 +110,5 @@ async fn changes_drafts_and_receipts_reach_a_socket_without_flags_unless_it_is_f
     }
     limited.send_frame(json!({ "type": "ping" })).await;
     limited.receive("pong").await;
-    assert_eq!(json!(limited.set_aside), json!([]));
+    assert_eq!(Vec::from_iter(limited.set_aside.iter().map(|frame| &frame["type"])), ["welcome"]);
 }

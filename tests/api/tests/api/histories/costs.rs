@@ -47,7 +47,6 @@ async fn reads(server: &RestServer, metrics: &StoreMetrics, size: Seq) -> Vec<u6
     counts
 }
 
-#[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
 async fn check(store: Arc<dyn Store>, metrics: &StoreMetrics, published: [[u64; 3]; 2]) {
     let (auth, rest) = lenient();
     let server = server_on(store, auth, rest).await;
