@@ -128,7 +128,7 @@ test("while single sign-on is required, only guests register, and a password lea
   await ada.auth.request("PATCH", "/v1/admin/settings", { require_sso: true });
   await open(await invite({ rooms: [room], guest: true, email: "gil@example.com" }));
   await page.reload();
-  await sees(/gil@example.com.*You will be a guest/);
+  await sees(/gil@example.com.*You will be a guest/s);
   await page.getByLabel("Your name").waitFor();
   await fitsAndIsAccessible("guest-invitation");
 
