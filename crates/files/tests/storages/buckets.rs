@@ -1,13 +1,9 @@
 //! Where a bucket differs from a folder.
 
-use std::fs::File;
+use futures_util::stream;
+use rookery_files::{FileError, FileStorage, Objects, ProcessingOptions, StorageOptions};
 
-use rookery_files::{FileError, FileStorage, ProcessingOptions, StorageOptions};
-
-use crate::{
-    storages::{in_s3, outages::own_server, s3_options},
-    support::{folder, upload},
-};
+use crate::storages::{outages::own_server, s3_options};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an S3 store: make test-services"]
@@ -25,11 +21,9 @@ async fn a_bucket_that_keeps_deleted_files_is_recognised_when_it_is_opened() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an S3 store: make test-services"]
 async fn a_file_of_more_than_10_000_parts_is_refused_before_it_is_copied() {
-    let (bucket, (storage, folder)) = (in_s3().await, folder().await);
-    let content = upload(&storage, b"a").await.unwrap().content;
+    let server = tokio::task::spawn_blocking(rookery_test_s3::shared).await.unwrap().unwrap();
+    let bucket = Objects::open(StorageOptions::S3(s3_options(server))).await.unwrap();
     let most = 10_000 * 5 * 1024 * 1024;
-    let name = content.to_string();
-    let path = folder.path().join("contents").join(&name[..2]).join(&name);
-    File::create(path).unwrap().set_len(most + 1).unwrap(); // sparse
-    assert_eq!(storage.copy_to(content, &bucket.storage).await, Err(FileError::TooLargeToStore { most }));
+    let written = bucket.write_checked("huge", most + 1, stream::empty()).await;
+    assert_eq!(written, Err(FileError::TooLargeToStore { most }));
 }
