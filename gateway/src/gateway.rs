@@ -16,6 +16,7 @@ use crate::{
     limits::AddressLimiter,
     listener,
     listener::Listener,
+    proxies::{ProxyName, TrustedProxy},
     send_tracer::SendTracer,
     session::{GatewayContext, Meter, SessionRegistry},
     tls::{Certificates, TlsError},
@@ -80,9 +81,11 @@ impl Gateway {
     ///
     /// # Errors
     /// When the address is in use or the certificate can't be used.
-    #[expect(clippy::unused_async, reason = "tells callers that it needs a runtime")]
     pub async fn start(parts: GatewayParts) -> Result<Self, GatewayStartError> {
         let GatewayParts { rooms, users, identifier, router, views, clock, random, tracer, settings } = parts;
+        for name in proxy_names(&settings) {
+            name.resolve_first().await;
+        }
         let at = settings.listen;
         let listen = |source| GatewayStartError::Listen { address: at, source };
         let certificates = settings.tls.clone().map(Certificates::load).transpose()?;
@@ -134,6 +137,7 @@ impl Gateway {
             unidentified,
             turned_away: Arc::new(Semaphore::new(listener::MAX_TURNED_AWAY)),
             refused_origins: Default::default(),
+            untrusted_proxies: Default::default(),
             tasks: gateway.tasks.clone(),
             stop: gateway.stop.clone(),
             abort: gateway.abort.clone(),
@@ -147,6 +151,9 @@ impl Gateway {
         self.background.spawn(self.context.timers.clone().run(stop()));
         if let Some(certificates) = self.certificates.clone() {
             self.background.spawn(certificates.watch(stop()));
+        }
+        for name in proxy_names(&self.context.settings) {
+            self.background.spawn(name.watch(stop()));
         }
     }
 
@@ -201,6 +208,10 @@ impl Gateway {
         self.background.close();
         self.background.wait().await;
     }
+}
+
+fn proxy_names(settings: &SocketSettings) -> Vec<Arc<ProxyName>> {
+    settings.trusted_proxies.iter().filter_map(TrustedProxy::name).collect()
 }
 
 /// Without [`Self::stop`], all connections are aborted.

@@ -5,7 +5,7 @@
 //!
 //! * [`gateway`]: starts and stops everything;
 //! * [`listener`]: accepts connections, speaks TLS ([`tls`]) and HTTP, and tells upgrades from other requests;
-//!   [`request`]: what it tells the router;
+//!   [`request`]: what it tells the router; [`proxies`]: who may name a client's IP address;
 //! * [`session`]: one WebSocket, from `identify` to its close;
 //! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half, under [`web_socket`];
 //! * [`send_window`]: the sends that no room has answered yet;
@@ -34,6 +34,7 @@ pub mod limits;
 pub mod listener;
 pub mod origins;
 pub mod outbox;
+pub mod proxies;
 pub mod request;
 pub mod rest_views;
 mod send_tracer;
@@ -50,6 +51,7 @@ mod web_socket;
 pub use counters::Counters;
 pub use frames::Frames;
 pub use gateway::{Gateway, GatewayParts, GatewayStartError};
+pub use proxies::TrustedProxy;
 pub use request::ClientAddress;
 pub use rest_views::RestViews;
 pub use session::Meter;

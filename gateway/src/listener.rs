@@ -8,6 +8,7 @@ mod method_override;
 mod path_prefix;
 mod refused_origins;
 mod turn_away;
+mod untrusted_proxies;
 mod upgrade;
 
 use std::{
@@ -74,6 +75,7 @@ pub(crate) struct Listener {
     /// For connections beyond a limit, which get an answer but are not served.
     pub(crate) turned_away: Arc<Semaphore>,
     pub(crate) refused_origins: refused_origins::RefusedOrigins,
+    pub(crate) untrusted_proxies: untrusted_proxies::UntrustedProxies,
     pub(crate) tasks: TaskTracker,
     /// Ends accepting, and open connections after their current request.
     pub(crate) stop: CancellationToken,
@@ -215,6 +217,7 @@ impl Listener {
         if !host::is_accepted(connection.address, self.port, request.headers(), settings) {
             return Ok(host::refusal());
         }
+        self.untrusted_proxies.log(connection.address, request.headers(), settings);
         let address = address::client(
             connection.address,
             request.headers(),

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use protocol::limits::Rates;
 
-use crate::limits::{Network, Rate};
+use crate::{limits::Rate, proxies::TrustedProxy};
 
 /// Settings of the gateway's sockets.
 #[derive(Debug, Clone)]
@@ -26,7 +26,7 @@ pub struct SocketSettings {
     /// one day.
     pub hsts_max_age: Duration,
     /// Proxies that are trusted to say whom they serve. Default none.
-    pub trusted_proxies: Vec<Network>,
+    pub trusted_proxies: Vec<TrustedProxy>,
     /// The header in which they say so. Default `X-Forwarded-For`.
     pub proxy_header: ProxyHeader,
 

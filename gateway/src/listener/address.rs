@@ -4,11 +4,16 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::HeaderMap;
 
-use crate::{ProxyHeader, limits::Network};
+use crate::{ProxyHeader, proxies::TrustedProxy};
 
 /// The client's address: the peer's, unless that is a trusted proxy. Then it is the right-most address in the header that is not
 /// a trusted proxy. Anything left of it may be forged.
-pub(super) fn client(peer: IpAddr, headers: &HeaderMap, header: ProxyHeader, proxies: &[Network]) -> IpAddr {
+pub(super) fn client(
+    peer: IpAddr,
+    headers: &HeaderMap,
+    header: ProxyHeader,
+    proxies: &[TrustedProxy],
+) -> IpAddr {
     let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.contains(address));
     let mut client = peer;
     if !is_proxy(peer) {
@@ -27,7 +32,7 @@ pub(super) fn client(peer: IpAddr, headers: &HeaderMap, header: ProxyHeader, pro
 }
 
 impl ProxyHeader {
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::XForwardedFor => "x-forwarded-for",
             Self::Forwarded => "forwarded",

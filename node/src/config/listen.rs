@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail};
-use gateway::limits::Network;
+use gateway::TrustedProxy;
 use serde::Deserialize;
 
 use super::{
@@ -44,7 +44,7 @@ impl ListenConfig {
     }
 
     /// Proxies that are trusted to name the client they serve.
-    pub(crate) fn trusted_proxies(&self) -> Result<Vec<Network>> {
+    pub(crate) fn trusted_proxies(&self) -> Result<Vec<TrustedProxy>> {
         let parse =
             |text: &String| text.parse().with_context(|| format!("listen.trusted_proxies contains {text:?}"));
         self.trusted_proxies.iter().map(parse).collect()

@@ -71,8 +71,9 @@ fn a_file_goes_over_the_defaults_and_the_environment_over_both() {
 
 #[test]
 fn lists_come_from_the_environment_too() {
-    let config = load("", &[("ROOKERY__LISTEN__TRUSTED_PROXIES", "10.0.0.0/8,127.0.0.1")]).unwrap();
-    assert_eq!(config.listen.trusted_proxies().unwrap().len(), 2);
+    let config =
+        load("", &[("ROOKERY__LISTEN__TRUSTED_PROXIES", "10.0.0.0/8,127.0.0.1,proxy.example")]).unwrap();
+    assert_eq!(config.listen.trusted_proxies().unwrap().len(), 3);
 }
 
 #[test]
