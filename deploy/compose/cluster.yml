@@ -29,7 +29,7 @@ x-environment: &environment
   ROOKERY__LISTEN__ADDRESS: 0.0.0.0:8080
   ROOKERY__LISTEN__PUBLIC_URL: https://${HOST:-localhost}
   ROOKERY__LISTEN__BEHIND_PROXY: "true"
-  ROOKERY__LISTEN__TRUSTED_PROXIES: 172.30.77.0/24
+  ROOKERY__LISTEN__TRUSTED_PROXIES: 172.30.77.10
   ROOKERY__STORE__KIND: scylla
   ROOKERY__SCYLLA__CONTACT_POINTS: scylla:9042
   ROOKERY__CLUSTER__ENABLED: "true"
@@ -112,6 +112,10 @@ services:
       - ./cluster/Caddyfile:/etc/caddy/Caddyfile:ro
       - certificates:/data
     ports: ["80:80", "443:443"]
+    networks:
+      default:
+        # Only this address may name a client's IP address.
+        ipv4_address: 172.30.77.10
     restart: unless-stopped
 
   collector:
@@ -155,7 +159,7 @@ networks:
     ipam:
       config:
         - subnet: 172.30.77.0/24
-          # Other containers get addresses from here, so that they take none of the servers'.
+          # Other containers get addresses from here, so that they take none of the fixed ones.
           ip_range: 172.30.77.128/25
 
 volumes:

@@ -12,7 +12,7 @@ services:
       ROOKERY__LISTEN__ADDRESS: 0.0.0.0:8080
       ROOKERY__LISTEN__PUBLIC_URL: https://${HOST:-localhost}
       ROOKERY__LISTEN__BEHIND_PROXY: "true"
-      ROOKERY__LISTEN__TRUSTED_PROXIES: 172.30.76.0/24
+      ROOKERY__LISTEN__TRUSTED_PROXIES: 172.30.76.254
     volumes:
       - data:/data
     read_only: true
@@ -29,6 +29,10 @@ services:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro
       - certificates:/data
     ports: ["80:80", "443:443"]
+    networks:
+      default:
+        # Only this address may name a client's IP address.
+        ipv4_address: 172.30.76.254
     restart: unless-stopped
 
 networks:

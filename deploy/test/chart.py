@@ -12,6 +12,7 @@ import tempfile
 import threading
 import tomllib
 import unittest
+from collections.abc import Iterator
 from pathlib import Path
 
 import yaml
@@ -34,6 +35,7 @@ def namespaces(*names):
 SINGLE = {
     "host": "chat.example",
     "image": {"repository": "rookery"},
+    "proxy": {"namespace": "traefik", "podLabels": {"app.kubernetes.io/name": "traefik"}},
     "secrets": {"existing": "rookery", "existingLink": "rookery-link"},
     "networkPolicy": {"clients": namespaces("ingress-nginx", "traefik"), "database": namespaces("scylla")},
 }
@@ -45,6 +47,9 @@ OPERATORS = PRODUCTION | {
     "networkPolicy": {"clients": namespaces("gateways", "envoy-gateway-system"), "identityProvider": {"to": namespaces("keycloak")}},
 }
 CHECKED = {"check": {"enabled": True}}
+# For the API server of these tests, which knows neither kind.
+PLAIN = SINGLE | {"ingress": {"enabled": False}, "networkPolicy": {"enabled": False}}
+PROXY_POD = {"metadata": {"labels": SINGLE["proxy"]["podLabels"] | {"pod-template-hash": "1"}}, "spec": {}}
 # Has every kind of pod.
 GROWING = PRODUCTION | CHECKED | {"cluster": {"fromSingleServer": True}, "config": {"files": {"store": "s3"}}}
 
@@ -69,11 +74,12 @@ def render(values, *options, release="rookery", namespace="rookery", chart=CHART
 
 
 @contextlib.contextmanager
-def kubernetes(*paths):
-    """Runs an API server that has only the objects at these paths, such as secrets/rookery. Yields the options with which Helm uses it."""
-    kinds = {"v1": ["Secret", "ConfigMap", "Service", "ServiceAccount", "PersistentVolumeClaim"], "apps/v1": ["StatefulSet"]}
+def kubernetes(*paths: str, proxy_pod: dict = PROXY_POD) -> Iterator[list[str]]:
+    """Runs an API server with only the objects at these paths, such as secrets/rookery, and a proxy. Yields Helm's options for it."""
+    kinds = {"v1": ["Secret", "ConfigMap", "Pod", "Service", "ServiceAccount", "PersistentVolumeClaim"], "apps/v1": ["StatefulSet"]}
     responses = {"/api/v1/namespaces/rookery/serviceaccounts": {"apiVersion": "v1", "kind": "ServiceAccountList", "items": []}}
     responses |= {f"/api/v1/namespaces/rookery/{path}": {"apiVersion": "v1", "kind": "Secret"} for path in paths}
+    responses["/api/v1/namespaces/traefik/pods"] = {"apiVersion": "v1", "kind": "PodList", "items": [proxy_pod]}
     apps = {"groupVersion": "apps/v1", "version": "v1"}
     responses |= {
         "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
@@ -134,6 +140,7 @@ def normalise(value):
     if isinstance(value, list):
         return sorted(map(normalise, value), key=lambda item: item.get("name", "") if isinstance(item, dict) else "")
     if isinstance(value, str):
+        value = re.sub(r"rookery-proxy-[0-9a-f]{8}", "rookery-proxy", value)
         return re.sub(r"^rookery-([a-z0-9]{10}|migration|hooks)$", "rookery", value)
     return value
 
@@ -170,7 +177,8 @@ class Drift(unittest.TestCase):
     def test_the_chart_renders_the_same_resources_as_each_overlay(self):
         for overlay, values in {"single": SINGLE, "production": PRODUCTION, "autoscale": AUTOSCALE}.items():
             with self.subTest(overlay):
-                expected = comparable(parse(run("kubectl", "kustomize", K8S / "overlays" / overlay)))
+                proxy = parse((K8S / "proxy-service.yaml").read_text())
+                expected = comparable(parse(run("kubectl", "kustomize", K8S / "overlays" / overlay)) + proxy)
                 found = comparable(render(values))
                 self.assertCountEqual(found, expected)
                 for name, resource in expected.items():
@@ -215,11 +223,12 @@ class Rendering(unittest.TestCase):
     def test_two_releases_can_share_any_namespace(self):
         for release in ["a", "b" * 37]:
             for resource in render(AUTOSCALE | OPERATORS, release=release, namespace="123"):
-                self.assertEqual(resource["metadata"]["namespace"], "123")
+                is_for_proxy = resource["metadata"]["labels"].get(COMPONENT) == "proxy"
+                self.assertEqual(resource["metadata"]["namespace"], "traefik" if is_for_proxy else "123")
                 self.assertRegex(resource["metadata"]["name"], f"^{release}-rookery")
                 self.assertLessEqual(len(resource["metadata"]["name"]), 63)
                 spec = resource.get("spec", {})
-                if (selector := spec.get("selector", spec.get("podSelector"))) is not None:
+                if (selector := spec.get("selector", spec.get("podSelector"))) is not None and not is_for_proxy:
                     self.assertEqual(selector.get("matchLabels", selector)[INSTANCE], release)
 
     def test_rendering_is_repeatable(self):
@@ -262,6 +271,7 @@ class Rendering(unittest.TestCase):
             "host=https://chat.example": "/host",
             "image.repository=": "/image/repository",
             "image.repository=rookery:1": "/image/repository",
+            "proxy.namespace=": "both proxy.namespace and proxy.podLabels",
             "replicaCount=3": "replicaCount",
             "ingress.class=nginx": "'class'",
             "cluster.replicas=-1": "/cluster/replicas",
@@ -315,11 +325,6 @@ class Rendering(unittest.TestCase):
         changed = render(values, f"--set=config.outbound.proxy={url}0")
         self.assertNotEqual(pods(changed)["server"]["metadata"], pods(resources)["server"]["metadata"])
 
-    def test_the_notes_warn_while_every_pod_can_forge_an_address(self):
-        for setting, warns in {"maintenance=false": False, "networkPolicy.clients=[]": True, "networkPolicy.enabled=false": True}.items():
-            command = ["helm", "install", "rookery", CHART, "--dry-run=client", "--values", "-", "--set-json", setting]
-            self.assertEqual("forge a client's IP address" in run(*command, stdin=json.dumps(SINGLE)), warns, setting)
-
     def test_values_reach_the_pods_that_the_manual_names(self):
         of_rookery = {"server", "check", "migration", "copy"}
         everywhere = of_rookery | {"test"}
@@ -348,7 +353,7 @@ class Rendering(unittest.TestCase):
 
     def test_the_examples_for_platforms_have_their_effect(self):
         for example in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/operate/kubernetes-platforms.md").read_text(), re.S):
-            render(GROWING | yaml.safe_load(example))
+            render(GROWING | yaml.safe_load(example), "--set=config.files.store=s3")
         resources = render(GROWING, "--set=openshift=true,ipv6=true,ingress.tls=false,service.type=LoadBalancer,service.port=443")
         self.assertNotRegex(json.dumps(resources), 'runAsUser|runAsGroup|fsGroup"')
         self.assertNotIn("0.0.0.0:", json.dumps(configuration(resources)))
@@ -356,6 +361,40 @@ class Rendering(unittest.TestCase):
         service = comparable(resources)["Service/rookery"]["spec"]
         self.assertEqual((service["type"], service["ports"][0]["port"]), ("LoadBalancer", 443))
         self.assertIn("http://rookery:443", json.dumps(pods(resources)["test"]))
+
+
+class Proxies(unittest.TestCase):
+    def test_only_the_named_pods_are_trusted_and_every_pod_may_connect(self) -> None:
+        names = set()
+        for namespace in ["one", "other"]:
+            resources = render(SINGLE | {"networkPolicy": {}}, namespace=namespace)
+            [service] = [resource for resource in resources if resource["metadata"]["namespace"] == "traefik"]
+            names.add(name := service["metadata"]["name"])
+            self.assertEqual((service["spec"]["clusterIP"], service["spec"]["selector"]), ("None", SINGLE["proxy"]["podLabels"]))
+            self.assertEqual(configuration(resources)["listen"]["trusted_proxies"], [f"{name}.traefik.svc"])
+            self.assertNotIn("from", comparable(resources)["NetworkPolicy/clients"]["spec"]["ingress"][0])
+        self.assertEqual(len(names), 2)
+
+    def test_a_load_balancer_is_trusted_alone_or_beside_the_pods(self) -> None:
+        values = SINGLE | {"config": {"listen": {"trusted_proxies": ["10.0.200.0/24"]}}}
+        for proxy, expected in [({}, []), (SINGLE["proxy"], ["rookery-proxy.traefik.svc"])]:
+            found = comparable(render(values | {"proxy": proxy}))
+            self.assertEqual(found["ConfigMap/rookery"]["data"]["listen"]["trusted_proxies"], [*expected, "10.0.200.0/24"])
+            self.assertEqual("Service/proxy" in found, bool(proxy))
+
+    def test_values_without_a_proxy_are_refused(self) -> None:
+        with self.assertRaisesRegex(CommandError, "name the pods of your ingress controller"):
+            render(SINGLE | {"proxy": {}})
+
+    def test_labels_that_match_no_pod_are_refused(self) -> None:
+        with kubernetes("secrets/rookery") as options, self.assertRaisesRegex(CommandError, "no pod in the namespace traefik"):
+            render(PLAIN, *options, "--set=proxy.podLabels.role=edge")
+
+    def test_a_controller_in_the_network_of_its_node_needs_addresses(self) -> None:
+        with kubernetes("secrets/rookery", proxy_pod=PROXY_POD | {"spec": {"hostNetwork": True}}) as options:
+            render(PLAIN, *options, "--set=config.listen.trusted_proxies={10.0.0.0/24}")
+            with self.assertRaisesRegex(CommandError, "their node's network"):
+                render(PLAIN, *options)
 
 
 class Hooks(unittest.TestCase):
@@ -375,15 +414,14 @@ class Hooks(unittest.TestCase):
         (parent / "Chart.yaml").write_text("{apiVersion: v2, name: parent, version: 1.0.0}")
         shutil.copytree(CHART, parent / "charts/rookery")
         options = self.enterContext(kubernetes("secrets/rookery"))
-        plain = SINGLE | {"ingress": {"enabled": False}, "networkPolicy": {"enabled": False}}
-        self.assertIn("check", pods(render(plain, *options)))
-        self.assertIn("check", pods(render({"rookery": plain}, *options, "--is-upgrade", chart=parent)))
+        self.assertIn("check", pods(render(PLAIN, *options)))
+        self.assertIn("check", pods(render({"rookery": PLAIN}, *options, "--is-upgrade", chart=parent)))
         for name, more in {
             "Secret later": {"secrets": {"existing": "later"}},
             "ConfigMap later": {"extraEnvFrom": [{"configMapRef": {"name": "later"}}]},
         }.items():
             with self.subTest(name):
-                values = plain | more
+                values = PLAIN | more
                 self.assertNotIn("check", pods(render(values, *options)))
                 self.assertNotIn("check", pods(render({"rookery": values}, *options, "--is-upgrade", chart=parent)))
                 for refused in [(values, "--is-upgrade"), (values | CHECKED,)]:
@@ -420,12 +458,15 @@ class Upgrade(unittest.TestCase):
 
     def test_no_immutable_field_has_changed_since_the_first_chart(self):
         for values in [SINGLE, PRODUCTION]:
-            old, new = (one(render(values, chart=chart), "StatefulSet")["spec"] for chart in [self.old, CHART])
+            known = {key: value for key, value in values.items() if key != "proxy"}
+            old, new = (one(resources, "StatefulSet")["spec"] for resources in [render(known, chart=self.old), render(values)])
             self.assertEqual(old | {"template": None}, new | {"template": None})
 
-    def test_the_defaults_of_the_first_chart_suffice(self):
+    def test_the_defaults_of_the_first_chart_suffice_without_its_trusted_proxies(self):
         for values in [SINGLE, OPERATORS]:
-            self.assertEqual(render(values, chart=self.reusing), render(values))
+            self.assertEqual(render(values, "--set-json=config.listen.trusted_proxies=[]", chart=self.reusing), render(values))
+        with self.assertRaisesRegex(CommandError, "has all private networks"):
+            render(SINGLE, chart=self.reusing)
 
 
 if __name__ == "__main__":

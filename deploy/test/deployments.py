@@ -47,6 +47,7 @@ RENDERED_OPTIONS = {
     "operators": render_with("overlays/production", "cert-manager", "prometheus-operator"),
     "gateway": render_with("base", "gateway"),
     "identity-provider": render_with("base", "identity-provider"),
+    "proxy": [yaml.safe_load((DEPLOY / "k8s/proxy-service.yaml").read_text())],
     "rollback": [yaml.safe_load((DEPLOY / "k8s/rollback.yaml").read_text())],
     "scylla": render(DEPLOY / "k8s/scylla"),
     "scylla-racks": render(DEPLOY / "k8s/scylla-racks"),
@@ -267,6 +268,17 @@ class Network(unittest.TestCase):
         [gateway] = one("gateway", "HTTPRoute")["spec"]["parentRefs"]
         for namespace, is_open in [(gateway["namespace"], True), ("envoy-gateway-system", True), ("another-namespace", False)]:
             self.assertEqual(allows("gateway", "ingress", namespace, "http"), is_open, namespace)
+
+    def test_overlays_trust_only_the_service_of_the_proxy(self) -> None:
+        name = "{name}.{namespace}.svc".format(**one("proxy", "Service", "rookery-proxy")["metadata"])
+        for overlay in ("single", "production", "autoscale"):
+            self.assertEqual(tomllib.loads(configuration(overlay))["listen"]["trusted_proxies"], [name], overlay)
+
+    def test_compose_trusts_only_its_proxy(self) -> None:
+        for file in (DEPLOY / "compose").glob("*.yml"):
+            services = yaml.safe_load(file.read_text())["services"]
+            trusted = {service.get("environment", {}).get("ROOKERY__LISTEN__TRUSTED_PROXIES") for service in services.values()}
+            self.assertEqual(trusted - {None}, {services["proxy"]["networks"]["default"]["ipv4_address"]}, file.name)
 
     def test_envoy_ends_no_response_for_its_length(self):
         for rule in one("gateway", "HTTPRoute")["spec"]["rules"]:

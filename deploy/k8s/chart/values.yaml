@@ -9,6 +9,13 @@ image:
   # Names of Secrets with the registry's credentials.
   pullSecrets: []
 
+# Required, unless config.listen.trusted_proxies is set: the pods of your ingress controller or Gateway. Only they may name a client's IP
+# address. The chart creates a headless Service in their namespace, through which the servers follow their addresses.
+proxy:
+  namespace: ""
+  # Such as {app.kubernetes.io/name: traefik}.
+  podLabels: {}
+
 # Prefix of all resource names. Empty: the release's name, followed by "-rookery" unless it contains "rookery".
 fullnameOverride: ""
 
@@ -72,8 +79,8 @@ secrets:
 # Sections and keys of rookery.toml: `rookery config` prints all. They go into a ConfigMap, so pass passwords as files.
 config:
   listen:
-    # Narrow this to the network of your ingress controller: clients within these networks share the limits of one IP address.
-    trusted_proxies: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
+    # Addresses, networks or host names of proxies besides the pods in `proxy`, such as a load balancer that sets X-Forwarded-For.
+    trusted_proxies: []
 
 service:
   type: ClusterIP
@@ -117,7 +124,7 @@ dashboards:
 # The policies apply only to this release's pods. Each list has NetworkPolicy peers, and an empty list allows every peer.
 networkPolicy:
   enabled: true
-  # Who may connect to the HTTP port. Narrow this to your ingress controller.
+  # Who may connect to the HTTP port: your ingress controller, and your backends in the cluster.
   clients: []
   # Where the database is. Only the ports of its contact points and ScyllaDB's shard-aware ports are open.
   database: []

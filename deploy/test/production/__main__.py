@@ -42,7 +42,9 @@ class ProductionTest:
         say("the services and Traefik are running")
 
     def install(self, image):
-        self.installation.apply_chart(image, allows_provider=False)
+        # The previous release accepts no host name as a trusted proxy.
+        apply_chart = partial(self.installation.apply_chart, image, resolves_proxy=image == self.image)
+        apply_chart(allows_provider=False)
         say(f"installed {image}")
         wait_for("the Ingress", lambda: self.uploader.call("GET", "/healthz/ready"))
         try:
@@ -51,7 +53,7 @@ class ProductionTest:
             say(f"without a network policy for the provider: {error}")
         else:
             raise AssertionError("the cluster does not enforce network policies")
-        self.installation.apply_chart(image)
+        apply_chart()
         wait_for("single sign-on", self.uploader.sign_in)
         say("with that policy, single sign-on works")
 

@@ -109,7 +109,7 @@ class Installation:
         listening = wait_for("the relay", lambda: re.search(r"listening on .*:(\d+)\n", self.scope.log("relay")))
         return f"https://localhost:{listening[1]}"
 
-    def apply_chart(self, image, replicas=3, allows_provider=True):
+    def apply_chart(self, image, replicas=3, allows_provider=True, resolves_proxy=True):
         repository, tag = image.rsplit(":", 1)
         values = {
             "host": "localhost",
@@ -127,6 +127,11 @@ class Installation:
                 "extraEgress": ipv4_egress("push") + ipv4_egress("services"),
             },
         }
+        if resolves_proxy:
+            values["proxy"] = {"namespace": "traefik", "podLabels": {"app.kubernetes.io/name": "traefik"}}
+        else:
+            networks = [f"{pod['status']['podIP']}/32" for pod in get("pods", namespace="traefik")["items"]]
+            values["config"] = self.config | {"listen": self.config["listen"] | {"trusted_proxies": networks}}
         helm("upgrade", "--install", "rookery", K8S / "chart", "--values=-", stdin=json.dumps(values))
         await_servers(replicas, image)
 
@@ -153,6 +158,7 @@ class Installation:
             "patches": [{"target": on, "patch": json.dumps([{"op": op, "path": path, "value": value}])} for on, op, path, value in changes],
         }
         (folder / "kustomization.yaml").write_text(json.dumps(kustomization))
+        kubectl("apply", "--filename", K8S / "proxy-service.yaml", namespace="traefik")
         applied = kubectl("apply", "--kustomize", folder, "--output=name").split()
         [job] = [name for name in applied if name.startswith("job")]
         kubectl("wait", job, "--for=condition=Complete", "--timeout=300s")

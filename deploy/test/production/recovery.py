@@ -234,7 +234,9 @@ class RecoveryTest:
         trial = {
             "image": {"repository": repository, "tag": tag},
             "resources": {"requests": {"cpu": "50m"}},
-            "config": {"auth": {"access_token_minutes": 60}},
+            # The test has no ingress controller.
+            "proxy": None,
+            "config": {"auth": {"access_token_minutes": 60}, "listen": {"trusted_proxies": ["127.0.0.1"]}},
             "networkPolicy": {"push": False, "services": False, "extraEgress": ipv4_egress("services")},
         }
         self.configure(examples("Install with Helm", "yaml")[0], trial)

@@ -18,7 +18,7 @@ kind: Service
 metadata: {name: traefik, namespace: traefik}
 spec:
   type: NodePort
-  selector: {app: traefik}
+  selector: {app.kubernetes.io/name: traefik}
   ports: [{port: 8443}]
 ---
 apiVersion: v1
@@ -36,10 +36,10 @@ kind: Deployment
 metadata: {name: traefik, namespace: traefik}
 spec:
   selector:
-    matchLabels: {app: traefik}
+    matchLabels: {app.kubernetes.io/name: traefik}
   template:
     metadata:
-      labels: {app: traefik}
+      labels: {app.kubernetes.io/name: traefik}
     spec:
       nodeName: $node
       volumes: [{name: config, configMap: {name: traefik}}]

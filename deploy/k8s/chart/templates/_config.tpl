@@ -85,6 +85,10 @@ environment variable. The server can't read these keys from files.
     {{- end }}
   {{- end }}
   {{- $config := mergeOverwrite (include "rookery.defaultConfig" (first .) | fromYaml) (deepCopy (last .)) $fixed }}
+  {{- with ((first .).Values.proxy).namespace }}
+    {{- $service := printf "%s.%s.svc" (include "rookery.proxyService" (first $)) . }}
+    {{- $_ := prepend ($config.listen.trusted_proxies | default list) $service | set $config.listen "trusted_proxies" }}
+  {{- end }}
   {{- include "rookery.toml" (list "" $config) | trim }}
 {{- end }}
 

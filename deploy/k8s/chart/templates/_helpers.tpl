@@ -38,12 +38,17 @@ annotations:
 {{- end }}
 {{- end }}
 
-{{/* Takes the same, and optionally a `suffix` for the name or a whole `name`. */}}
+{{/* Takes the same, and optionally a `suffix` for the name or a whole `name`, and another `namespace`. */}}
 {{- define "rookery.metadata" -}}
 metadata:
   name: {{ .name | default (print (include "rookery.name" .root) (.suffix | default "")) | quote }}
-  namespace: {{ quote .root.Release.Namespace }}
+  namespace: {{ .namespace | default .root.Release.Namespace | quote }}
   {{- include "rookery.labelsAndAnnotations" . | nindent 2 }}
+{{- end }}
+
+{{/* Releases of the same name in several namespaces can share an ingress controller. */}}
+{{- define "rookery.proxyService" -}}
+{{ include "rookery.name" . }}-proxy-{{ sha256sum .Release.Namespace | trunc 8 }}
 {{- end }}
 
 {{- define "rookery.port" -}}
@@ -90,9 +95,13 @@ access to Kubernetes.
 
 {{/* The following are "true" or empty. */}}
 
+{{- define "rookery.hasParent" }}
+  {{- if contains "/charts/" .Template.BasePath }}true{{ end }}
+{{- end }}
+
 {{/* Hooks run before a parent chart's resources exist, and at an installation, no running server is harmed by waiting for a resource. */}}
 {{- define "rookery.mayGetResourcesLater" }}
-  {{- if or .Release.IsInstall (contains "/charts/" .Template.BasePath) }}true{{ end }}
+  {{- if or .Release.IsInstall (include "rookery.hasParent" .) }}true{{ end }}
 {{- end }}
 
 {{- define "rookery.createsServiceAccount" }}

@@ -55,6 +55,24 @@
   {{- end }}
 {{- end }}
 
+{{- /* A proxy that is not recognised puts all clients behind one IP address. A parent chart may create the proxy's pods later. */}}
+{{- if and (.Values.proxy).namespace (not (include "rookery.hasParent" .)) }}
+  {{- $proxy := .Values.proxy }}
+  {{- $pods := list }}
+  {{- range $pod := (lookup "v1" "Pod" $proxy.namespace "").items }}
+    {{- $matches := true }}
+    {{- range $label, $value := $proxy.podLabels }}
+      {{- $matches = and $matches (eq $value (get ($pod.metadata.labels | default dict) $label)) }}
+    {{- end }}
+    {{- if $matches }}{{ $pods = append $pods $pod }}{{ end }}
+  {{- end }}
+  {{- if not $pods }}
+    {{- fail (printf "no pod in the namespace %s has the labels in proxy.podLabels: compare them with `kubectl get pods -n %s --show-labels`" $proxy.namespace $proxy.namespace) }}
+  {{- else if and (first $pods).spec.hostNetwork (not (.Values.config.listen).trusted_proxies) }}
+    {{- fail "the pods in `proxy` use their node's network, so their requests can come from another address of the node: put the nodes' addresses, also those of their tunnels, into config.listen.trusted_proxies" }}
+  {{- end }}
+{{- end }}
+
 {{- /* The check's pod would only wait for these. */}}
 {{- if include "rookery.hasCheck" . }}
   {{- with include "rookery.missingResources" . }}

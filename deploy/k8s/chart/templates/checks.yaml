@@ -5,6 +5,17 @@
   {{- fail (printf "%s must begin with a letter, and have no dots and at most 45 characters: set fullnameOverride" $name) }}
 {{- end }}
 
+{{- $proxy := .Values.proxy | default dict }}
+{{- $trusted := (.Values.config.listen).trusted_proxies | default list }}
+{{- /* `helm upgrade --reuse-values` keeps this default of earlier charts. */}}
+{{- if eq (toJson $trusted) `["10.0.0.0/8","172.16.0.0/12","192.168.0.0/16","100.64.0.0/10","fc00::/7"]` }}
+  {{- fail "config.listen.trusted_proxies has all private networks, so every pod could forge a client's IP address: set it to [], and name your ingress controller in proxy.namespace and proxy.podLabels" }}
+{{- else if ne (empty $proxy.namespace) (empty $proxy.podLabels) }}
+  {{- fail "set both proxy.namespace and proxy.podLabels, or neither" }}
+{{- else if not (or $proxy.namespace $trusted) }}
+  {{- fail "name the pods of your ingress controller or Gateway in proxy.namespace and proxy.podLabels, or a load balancer's network in config.listen.trusted_proxies: otherwise, all clients would share the limits of one IP address" }}
+{{- end }}
+
 {{- with .Values.cluster }}
   {{- if and .autoscaling.enabled (or (not .replicas) (gt (int .replicas) (int .autoscaling.maxReplicas))) }}
     {{- fail "cluster.replicas must be between 1 and cluster.autoscaling.maxReplicas" }}
