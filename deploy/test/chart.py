@@ -74,17 +74,21 @@ def render(values, *options, release="rookery", namespace="rookery", chart=CHART
 
 
 @contextlib.contextmanager
-def kubernetes(*paths: str, proxy_pod: dict = PROXY_POD) -> Iterator[list[str]]:
+def kubernetes(*paths: str, proxy_pod: dict = PROXY_POD, gateway_class: str = "") -> Iterator[list[str]]:
     """Runs an API server with only the objects at these paths, such as secrets/rookery, and a proxy. Yields Helm's options for it."""
     kinds = {"v1": ["Secret", "ConfigMap", "Pod", "Service", "ServiceAccount", "PersistentVolumeClaim"], "apps/v1": ["StatefulSet"]}
     responses = {"/api/v1/namespaces/rookery/serviceaccounts": {"apiVersion": "v1", "kind": "ServiceAccountList", "items": []}}
     responses |= {f"/api/v1/namespaces/rookery/{path}": {"apiVersion": "v1", "kind": "Secret"} for path in paths}
     responses["/api/v1/namespaces/traefik/pods"] = {"apiVersion": "v1", "kind": "PodList", "items": [proxy_pod]}
-    apps = {"groupVersion": "apps/v1", "version": "v1"}
+    if gateway_class:
+        kinds |= {"gateway.networking.k8s.io/v1": ["Gateway", "HTTPRoute"], "networking.gke.io/v1": ["HealthCheck"]}
+        gateway = {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "spec": {"gatewayClassName": gateway_class}}
+        responses["/apis/gateway.networking.k8s.io/v1/namespaces/gateways/gateways/public"] = gateway
+    groups = {version.removesuffix("/v1"): {"groupVersion": version, "version": "v1"} for version in kinds if version != "v1"}
     responses |= {
         "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
         "/api": {"versions": ["v1"]},
-        "/apis": {"groups": [{"name": "apps", "versions": [apps], "preferredVersion": apps}]},
+        "/apis": {"groups": [{"name": name, "versions": [version], "preferredVersion": version} for name, version in groups.items()]},
     }
     for version, names in kinds.items():
         resources = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in names]
@@ -162,6 +166,8 @@ def comparable(resources):
             spec["template"]["metadata"].setdefault("annotations", {}).pop("checksum/config", None)
         elif kind == "Job":
             metadata.pop("annotations", None)
+            # A hook has a deletion policy instead.
+            spec.pop("ttlSecondsAfterFinished", None)
             # A hook has its configuration in a Secret.
             spec["template"]["spec"]["volumes"] = [one for one in spec["template"]["spec"]["volumes"] if one["name"] != "config"]
         elif kind == "NetworkPolicy" and not spec["podSelector"]:
@@ -264,6 +270,12 @@ class Rendering(unittest.TestCase):
     def test_the_ingress_and_the_policies_can_be_switched_off(self):
         kinds = {resource["kind"] for resource in render(PRODUCTION, "--set=ingress.enabled=false,networkPolicy.enabled=false")}
         self.assertFalse(kinds & {"Ingress", "NetworkPolicy"})
+
+    def test_the_route_has_timeouts_unless_its_gateway_rejects_them(self) -> None:
+        for gateway_class, timeouts, expected in [("envoy", None, True), ("gke-l7-rilb", None, False), ("envoy", False, False)]:
+            with self.subTest(gateway_class, timeouts=timeouts), kubernetes("secrets/rookery", gateway_class=gateway_class) as options:
+                resources = render(PLAIN | {"httpRoute": OPERATORS["httpRoute"] | {"timeouts": timeouts}}, *options)
+                self.assertEqual("timeouts" in one(resources, "HTTPRoute")["spec"]["rules"][0], expected)
 
     def test_wrong_values_are_refused_with_their_name(self):
         for setting, reason in {
@@ -437,6 +449,13 @@ class Hooks(unittest.TestCase):
         for name in ["dns", "database", "push", "services"]:
             for rule in policies[f"rookery-{name}"]["egress"]:
                 self.assertIn(rule, policies["rookery-hooks"]["egress"])
+
+    def test_only_deletion_policies_remove_the_jobs(self) -> None:
+        jobs = [resource for resource in render(GROWING) if resource["kind"] == "Job"]
+        self.assertEqual(len(jobs), 3)
+        for job in jobs:
+            self.assertNotIn("ttlSecondsAfterFinished", job["spec"])
+            self.assertIn("before-hook-creation", job["metadata"]["annotations"]["helm.sh/hook-delete-policy"])
 
     def test_maintenance_neither_migrates_nor_scales(self):
         resources = render(AUTOSCALE | {"maintenance": True})

@@ -105,6 +105,8 @@ ingress:
 httpRoute:
   # Gateways of the Gateway API, such as {name: public, namespace: gateways}. With any, an HTTPRoute replaces the Ingress.
   parentRefs: []
+  # Whether the route lifts the Gateway's timeouts, which not every Gateway supports. null: it does, unless the chart finds a Gateway of GKE.
+  timeouts: null
 
 # For the Prometheus Operator.
 serviceMonitor:

@@ -11,6 +11,8 @@ At that time, the release's resources are missing or outdated, so the Jobs have 
 {{- /* Takes `root`, `component`, `weight`, `args`, and optionally `container` and `restartPolicy`. Ends within the Job's specification. */}}
 {{- define "rookery.job" -}}
 {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-weight" .weight "helm.sh/hook-output-log-policy" "hook-failed" }}
+{{- /* Not ttlSecondsAfterFinished: Argo CD can wait forever for a hook that Kubernetes has deleted. */}}
+{{- $_ := set $hook "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $labels := (.root.Values.jobs).podLabels | default dict }}
 {{- $annotations := (.root.Values.jobs).podAnnotations | default dict }}
 {{- if eq .component "check" }}
@@ -105,14 +107,12 @@ spec:
 {{ include "rookery.job" (dict "root" . "component" "check" "weight" "1" "args" (list "check-config" $config)) }}
   backoffLimit: 0
   activeDeadlineSeconds: {{ (.Values.check).timeoutSeconds | default 240 | int }}
-  ttlSecondsAfterFinished: 3600
 {{- end }}
 
 {{- if $migrates }}
 {{- $args := list "migrate" "--config" $config (.Values.database.acceptRisks | ternary "--accept-risks" "") | compact }}
 {{ include "rookery.job" (dict "root" . "component" "migration" "weight" "2" "container" "migrate" "args" $args "restartPolicy" "OnFailure") }}
   backoffLimit: 20
-  ttlSecondsAfterFinished: 300
 {{- end }}
 
 {{- if $copies }}

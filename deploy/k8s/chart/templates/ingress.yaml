@@ -17,6 +17,20 @@ nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
 nginx.org/client-max-body-size: "0"
 {{- end }}
 
+{{- /* "true" or empty. GKE's Gateways reject a route with timeouts. Only on GKE does the chart need the right to read the Gateway. */}}
+{{- define "rookery.hasRouteTimeouts" }}
+  {{- $hasTimeouts := true }}
+  {{- if kindIs "bool" .Values.httpRoute.timeouts }}
+    {{- $hasTimeouts = .Values.httpRoute.timeouts }}
+  {{- else if .Capabilities.APIVersions.Has "networking.gke.io/v1" }}
+    {{- range .Values.httpRoute.parentRefs }}
+      {{- $gateway := lookup "gateway.networking.k8s.io/v1" "Gateway" (.namespace | default $.Release.Namespace) .name }}
+      {{- if hasPrefix "gke-" (($gateway.spec).gatewayClassName | default "") }}{{ $hasTimeouts = false }}{{ end }}
+    {{- end }}
+  {{- end }}
+  {{- if $hasTimeouts }}true{{ end }}
+{{- end }}
+
 {{- $name := include "rookery.name" . }}
 {{- if .Values.httpRoute.parentRefs }}
 apiVersion: gateway.networking.k8s.io/v1
@@ -28,8 +42,10 @@ spec:
   rules:
     - matches:
         - path: {type: PathPrefix, value: /}
+      {{- if include "rookery.hasRouteTimeouts" . }}
       # Envoy would end each WebSocket and download after 15 s.
       timeouts: {request: 0s, backendRequest: 0s}
+      {{- end }}
       backendRefs:
         - {name: {{ $name }}, port: {{ include "rookery.port" . }}}
 {{- else if .Values.ingress.enabled }}

@@ -14,7 +14,7 @@ spec:
             type: PathPrefix
             value: /
       # A WebSocket is one request that lasts for days, and a file takes as long as the client's network needs. Without this,
-      # Envoy ends each response after 15 s.
+      # Envoy ends each response after 15 s. Remove it for GKE's Gateways, which reject a route with timeouts.
       timeouts:
         request: 0s
         backendRequest: 0s
