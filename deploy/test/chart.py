@@ -22,6 +22,7 @@ K8S = ROOT / "deploy/k8s"
 CHART = K8S / "chart"
 INSTANCE = "app.kubernetes.io/instance"
 COMPONENT = "app.kubernetes.io/component"
+NODE = "ROOKERY__CLUSTER__NODE"
 POD_KINDS = {"StatefulSet", "Job", "Pod"}
 # The commit of 0.3.0, whose chart was the first.
 FIRST_CHART = "bf25a94f"
@@ -284,6 +285,7 @@ class Rendering(unittest.TestCase):
             "image.repository=": "/image/repository",
             "image.repository=rookery:1": "/image/repository",
             "proxy.namespace=": "both proxy.namespace and proxy.podLabels",
+            "extraEnv[0].name=ROOKERY_AUTH__REGISTRATION": "ROOKERY_AUTH__REGISTRATION in extraEnv",
             "replicaCount=3": "replicaCount",
             "ingress.class=nginx": "'class'",
             "cluster.replicas=-1": "/cluster/replicas",
@@ -336,6 +338,12 @@ class Rendering(unittest.TestCase):
         self.assertEqual({section: of_jobs[section] for section in config}, config)
         changed = render(values, f"--set=config.outbound.proxy={url}0")
         self.assertNotEqual(pods(changed)["server"]["metadata"], pods(resources)["server"]["metadata"])
+
+    def test_registration_is_left_to_the_server_and_the_notes_say_how_users_get_in(self) -> None:
+        output = run("helm", "install", "rookery", CHART, "--dry-run=client", "--values", "-", stdin=json.dumps(PRODUCTION))
+        manifests, notes = output.split("NOTES:")
+        self.assertNotRegex(manifests, r"(?i)auth(\.|__)registration")
+        self.assertRegex(notes, "(?s)admin setup-link.*admin create-invite")
 
     def test_values_reach_the_pods_that_the_manual_names(self):
         of_rookery = {"server", "check", "migration", "copy"}
@@ -412,11 +420,16 @@ class Proxies(unittest.TestCase):
 class Hooks(unittest.TestCase):
     def test_the_check_sees_what_a_server_will_see(self):
         for values in [SINGLE, PRODUCTION]:
-            resources = render(values | CHECKED, "--set=secrets.extra={more}")
+            variables = [{"name": "ROOKERY__LOG__LEVEL", "value": "debug"}, {"name": "ROOKERY_PORT", "value": "tcp://10.0.0.1:80"}]
+            environment = {"extraEnv": variables, "extraEnvFrom": [{"configMapRef": {"name": "more"}}]}
+            resources = render(values | CHECKED | environment, "--set=secrets.extra={more}")
             self.assertEqual(tomllib.loads(secret(resources, "rookery-hooks", "rookery.toml")), configuration(resources))
             check, server = (pods(resources)[component]["spec"] for component in ["check", "server"])
-            for field in ["image", "volumeMounts", "securityContext"]:
+            for field in ["image", "envFrom", "volumeMounts", "securityContext"]:
                 self.assertEqual(check["containers"][0][field], server["containers"][0][field])
+            of_check, of_server = ([one for one in spec["containers"][0]["env"] if one["name"] != NODE] for spec in [check, server])
+            self.assertEqual(of_check, of_server)
+            self.assertEqual((check["enableServiceLinks"], server["enableServiceLinks"]), (False, False))
             for volume in server["volumes"]:
                 self.assertTrue(volume["name"] in ["config", "data"] or volume in check["volumes"], volume)
 

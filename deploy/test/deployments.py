@@ -155,6 +155,7 @@ class Manifests(unittest.TestCase):
         for overlay, resources in RENDERED.items():
             for pod in pod_templates(resources):
                 self.assertIs(pod["automountServiceAccountToken"], False, overlay)
+                self.assertIs(pod["enableServiceLinks"], False, overlay)
                 self.assertIs(pod["securityContext"]["runAsNonRoot"], True)
                 self.assertEqual(pod["securityContext"]["seccompProfile"], {"type": "RuntimeDefault"})
                 for container in pod["containers"]:
@@ -203,6 +204,11 @@ class Manifests(unittest.TestCase):
             ]
             for text in maps + variables:
                 self.assertNotRegex(text, secret, overlay)
+
+    def test_no_manifest_chooses_who_may_register(self) -> None:
+        files = [*(DEPLOY / "compose").glob("*.yml"), *(DEPLOY / "systemd").iterdir()]
+        for text in [json.dumps([RENDERED, OPTIONS]), *(file.read_text() for file in files)]:
+            self.assertNotRegex(text, r"registration *=|AUTH__REGISTRATION")
 
     def test_a_changed_configuration_or_image_gets_a_new_job(self):
         # Kubernetes refuses to change the pods of an existing Job.

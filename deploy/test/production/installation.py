@@ -88,8 +88,9 @@ class Installation:
         kubectl("create", "secret", "tls", "rookery-tls", "--cert", services.pem, "--key", services.pem)
         kubectl("create", "secret", "generic", "services", *[f"--from-literal={key}={value}" for key, value in services.secrets.items()])
         self.url = self.start_ingress(ingress_node)
-        # Uploaders don't refresh their tokens.
-        self.config = services.config() | {"listen": {"public_url": self.url}, "auth": {"access_token_minutes": 60, "provider_check_s": 30}}
+        # Uploaders don't refresh their tokens, and the checker's users register themselves.
+        auth = {"access_token_minutes": 60, "provider_check_s": 30, "registration": "open"}
+        self.config = services.config() | {"listen": {"public_url": self.url}, "auth": auth}
 
     def start_ingress(self, node):
         """Returns its URL. A TCP relay on loopback takes the place of a load balancer and a DNS record."""

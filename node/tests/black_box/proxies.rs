@@ -207,6 +207,7 @@ async fn people_chat_through(proxy: impl FnOnce(&str) -> Proxy, keeps_sockets: b
     let server = Server::start(&[
         ("LISTEN__BEHIND_PROXY", "true"),
         ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
+        ("AUTH__REGISTRATION", "open"),
         ("LIMITS__HEARTBEAT_S", "1"),
         ("LIMITS__SIGN_INS_PER_ADDRESS_BURST", "5"),
     ]);
@@ -275,6 +276,7 @@ async fn people_chat_under_a_path_of_nginx(pass: &str) {
         ("LISTEN__PUBLIC_URL", &url),
         ("LISTEN__BEHIND_PROXY", "true"),
         ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
+        ("AUTH__REGISTRATION", "open"),
     ]);
     let changes = [("location / {", "location /chat/ {"), ("proxy_pass http://rookery;", pass)];
     let proxy = Proxy::nginx_at(port, &server, &changes);

@@ -16,6 +16,14 @@
   {{- fail "name the pods of your ingress controller or Gateway in proxy.namespace and proxy.podLabels, or a load balancer's network in config.listen.trusted_proxies: otherwise, all clients would share the limits of one IP address" }}
 {{- end }}
 
+{{- /* The server refuses such a name. The check's Job finds more mistakes, but by default it does not run under Argo CD. */}}
+{{- range .Values.extraEnv }}
+  {{- $variable := upper (.name | default "") }}
+  {{- if and (regexMatch "^ROOKERY.*__" $variable) (not (hasPrefix "ROOKERY__" $variable)) }}
+    {{- fail (printf "%s in extraEnv is misspelt: the names of variables are ROOKERY__SECTION__KEY" .name) }}
+  {{- end }}
+{{- end }}
+
 {{- with .Values.cluster }}
   {{- if and .autoscaling.enabled (or (not .replicas) (gt (int .replicas) (int .autoscaling.maxReplicas))) }}
     {{- fail "cluster.replicas must be between 1 and cluster.autoscaling.maxReplicas" }}
