@@ -1,13 +1,13 @@
 /** `examples/expo/`: bundled by Metro, compiled for Hermes, and run in Chromium. `make expo-test` installs it and sets `ROOKERY_TEST_EXPO`. */
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Backend } from "@rookery/sdk/backend";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { root } from "../readmes.js";
+import { blocksOf, root } from "../readmes.js";
 import { Server } from "../server.js";
 import { Chromium } from "./chromium.js";
 
@@ -16,6 +16,18 @@ const BUILD_MS = 900_000;
 const PATIENCE = { timeout: 30_000 };
 /** The first bytes of a file with Hermes bytecode. */
 const HERMES = "c61fbc03c103191f";
+/**
+ * The manual's example for push notifications, as a file of the app. Only this file uses Firebase, so the app's `package.json` keeps
+ * Firebase's modules out of native builds.
+ */
+const PUSH = join(APP, "push-from-manual.ts");
+
+function writePushExample(): void {
+  const manual = "docs/build/push.md";
+  const examples = blocksOf(manual, readFileSync(join(root, manual), "utf8")).filter(({ code }) => code.includes("@react-native-firebase"));
+  expect(examples).toHaveLength(1);
+  writeFileSync(PUSH, `import { rookery } from "./client";\ndeclare function showRoom(room: string): void;\n${examples[0]!.code}`);
+}
 
 describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
   let folder: string, page: string, server: Server, backend: Backend, browser: Chromium | undefined, env: Record<string, string>;
@@ -33,6 +45,7 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "rookery-expo-"));
+    writePushExample();
     // Metro's cache and Expo's settings stay in the folder, and Expo contacts no service.
     env = { PATH: process.env["PATH"]!, HOME: folder, TMPDIR: folder, CI: "1", EXPO_OFFLINE: "1", EXPO_NO_TELEMETRY: "1" };
     page = await serve("python3", ["-u", "-m", "http.server", "0", "--bind", "127.0.0.1", "--directory", "built"], folder);
@@ -53,11 +66,12 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     await browser?.close();
     for (const child of children) child.kill();
     await server?.stop();
+    rmSync(PUSH, { force: true });
     rmSync(folder, { recursive: true, force: true });
   });
 
   test(
-    "its types fit those of React Native and of Expo's modules",
+    "its types and those of the manual's push example fit React Native, Expo and Firebase",
     async () => {
       expect(
         await run("typescript/bin/tsc").then(
@@ -75,6 +89,18 @@ describe.runIf(process.env["ROOKERY_TEST_EXPO"])("the Expo app", () => {
     expect([bytecode!.subarray(0, 8).toString("hex"), others.length]).toEqual([HERMES, 0]);
     for (const text of ["/v1/sessions/external", "the file cannot be downloaded"]) expect(bytecode!.includes(text), text).toBe(true);
   });
+
+  test(
+    "the manual's push example is bundled with Firebase's library",
+    async () => {
+      const bundle = join(folder, "push.js");
+      const options = ["--platform", "android", "--dev", "false", "--minify", "false"];
+      await run("expo/bin/cli", "export:embed", "--entry-file", PUSH, "--bundle-output", bundle, ...options);
+      const code = readFileSync(bundle, "utf8");
+      for (const text of ["showRoom(external_room)", "function getInitialNotification("]) expect(code.includes(text), text).toBe(true);
+    },
+    BUILD_MS,
+  );
 
   test("after a restart without a network, it shows its history, and later sends a text and a picture once", async () => {
     browser = await Chromium.open(join(folder, "profile"), { phone: true });
