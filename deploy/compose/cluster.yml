@@ -92,7 +92,7 @@ services:
     security_opt: ["no-new-privileges:true"]
 
   scylla:
-    image: docker.io/scylladb/scylla:2026.1.11
+    image: docker.io/scylladb/scylla:2026.1.18
     # Without the last option, a power failure loses the last acknowledged messages.
     command: --smp 1 --memory 1G --overprovisioned 1 --commitlog-sync=batch
     volumes:

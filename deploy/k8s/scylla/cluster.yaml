@@ -4,8 +4,8 @@ kind: ScyllaCluster
 metadata:
   name: scylla
 spec:
-  # Before 2026.1.10, conditional writes on tablets can fail after a node has joined. Needs ScyllaDB Operator 1.21.
-  version: 2026.1.11
+  # Earlier versions can lose acknowledged conditional writes, and return stale rows. Needs ScyllaDB Operator 1.21.
+  version: 2026.1.18
   agentVersion: 3.10.1
   # Without this, a power failure can lose changes of members, deletions, and the counters that detect repeated messages.
   scyllaArgs: --commitlog-sync=batch
