@@ -414,6 +414,8 @@ def running_server(text):
             port = free.getsockname()[1]
         environment = {
             "ROOKERY__LISTEN__ADDRESS": "127.0.0.1:0",
+            # The name of the proxy resolves only in Kubernetes.
+            "ROOKERY__LISTEN__TRUSTED_PROXIES": "127.0.0.1",
             "ROOKERY__ADMIN__LISTEN": f"127.0.0.1:{port}",
             "ROOKERY__ADMIN__TOKEN_FILE": str(token),
             "ROOKERY__AUTH__SEAL_SECRET_FILE": str(token),
