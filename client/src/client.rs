@@ -1,6 +1,7 @@
 //! The handle to a client that connects, resumes, sends and reconnects by itself.
 
 mod entries;
+mod position;
 mod waits;
 
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use anyhow::{Result, ensure};
 use protocol::{Body, ClientFrame, Kind, Millis, RoomId, Seq};
 use tokio::{task::JoinHandle, time::Instant};
 
-pub use self::entries::Entries;
+pub use self::{entries::Entries, position::Position};
 pub use crate::shared::Settings;
 use crate::{
     builder::ClientBuilder,
@@ -198,9 +199,9 @@ impl Client {
     /// Opens a room and reads its entries one by one: in order, each once and none left out, over all reconnects. What the
     /// server does not send by itself is read from the history first.
     ///
-    /// `after` is the last entry that the application knows, such as the last one that an earlier process has handled; 0 reads
-    /// the whole log, and `None` begins with the first entry after the room was opened. A room has one reader: a second call
-    /// replaces the first.
+    /// `after` is the last entry that the application knows; 0 reads the whole log, and `None` begins with the first entry after
+    /// the room was opened. To continue the work of an earlier process, use [`Self::entries_after`]. A room has one reader: a second
+    /// call replaces the first.
     pub fn entries(&self, room: RoomId, after: Option<Seq>) -> Entries {
         let reader = self.shared.state().read(room, after);
         self.shared.wake.notify_one();
@@ -208,18 +209,30 @@ impl Client {
         Entries::new(Arc::clone(&self.shared), room, reader)
     }
 
-    /// As [`Self::entries`], with a check value: `check` is the time `at` of the entry `after`. If the room has another entry there,
-    /// as after a volume snapshot was put back, the first result is [`WaitError::Reset`](crate::WaitError::Reset).
-    /// The server compares the value when it opens the room, so call this while the room is not open.
-    pub fn entries_checked(&self, room: RoomId, after: Seq, check: Millis) -> Entries {
+    /// As [`Self::entries`], from a stored position. If a restore has lost the entry at that position, the first result is
+    /// [`WaitError::Reset`](crate::WaitError::Reset).
+    pub fn entries_after(&self, room: RoomId, position: Position) -> Entries {
+        let Position { seq, at } = position;
+        if seq == 0 {
+            return self.entries(room, Some(0));
+        }
         // Under one lock, because another thread may open the room at once.
         let mut state = self.shared.state();
-        let reader = state.read(room, Some(after));
-        state.note_entry(room, after, check);
+        // The server compares a check value only when it opens a room. Otherwise, the reader compares the entry itself.
+        let is_open = state.may_be_open(room);
+        let reader = state.read(room, Some(seq - Seq::from(is_open)));
+        if !is_open {
+            state.note_entry(room, seq, at);
+        }
         drop(state);
         self.shared.wake.notify_one();
         self.shared.notify_changed();
-        Entries::new(Arc::clone(&self.shared), room, reader)
+        Entries::new(Arc::clone(&self.shared), room, reader).expecting(is_open.then_some(position))
+    }
+
+    /// As [`Self::entries_after`], for a position from elsewhere: `check` is the time `at` of the entry `after`.
+    pub fn entries_checked(&self, room: RoomId, after: Seq, check: Millis) -> Entries {
+        self.entries_after(room, Position { seq: after, at: check })
     }
 
     /// Stops receiving a room.

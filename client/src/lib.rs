@@ -60,7 +60,7 @@ pub mod timeline;
 
 pub use bot::{Bot, BotAnswer, BotMessage};
 pub use builder::ClientBuilder;
-pub use client::{Client, Settings};
+pub use client::{Client, Position, Settings};
 pub use encryption::Encryption;
 pub use error::WaitError;
 pub use events::{Event, Events};

@@ -160,6 +160,11 @@ impl ClientState {
         (room.wanted, room.closed) = (true, None);
     }
 
+    /// Whether the room is open, or an `open` may be on its way.
+    pub(crate) fn may_be_open(&self, room: RoomId) -> bool {
+        self.rooms.get(&room).is_some_and(|room| room.wanted || room.stream != StreamState::Closed)
+    }
+
     pub(crate) fn close(&mut self, room: RoomId) {
         self.room(room).give_up(None);
     }

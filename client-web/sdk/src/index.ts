@@ -48,7 +48,7 @@ export {
   type ReactionBody,
   type TextBody,
 } from "./protocol/bodies.js";
-export type { EntriesOptions, EntriesGap } from "./messages/entries.js";
+export { positionOf, type EntriesOptions, type EntriesGap } from "./messages/entries.js";
 export { Files } from "./files/files.js";
 export {
   filesOf,

@@ -380,11 +380,15 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   /**
-   * Every entry behind `after`, once and in order: first those in the history, then new ones, over all reconnects. 0 begins with the
-   * oldest entry that the user may read; the default is the newest that the client knows of. Throws a {@link Refusal} if the client ends,
-   * if the user may not read the room, or if entries are gone.
+   * Every entry after `after`, once and in order: first those in the history, then new ones, over all reconnects. To continue after a
+   * restart, pass the `positionOf` the last handled entry. 0 begins with the oldest entry that the user may read; the default is the newest
+   * that the client knows of. Throws a {@link Refusal} if the client ends, if the user may not read the room, or if entries are gone.
    */
-  async *entries(room: Id, after: Seq | undefined = this.room(room)?.head, options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
+  async *entries(
+    room: Id,
+    after: string | Seq | undefined = this.room(room)?.head,
+    options: EntriesOptions = {},
+  ): AsyncGenerator<Entry, void> {
     const decryptAgain = async (entries: Entry[]) => (await this.encryption()).decryptAgain(room, entries);
     yield* readEntries(
       { client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened, decryptAgain },

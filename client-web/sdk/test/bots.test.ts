@@ -1,6 +1,6 @@
 /** What programs without a user need: rates, the loop over entries, and waits that end. Against a fake server. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Rookery, type EntriesGap, type EntriesOptions, type Rate, type Refusal } from "@rookery/sdk";
+import { positionOf, Rookery, type EntriesGap, type EntriesOptions, type Rate, type Refusal } from "@rookery/sdk";
 import { QUEUE_FRAMES } from "../src/connection/pacer.js";
 import { id, settle, World, type FakeRoom } from "./fake.js";
 
@@ -22,7 +22,7 @@ const codeOf = (wait: Promise<unknown>) =>
   );
 
 /** Runs a loop in the background. */
-function read(rookery: Rookery, after?: number, options?: EntriesOptions, which = room.id) {
+function read(rookery: Rookery, after?: string | number, options?: EntriesOptions, which = room.id) {
   const loop = { seqs: [] as number[], end: "" };
   const run = async () => {
     for await (const { seq } of rookery.entries(which, after, options)) loop.seqs.push(seq);
@@ -193,7 +193,7 @@ describe("entries", () => {
     say(10);
     const alice = await world.tab();
     const { at } = room.log[7]!;
-    const [right, wrong] = [read(alice, 8, { check: at }), read(alice, 8, { check: at - 1 })];
+    const [right, wrong] = [read(alice, positionOf({ seq: 8, at })), read(alice, positionOf({ seq: 8, at: at - 1 }))];
     await until(() => right.seqs.length === 2 && !!wrong.end, "both loops");
     expect([right, wrong]).toEqual([
       { seqs: [9, 10], end: "" },
@@ -203,13 +203,7 @@ describe("entries", () => {
 
   test("a room that can't be read and wrong arguments are errors", async () => {
     const alice = await world.tab();
-    const loops = [
-      read(alice, 0, {}, id("nowhere")),
-      read(alice, 0, {}, "general"),
-      read(alice, Number.NaN),
-      read(alice, -1),
-      read(alice, 0),
-    ];
+    const loops = [read(alice, 0, {}, id("nowhere")), read(alice, 0, {}, "general"), read(alice, "8"), read(alice, -1), read(alice, 0)];
     await until(() => alice.timeline(room.id).live, "the room");
     world.server.tellAll({ type: "closed", room: room.id, code: "banned" });
     await until(() => loops.every(({ end }) => end), "the errors");

@@ -4,6 +4,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use protocol::{Entry, RoomId, limits::PAGE_ENTRIES};
 
+use super::Position;
 use crate::{
     encryption::{Encryption, EntryState, KeyRetries, OpenedEntry},
     error::WaitError,
@@ -24,11 +25,29 @@ pub struct Entries {
     error: Option<WaitError>,
     /// Set once the caller knows that the first taken entry waits for its key.
     retries: Option<KeyRetries>,
+    /// The position whose entry comes first. That entry is compared, and not returned.
+    expected: Option<Position>,
+    /// The entry that had taken its place, which follows the reset.
+    unexpected: Option<Entry>,
 }
 
 impl Entries {
     pub(super) fn new(shared: Arc<ClientShared>, room: RoomId, reader: u64) -> Self {
-        Self { shared, room, reader, taken: Vec::new(), opened: VecDeque::new(), error: None, retries: None }
+        Self {
+            shared,
+            room,
+            reader,
+            taken: Vec::new(),
+            opened: VecDeque::new(),
+            error: None,
+            retries: None,
+            expected: None,
+            unexpected: None,
+        }
+    }
+
+    pub(super) fn expecting(self, expected: Option<Position>) -> Self {
+        Self { expected, ..self }
     }
 
     /// Waits for the next entry, and in an encrypted room for its key. One that this device may not read has no body.
@@ -120,7 +139,26 @@ impl Entries {
         Ok(())
     }
 
-    async fn receive(&self) -> Result<Entry, WaitError> {
+    async fn receive(&mut self) -> Result<Entry, WaitError> {
+        if let Some(entry) = self.unexpected.take() {
+            return Ok(entry);
+        }
+        let first = self.receive_unchecked().await;
+        let Some(Position { seq, at }) = self.expected.take() else { return first };
+        match first {
+            Ok(entry) if entry.seq == seq && entry.at != at => {
+                self.unexpected = Some(entry);
+                Err(WaitError::Reset { head: seq - 1 })
+            }
+            Ok(entry) if entry.seq == seq => self.receive_unchecked().await,
+            // Only the expected entry has expired, or also later ones.
+            Err(WaitError::Missing { upto, .. }) if upto == seq => self.receive_unchecked().await,
+            Err(WaitError::Missing { upto, .. }) => Err(WaitError::Missing { after: seq, upto }),
+            other => other,
+        }
+    }
+
+    async fn receive_unchecked(&self) -> Result<Entry, WaitError> {
         let entry = self.shared.until(|state| state.next_entry(self.room, self.reader)).await;
         // Reading may have made room for more.
         self.shared.wake.notify_one();

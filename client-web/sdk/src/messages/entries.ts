@@ -13,6 +13,9 @@ const KEY_AGAIN_MS = 3_000;
 /** A longer timeline is forgotten if only loops read its room: a bot may run for months. */
 const TIMELINE_ENTRIES = 2_000;
 
+/** The place after an entry, for `Rookery.entries`. Store it as it is: it also detects a log that a restore has replaced. */
+export const positionOf = ({ seq, at }: Pick<Entry, "seq" | "at">): string => `${seq}-${at}`;
+
 /** Entries that a loop can't give. */
 export interface EntriesGap {
   /** `missing`: they are removed, or the user may not read them. `reset`: the log has begun anew, or was restored from a backup. */
@@ -28,7 +31,7 @@ export interface EntriesOptions {
   signal?: AbortSignal;
   /** With this, the loop goes on behind a gap. Without, it throws a `Refusal` with the gap's code. */
   onGap?(gap: EntriesGap): void;
-  /** The `at` of the entry `after`. If the room has another entry there, as after a volume snapshot was put back, the gap is a `reset`. */
+  /** With a sequence number as `after`: the `at` of that entry, which a position from `positionOf` includes. */
   check?: number | undefined;
 }
 
@@ -50,15 +53,17 @@ const running = new WeakMap<Client, Set<Reader>>();
 export async function* readEntries(
   sources: EntriesSources,
   room: Id,
-  after: Seq | undefined,
+  position: string | Seq | undefined,
   options: EntriesOptions,
 ): AsyncGenerator<Entry, void> {
+  const [after, check] =
+    typeof position === "string" ? (/^(\d+)-(\d+)$/.exec(position)?.slice(1).map(Number) ?? [NaN]) : [position, options.check];
   const { client, opened } = sources;
   if (!/^[0-9a-f]{32}$/.test(room)) throw new Refusal("invalid", `not the id of a room: ${room}`, 0);
-  if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) throw new Refusal("invalid", `not a position: ${after}`, 0);
+  if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) throw new Refusal("invalid", `not a position: ${position}`, 0);
   if (client.connection.state === "offline") throw new Refusal("stopped", "the client is not started", 0);
   const readers = running.get(client) ?? new Set();
-  const reader = new Reader(sources, room, after, options);
+  const reader = new Reader(sources, room, after, { ...options, check });
   running.set(client, readers.add(reader));
   try {
     for (let entry = await reader.next(); entry; entry = await reader.next()) yield entry;

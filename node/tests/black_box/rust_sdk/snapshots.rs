@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command, thread};
 
-use client::{Bot, Rest, WaitError, rest::HttpMethod};
+use client::{Bot, Position, Rest, WaitError, rest::HttpMethod};
 use protocol::{Encoding, RoomId, Seq, WriterId};
 use serde_json::{Value, json};
 use tokio::{runtime::Runtime, sync::mpsc};
@@ -31,7 +31,9 @@ async fn a_reader_is_told_of_its_lost_position_and_a_bot_handles_every_new_messa
     let lost = say(&ada, room, "lost").await;
     let reader = connect(&ada, Encoding::MessagePack, WriterId::from_u128(1));
     let mut entries = reader.entries(room, Some(lost - 1));
-    assert_eq!(next(&mut entries).await.unwrap().seq, lost);
+    let entry = next(&mut entries).await.unwrap();
+    let stored: Position = Position::of(&entry).to_string().parse().unwrap();
+    assert_eq!(entry.seq, lost);
     let (bot, (handled, mut texts)) = (Bot::new(bob).unwrap(), mpsc::channel(2));
     let answering = bot.answer(room, async |message| Ok(handled.send(message.text).await.map(|()| None)?));
 
@@ -47,6 +49,11 @@ async fn a_reader_is_told_of_its_lost_position_and_a_bot_handles_every_new_messa
         let (one, two) = thread::spawn(|| Runtime::new().unwrap().block_on(write)).join().unwrap();
         assert_eq!(one, lost);
         assert_eq!(next(&mut entries).await, Err(WaitError::Reset { head: two }));
+        // In a room that is open, the reader compares a stored position itself.
+        let mut entries = reader.entries_after(room, stored);
+        assert_eq!(next(&mut entries).await, Err(WaitError::Reset { head: lost - 1 }));
+        let first = next(&mut entries).await.unwrap();
+        assert_eq!(next(&mut reader.entries_after(room, Position::of(&first))).await.unwrap().seq, two);
         for text in ["one", "two"] {
             assert_eq!(within("a new message", texts.recv()).await.unwrap(), text);
         }
