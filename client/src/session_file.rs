@@ -104,11 +104,20 @@ impl SessionFile {
     /// Writes the sign-in of `rest` into the file, now and whenever its tokens are refreshed.
     ///
     /// # Errors
-    /// When it can't be written. Then the file has its earlier content.
+    /// When it can't be written, or has the session of another user, which would stay valid with its keys: sign that user out, and
+    /// [`remove`](Self::remove) the file first. After an error, the file has its earlier content.
     ///
     /// # Panics
     /// When `rest` is not signed in.
     pub fn save(&self, rest: &Rest) -> Result<()> {
+        if let Ok(Some((_, SignedIn { user, .. }))) = self.read() {
+            ensure!(
+                user.id == rest.session().user.id,
+                "{} has the session of {}: sign that user out, and remove the file",
+                self.path.display(),
+                user.name
+            );
+        }
         self.write(rest.server(), rest.current_session())?;
         rest.credentials().keep_in(self.clone());
         Ok(())
@@ -219,6 +228,19 @@ mod tests {
         let (access_token, refresh_token) = (access_token.to_owned(), Some("r".to_owned()));
         let session = SignedIn { user, device: DeviceId::from_u128(2), access_token, refresh_token };
         Rest::new(Server::at("http://127.0.0.1:9/chat").unwrap()).signed_in(session)
+    }
+
+    #[test]
+    fn only_the_same_user_replaces_a_stored_session() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = SessionFile::new(folder.path().join("session.json"));
+        for token in ["first", "second"] {
+            file.save(&signed_in(token)).unwrap();
+        }
+        let (ada, user) = (signed_in("third"), Person { id: UserId::from_u128(3), name: "bob".to_owned() });
+        let bob = ada.clone().signed_in(SignedIn { user, ..ada.current_session() });
+        assert!(file.save(&bob).unwrap_err().to_string().contains("the session of ada"));
+        assert_eq!(file.load().unwrap().unwrap().session().access_token, "second");
     }
 
     #[test]

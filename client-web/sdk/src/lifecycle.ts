@@ -1,5 +1,5 @@
 /** Starts and ends the client, and takes it from one user to the next. `Rookery` documents the public methods. */
-import type { SignedOutReason } from "./auth/authtypes.js";
+import type { Session, SignedOutReason } from "./auth/authtypes.js";
 import { ExternalUser } from "./auth/externaluser.js";
 import type { Client, Events } from "./client.js";
 import type { EncryptionSource } from "./encryption/loader.js";
@@ -93,6 +93,14 @@ export class Lifecycle {
       throw error;
     }
     this.externalUser?.stop();
+  }
+
+  /** Deletes the keys and unsent messages of the user whom a sign-in has replaced. Failures are faults, because the sign-in has succeeded. */
+  async dismiss(session: Session, revoked: Promise<void>): Promise<void> {
+    const deleteKeys = this.parts.encryption.hooks(this.platform.hasKeys?.())?.then((hooks) => hooks.dismiss(session));
+    for (const step of await Promise.allSettled([revoked, deleteKeys, this.client.forgetUser(session.user.id)])) {
+      if (step.status === "rejected") this.parts.events.emit("fault", { what: "sign-out", detail: step.reason });
+    }
   }
 
   /** Follows a new or renewed session. */

@@ -2,7 +2,7 @@
 import { serverUrl, socketUrl, withOrigin } from "./connection/address.js";
 import { askWhere } from "./connection/advice.js";
 import { Auth } from "./auth/auth.js";
-import type { LiveSession, Registration, RegistrationPolicy } from "./auth/authtypes.js";
+import type { LiveSession, Registration, RegistrationPolicy, Session } from "./auth/authtypes.js";
 import type { Client, Events, RookeryEvents } from "./client.js";
 import { Connection } from "./connection/connection.js";
 import { Conversations } from "./messages/conversations.js";
@@ -61,6 +61,8 @@ export interface RookeryOptions {
   refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session, for signing in again. */
   deviceProof?: string | undefined;
+  /** A sign-in as another user leaves the previous user's session valid, and their keys and unsent messages in storage. */
+  keepPreviousUser?: boolean;
   /**
    * Instead of a sign-in. A function fetches a token from your backend, and is called again whenever the client needs one. A string is
    * the token of a bot: when it is withdrawn or expires, the client ends with `signed_out`.
@@ -126,7 +128,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
         .hooks()
         ?.then((hooks) => hooks.storedDevices())
         .catch(() => []);
-    this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
+    const dismiss = (session: Session, revoked: Promise<void>) => this.#lifecycle.dismiss(session, revoked);
+    this.auth = new Auth(this.#platform, { ...options, server, client, resumable, dismiss });
     this.rest = new Rest((method, path, body) => clientRequest(this, this.#encryption, method, path, body));
     const { rooms: scope = "all", previews } = options;
     const url = socketUrl(withOrigin(server));
@@ -196,8 +199,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
   /**
-   * A started client continues with the new user, and forgets the previous user's rooms and messages. The previous session stays valid,
-   * and its encryption keys stay in storage: call `signOut` first to end it, or save its refresh token to return to it.
+   * A started client continues with the new user. A previous user is signed out as by `signOut`, unless the client has the option
+   * `keepPreviousUser`. If the sign-in fails, the previous user stays.
    */
   signIn = (name: string, password: string): Promise<LiveSession> => this.auth.signIn(name, password);
   /** Asks the server who may create an account. */

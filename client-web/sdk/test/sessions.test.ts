@@ -48,7 +48,46 @@ test("after a sign-in as another user, nothing of the last one is shown or sent"
   rookery.send(other.id, "from Bob");
   await world.clock.until(() => other.head === 1);
   expect([other.log[0]!.from, rookery.rooms.map((room) => room.id)]).toEqual([id("bob"), [other.id]]);
-  expect(await world.store.sends(id("alice"))).toHaveLength(1);
+  expect(await world.store.sends(id("alice"))).toEqual([]);
+});
+
+/** The requests that sign a session out, from now on. `respond` may replace their responses. */
+function recordSignOuts(respond: () => Response | void = () => {}): RequestInit[] {
+  const [requests, { fetch }] = [[] as RequestInit[], world.server];
+  world.server.fetch = async (url, init) => (init.method === "DELETE" && requests.push(init) && respond()) || fetch(url, init);
+  return requests;
+}
+
+test("a sign-in ends the previous session only if it is another user's, and leaves the new user's cookie alone", async () => {
+  const [rookery, keeping, requests] = [client({ client: "web" }), client({ keepPreviousUser: true }), recordSignOuts()];
+  await rookery.signIn("alice", "password");
+  await keeping.signIn("alice", "password");
+  const { access_token } = await rookery.signIn("alice", "password");
+  becomeBob();
+  await keeping.signIn("bob", "password");
+  expect(requests).toEqual([]);
+  await rookery.signIn("bob", "password");
+  expect(requests).toMatchObject([{ headers: { authorization: `Bearer ${access_token}` }, credentials: "omit" }]);
+  expect(rookery.me).toBe(id("bob"));
+});
+
+test("a sign-in as another user also ends the session of a refresh token that the client has not used yet", async () => {
+  const { refresh_token: refreshToken, ...alice } = await client().signIn("alice", "password");
+  const [rookery, requests] = [client({ refreshToken }), recordSignOuts()];
+  becomeBob();
+  world.server.refreshAnswers = () => Response.json({ ...alice, refresh_token: "next" });
+  await rookery.signIn("bob", "password");
+  expect([rookery.me, requests]).toMatchObject([id("bob"), [{ body: '{"refresh_token":"next"}' }]]);
+});
+
+test("a previous session that can't be revoked is a fault, and the new user is signed in", async () => {
+  const [rookery, faults] = [client(), [] as string[]];
+  rookery.on("fault", ({ what }) => faults.push(what));
+  await rookery.signIn("alice", "password");
+  const requests = recordSignOuts(() => Response.json({ code: "unavailable" }, { status: 503 }));
+  becomeBob();
+  await Promise.all([rookery.signIn("bob", "password"), world.clock.until(() => faults.length > 0)]);
+  expect([rookery.me, faults, requests.length > 1]).toEqual([id("bob"), ["sign-out"], true]);
 });
 
 test("responses for the last user that arrive late change nothing", async () => {

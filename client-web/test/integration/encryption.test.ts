@@ -332,17 +332,18 @@ test("a server that gets the refresh token of another server can't delete its ke
   expect(existsSync(join(keyFolder(server), deviceId(ada), "account"))).toBe(true);
 });
 
-test("signing in as another user leaves the first session and its keys to its refresh token", async () => {
-  const { ada, grace, room } = await pair();
+test("signing in as another user revokes the first session and deletes its keys, unless the client keeps that user", async () => {
+  const { ada, grace, room } = await pair({ keepPreviousUser: true });
   await say(ada, room, "secret history");
-  const { refresh_token: refreshToken, device: first } = ada.rookery.auth.session!;
-  for (const name of [`grace${users}`, `ada${users}`]) await ada.rookery.signIn(name, PASSWORD);
-  expect(await ada.keys.loadAccount()).toEqual({ state: "locked" });
+  const { refresh_token: refreshToken, device: first } = grace.rookery.auth.session!;
+  for (const name of [`ada${users}`, `grace${users}`]) await grace.rookery.signIn(name, PASSWORD);
+  expect(await grace.keys.loadAccount()).toEqual({ state: "locked" });
   const back = await device({ refreshToken });
   await enter(back, room);
   await reads(back, room, "secret history");
-  await Promise.all([back.rookery.once("signed_out"), back.rookery.signOut()]);
-  expect([first, deviceId(grace)].map((id) => existsSync(join(keyFolder(server), id)))).toEqual([false, true]);
+  await back.rookery.signIn(`ada${users}`, PASSWORD);
+  expect(await (await fetch(`${server.url}/v1/sessions/${first}/state`)).json()).toEqual({ state: "revoked" });
+  expect([first, deviceId(ada)].map((id) => existsSync(join(keyFolder(server), id)))).toEqual([false, true]);
 });
 
 test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("keys and an unsaved code outlast a restore, also in a new process", async () => {

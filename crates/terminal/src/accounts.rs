@@ -126,7 +126,12 @@ impl Accounts {
         let all =
             fs::read_dir(account.key_folder()).into_iter().flatten().flatten().map(|entry| entry.path());
         all.filter(|path| path.is_dir() && *path != own).try_for_each(|path| remove_folder(&path))?;
-        account.session_file().save(rest)?;
+        let file = account.session_file();
+        // The name has passed to another account, for example on a server that was set up again.
+        if file.load().ok().flatten().is_some_and(|old| old.session().user.id != rest.session().user.id) {
+            file.remove()?;
+        }
+        file.save(rest)?;
         self.used(&account);
         Ok(account)
     }

@@ -21,6 +21,7 @@ import type {
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "../runtime/deadline.js";
 import { checkOrigin } from "../connection/diagnosis.js";
 import { Emitter } from "../runtime/emitter.js";
+import { retry } from "../runtime/retries.js";
 import { timeOfDay, type Channel, type Platform } from "../runtime/platform.js";
 import { hasStatus, Refusal, readAnswer } from "../protocol/refusal.js";
 import type { OwnProfile, ServerInfo } from "../rest/resources.js";
@@ -43,6 +44,8 @@ const SHORTEST_LIFE_MS = 5_000;
 const NEVER = 8e15;
 /** Longest wait of a timer. One of more than 2^31 ms, 25 days, would run at once. */
 const LONGEST_TIMER_MS = 2e9;
+/** For requests about the previous user's session. */
+const WITHOUT_COOKIES = { ms: REFRESH_MS, omitsCookies: true };
 
 /** See the top of this file. */
 export class Auth extends Emitter<AuthEvents> {
@@ -285,7 +288,30 @@ export class Auth extends Emitter<AuthEvents> {
 
   async #enter(request: () => Promise<Session>): Promise<LiveSession> {
     this.open();
-    return this.#adopt(this.#timed(await request()), true);
+    const signsOut = !this.options.keepPreviousUser && !this.options.token;
+    // The sign-in replaces the cookie. After that, only a valid access token can end the previous session.
+    if (signsOut && this.#session && !this.#refreshToken) await this.token().catch(() => {});
+    const session = this.#timed(await request());
+    const previous = signsOut ? (this.#session ?? (await this.#unusedSession(session))) : undefined;
+    this.#adopt(session, true);
+    if (previous && previous.user.id !== session.user.id) await this.options.dismiss?.(previous, this.#revoke(previous));
+    return session;
+  }
+
+  /** The session of a refresh token that this client was given and has not used, unless `next` continues it or it has ended. */
+  async #unusedSession(next: Session): Promise<Session | undefined> {
+    const refresh_token = this.#refreshToken;
+    if (!refresh_token || deviceOfToken(refresh_token) === next.device) return undefined;
+    const body = { client: this.#client, refresh_token };
+    return this.#call<Session>("POST", "/v1/sessions/refresh", body, undefined, WITHOUT_COOKIES).catch(() => undefined);
+  }
+
+  /** Ends a session that is no longer this client's. The cookie belongs to the new user, who must stay signed in. */
+  async #revoke({ access_token, refresh_token }: Session): Promise<void> {
+    const request = () => this.#call("DELETE", "/v1/sessions/current", { refresh_token }, access_token, WITHOUT_COOKIES);
+    await retry(this.platform, REFRESH_MS, request).catch((error: unknown) => {
+      if (!hasStatus(error, 401)) throw error;
+    });
   }
 
   /** Runs `work` while no other tab refreshes, or after `TURN_MS`: refreshing twice does no harm, waiting forever does. */
@@ -450,7 +476,7 @@ export class Auth extends Emitter<AuthEvents> {
     if (body !== undefined) headers["content-type"] = isRaw ? body.type : "application/json";
     if (token) headers["authorization"] = `Bearer ${token}`;
     // Cookies of another origin are sent only on request.
-    const credentials = this.#client === WEB ? "include" : "same-origin";
+    const credentials = options.omitsCookies ? "omit" : this.#client === WEB ? "include" : "same-origin";
     const { ms = REQUEST_MS, interrupt, read = readAnswer<T> } = options;
     const init: RequestInit = {
       method,

@@ -111,6 +111,10 @@ export interface AuthOptions {
   token?: string | TokenSource | undefined;
   /** Earlier sessions whose encryption keys are stored here. */
   resumable?(): Promise<Id[]> | undefined;
+  /** A sign-in as another user does not end the previous user's session. */
+  keepPreviousUser?: boolean;
+  /** Deletes what is stored for a session that another user's sign-in ends. `revoked` is the request to the server. */
+  dismiss?(session: Session, revoked: Promise<void>): Promise<void>;
 }
 
 /** What every sign-in tells the server about the device. */
@@ -124,6 +128,8 @@ export interface DeviceFields {
 /** How a request differs from the others. */
 export interface RequestOptions<T> {
   headers?: Record<string, string>;
+  /** The request neither sends nor changes cookies. */
+  omitsCookies?: boolean;
   /** Longest wait for the answer. */
   ms?: number;
   interrupt?: AbortSignal;

@@ -1,6 +1,6 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
 import { deviceOfToken } from "../auth/auth.js";
-import type { SignedOutReason } from "../auth/authtypes.js";
+import type { Session, SignedOutReason } from "../auth/authtypes.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
 import type { Payload } from "../files/payload.js";
@@ -158,6 +158,13 @@ export class EncryptionHooks {
     if (user) return new Keys(this.context, user, device, false).end("ended");
     if (!storage.devices && reason !== "other_user" && !client.auth.session) await storage.clear();
     return deleteRevoked(this.context);
+  }
+
+  /** Deletes the keys of a session that another user's sign-in has ended. */
+  async dismiss({ user, device }: Session): Promise<void> {
+    const keys = this.#signIn?.keys.device === device ? this.#signIn.keys : new Keys(this.context, user.id, device, false);
+    if (keys === this.#signIn?.keys) this.#signIn = undefined;
+    await keys.end("asked");
   }
 
   #current(): SignIn {

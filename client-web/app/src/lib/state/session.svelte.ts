@@ -83,6 +83,8 @@ class Session {
   /** Set when the shell is loaded. The client starts only then, so that no event is missed. */
   content = $state.raw<Content>();
   #startTimer: ReturnType<typeof setTimeout> | undefined;
+  /** The last sign-in, which ends when the user whom it replaces is signed out. */
+  #entering: Promise<unknown> | undefined;
 
   constructor() {
     rookery.on("state", ({ retryAt, ...link }) => {
@@ -121,7 +123,7 @@ class Session {
 
   /** Starts the application after `signIn`, which may be any of the SDK's ways to get a session. */
   async enter(signIn: () => Promise<unknown>): Promise<void> {
-    await signIn();
+    await (this.#entering = signIn());
     await this.#start();
   }
 
@@ -214,7 +216,7 @@ class Session {
     browser.set(KNOWN, true);
     const forgotten = before && Promise.all([this.#forgetUnsent(before), deleteCopy()]);
     // The page shows the copy of somebody else.
-    if (this.me && this.me.id !== user.id) return void Promise.resolve(forgotten).then(restart);
+    if (this.me && this.me.id !== user.id) return void Promise.allSettled([forgotten, this.#entering]).then(restart);
     // A new object would render all names again after each token refresh, and request their profiles.
     if (JSON.stringify(user) !== JSON.stringify(this.me)) this.me = user;
     this.wasSignedOut = false;
