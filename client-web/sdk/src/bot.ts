@@ -4,7 +4,7 @@
  * any request may be repeated.
  */
 import { backoff, BACKOFF_MAX_MS } from "./connection/backoff.js";
-import { isImported, isMessage, textOf } from "./protocol/bodies.js";
+import { bodyOf, isImported, isMessage, textOf } from "./protocol/bodies.js";
 import { defined } from "./runtime/defined.js";
 import { pause, systemClock } from "./runtime/retries.js";
 import type { EntriesGap } from "./messages/entries.js";
@@ -14,6 +14,7 @@ import type { Rookery } from "./rookery.js";
 import { byteLength, refusalOf, wellFormed } from "./sending/sendable.js";
 import { inThread, threadOf } from "./protocol/threads.js";
 import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./protocol/wire.js";
+import { attemptsOf, type AttemptOptions } from "./writing/attempts.js";
 import { additionsOf, botDestination } from "./writing/bots.js";
 import { isTextStream, SourceFailure, type TextStream } from "./writing/source.js";
 import { repeating, Writer, type HandlerContext } from "./writing/writer.js";
@@ -28,8 +29,12 @@ const SAVE_MESSAGES = 20;
 const SAVE_MS = 1_000;
 /** Authors of whom it is remembered whether they are bots. Beyond that, all are looked up again. */
 const AUTHORS = 10_000;
+/** A first start handles messages up to this age. A user may write as soon as the bot has joined, before its program knows the room. */
+const RECENT_MS = 10 * 60_000;
+/** One request reads so many messages as they are now, and its response is used for so long. Catching up then costs few requests. */
+const [CURRENT_MESSAGES, CURRENT_MS] = [100, 1_000];
 
-/** A message or reply of somebody else, as it was sent: without later edits. */
+/** A message or reply of another user, with its newest edit. */
 export interface BotMessage {
   /**
    * `BOT-ROOM-SEQ`: the same whenever this bot handles this message, in any process. A handler may run more than once, so give it to
@@ -46,7 +51,7 @@ export interface BotMessage {
 /** A text is a reply. A reply to a message in a thread is in that thread; the kind `message` goes to the room. */
 export type BotAnswer = string | { body: Body; kind?: "reply" | "message" | "reaction" };
 
-/** Returns the answer, or nothing. If it throws, it is called again until it succeeds or the message is deleted; later ones wait. */
+/** Returns the answer, or nothing. If it throws, it is called again, up to `attempts` times in all; later messages of the room wait. */
 export type BotHandler = (message: BotMessage) => BotAnswer | null | void | Promise<BotAnswer | null | void>;
 
 /** An answer that readers see while it grows. `body` has the fields other than `text`. In an encrypted room, it is skipped. */
@@ -61,12 +66,14 @@ export interface BotProblem {
   room: Id;
   /** The message that it is about, if it is about one. */
   seq?: Seq;
-  /** `retrying`: the bot tries again. `skipped`: the answer is refused for good, or entries can't be read any more; it goes on behind them. */
+  /** `retrying`: the bot tries again. `skipped`: an answer was given up or refused for good, or entries are left out; it continues after them. */
   outcome: "retrying" | "skipped";
   error: unknown;
 }
 
-export interface BotOptions {
+export interface BotOptions extends AttemptOptions {
+  /** Where the first start in a room begins. Default: `now`, which includes the last 10 minutes. `oldest`: where the bot has joined. */
+  start?: "oldest" | "now";
   /** Also handles the messages of other bots and of webhooks. Two bots with this option can answer each other for ever. */
   includeBots?: boolean;
   /** Default: `console.error`. */
@@ -77,12 +84,13 @@ export interface BotOptions {
 
 /**
  * Starts the client, and calls `handler` for each message of a durable room that this account has not handled, one at a time and in
- * order. Each gets at most one answer and none is left out, whenever the process is killed, and however many copies of it run.
+ * order. Each gets at most one answer and none is left out, whenever the process is killed, and however many copies of it run. The
+ * first start in a room leaves out the messages that are older than 10 minutes.
  *
  * It waits for a server that is unreachable or busy. It throws a {@link Refusal} if the token is withdrawn or expires, if the bot may not
  * read or write in the room, or if the client ends.
  */
-export function answerMessages(rookery: Rookery, room: Id, handler: StreamingBotHandler, options: BotOptions = {}): Promise<void> {
+export async function answerMessages(rookery: Rookery, room: Id, handler: StreamingBotHandler, options: BotOptions = {}): Promise<void> {
   return new RoomBot(rookery, room, handler, options).run();
 }
 
@@ -96,8 +104,9 @@ class RoomBot {
   #datedKeysFrom = Infinity;
   /** Messages that were handled since the position was saved. */
   #unsaved = 0;
-  /** The entries up to this one have waited behind a streamed answer, and may have been deleted since they were read. */
-  #staleUpto = 0;
+  /** The messages that were last read as they are now. */
+  #current: { readAt: number; items: Entry[] } | undefined;
+  #attempts: Required<AttemptOptions>;
   #isBot = new Map<Id, boolean>();
   #over = new AbortController();
 
@@ -106,7 +115,10 @@ class RoomBot {
     private readonly room: Id,
     private readonly handler: StreamingBotHandler,
     private readonly options: BotOptions,
-  ) {}
+  ) {
+    if (!["oldest", "now"].includes(options.start ?? "now")) throw new RangeError('`start` must be "oldest" or "now"');
+    this.#attempts = attemptsOf(options);
+  }
 
   async run(): Promise<void> {
     const {
@@ -144,16 +156,39 @@ class RoomBot {
 
   async #read(): Promise<void> {
     const { signal } = this.#over;
+    const recent = Date.now() - RECENT_MS;
     await this.#repeat(() => this.rookery.start());
     await this.#checkKeys();
     while (!signal.aborted) {
-      const { after, dated_keys_from } = await this.#repeat(() =>
-        this.#request<{ after: Seq; dated_keys_from?: number }>("GET", "position"),
+      const { after, check, dated_keys_from } = await this.#repeat(() =>
+        this.#request<{ after: Seq; check?: number; dated_keys_from?: number }>("GET", "position"),
       );
       this.#position = this.#saved = after;
       this.#datedKeysFrom = dated_keys_from ?? Infinity;
-      await this.#readAfter(after);
+      this.#current = undefined;
+      if (this.options.start !== "oldest" && (check ?? 0) < recent) await this.#repeat(() => this.#skipHistory(recent));
+      await this.#readAfter(this.#position);
     }
+  }
+
+  /** If the position is still where the bot has joined, moves it past the entries from before the time `recent`. */
+  async #skipHistory(recent: number): Promise<void> {
+    const { rookery, room } = this;
+    const joined = this.#saved;
+    if (joined) {
+      const [entry] = (await rookery.rest.entries(room, { after: joined - 1 }, 1)).entries;
+      const body = entry?.seq === joined ? bodyOf(entry, "membership") : null;
+      if (body?.user !== rookery.me || body.change !== "joined") return;
+    }
+    let [from, last]: [{ before: Seq } | undefined, Entry | undefined] = [undefined, undefined];
+    while (!last) {
+      const entries: Entry[] = (await rookery.rest.entries(room, from)).entries.filter(({ seq }) => seq > joined);
+      if (!entries[0]) return;
+      [from, last] = [{ before: entries[0].seq }, entries.findLast(({ at }) => at < recent)];
+    }
+    [this.#position, this.#check] = [last.seq, last.at];
+    await this.#save();
+    this.#report("skipped", new Refusal("missing", `the entries ${joined + 1} to ${last.seq} are from before the first start`, 0));
   }
 
   /** Returns when the bot ends, or the server was restored from a backup: that has another position, too. */
@@ -209,18 +244,19 @@ class RoomBot {
   }
 
   async #handle(entry: Entry): Promise<void> {
-    if (entry.seq <= this.#staleUpto && (await this.#isGone(entry))) return;
     const writer = new Writer(additionsOf(this.rookery), this.#over.signal);
     await this.#answer(entry, writer).finally(() => writer.close());
     await writer.interrupt();
     this.#unsaved += 1;
   }
 
-  async #answer(entry: Entry, writer: Writer): Promise<void> {
+  async #answer(sent: Entry, writer: Writer): Promise<void> {
     const { rookery, room, handler } = this;
-    const key = `${rookery.me}-${room}-${entry.seq}${entry.at >= this.#datedKeysFrom ? `-${entry.at}` : ""}`;
-    for (let failures = 0; ;) {
-      this.#over.signal.throwIfAborted();
+    const { attempts, failureText } = this.#attempts;
+    const key = `${rookery.me}-${room}-${sent.seq}${sent.at >= this.#datedKeysFrom ? `-${sent.at}` : ""}`;
+    for (let failures = 0; ; this.#current = undefined) {
+      const entry = await this.#repeat(() => this.#asItIsNow(sent), sent.seq);
+      if (!entry) return;
       try {
         const answer = await SourceFailure.wrap(() => handler({ key, room, text: textOf(entry), entry }, writer.newContext()));
         if (!answer) return;
@@ -228,18 +264,34 @@ class RoomBot {
         if (await this.#stream(entry, answer, writer)) return;
       } catch (error) {
         if (!(error instanceof SourceFailure) || this.#over.signal.aborted) throw error;
+        if (++failures >= attempts) {
+          this.#report("skipped", error.cause, entry.seq);
+          if (!(await writer.interrupt(failureText)) && failureText) await this.#send(entry, failureText);
+          return;
+        }
         this.#report("retrying", error.cause, entry.seq);
-        await this.#pause(backoff(failures++, Math.random));
+        await this.#pause(backoff(failures - 1, Math.random));
       }
-      if (await this.#isGone(entry)) return;
     }
   }
 
-  async #isGone({ seq, at }: Entry): Promise<boolean> {
-    const {
-      entries: [now],
-    } = await this.#repeat(() => this.rookery.rest.entries(this.room, { after: seq - 1 }, 1), seq);
-    return now?.seq !== seq || now.at !== at || !now.body;
+  /** The message with its newest edit, or nothing if it was deleted, erased or lost by a restore. */
+  async #asItIsNow(sent: Entry): Promise<Entry | undefined> {
+    const { rookery, room } = this;
+    const find = () => this.#current?.items.find(({ seq }) => seq === sent.seq);
+    if (!this.#current || !find() || systemClock.now() - this.#current.readAt > CURRENT_MS) {
+      const length = Math.min(CURRENT_MESSAGES, Math.max(0, rookery.timeline(room).head - sent.seq) + 1);
+      const [readAt, seqs] = [systemClock.now(), Array.from({ length }, (_, index) => sent.seq + index)];
+      this.#current = { readAt, items: (await rookery.rest.messages(room, seqs)).items };
+    }
+    const now = find();
+    if (now?.at !== sent.at || now.masked) return undefined;
+    if (now.edited_at === undefined) return sent;
+    if (!now.sealed) return now;
+    this.#current = undefined;
+    if (now.encryption === "waiting") throw new Refusal("no_access", "this device does not have the key of the edit yet", 0);
+    this.#report("skipped", new Refusal("encrypted", `the edit is ${now.encryption}`, 0), sent.seq);
+    return undefined;
   }
 
   /** Returns false if the text is needed again. */
@@ -258,8 +310,6 @@ class RoomBot {
         throw error;
       this.#report("skipped", error, seq);
       return true;
-    } finally {
-      this.#staleUpto = this.rookery.room(this.room)?.head ?? Infinity;
     }
   }
 

@@ -154,8 +154,12 @@ describe("listen", () => {
     body: { text: `text ${seq}` },
     ...more,
   });
-  const writes = () => requests.filter(({ line }) => line.startsWith("PUT")).map(({ line, body }) => [line.split("/").at(-1), body]);
-  const isIdle = () => requests.at(-1)?.line === "GET feed?after=c2&wait=25";
+  /** The answers, and the saves that move the cursor. */
+  const writes = () =>
+    requests
+      .filter(({ line, body }) => line.startsWith("PUT") && (body as { cursor?: string }).cursor !== "c1")
+      .map(({ line, body }) => [line.split("/").at(-1), body]);
+  const isIdle = () => writes().some(([name]) => name === "default");
   let problems: ListenProblem[];
   let stop: AbortController;
 

@@ -22,6 +22,8 @@ export class FakeStreams {
   batchSize = 1;
   /** Cursors are numbers of events. */
   saved = 0;
+  /** The ids beside that cursor. */
+  finished: string[] = [];
   read = 0;
   /** May respond instead. */
   intercept: (path: string) => Response | Promise<Response> | false = () => false;
@@ -40,18 +42,22 @@ export class FakeStreams {
   fetch = async (url: string, { body }: RequestInit): Promise<Response> => {
     const { pathname, searchParams } = new URL(url);
     const path = pathname.replace("/v1/backend/", "");
-    return (
-      this.intercept(path) || new Response(JSON.stringify(await this.#route(path, String(body ?? "{}"), Number(searchParams.get("after")))))
-    );
+    return this.intercept(path) || new Response(JSON.stringify(await this.#route(path, String(body ?? "{}"), searchParams)));
   };
 
-  #route(path: string, json: string, after: number): object {
+  #route(path: string, json: string, query: URLSearchParams): object {
+    const after = Number(query.get("after"));
     const [first, , kind, id] = path.split("/");
-    const body = JSON.parse(json) as { cursor?: string; additions: Addition[]; lease: string; text: string };
-    if (first === "cursors") return { cursor: String((this.saved = Number(body.cursor ?? this.saved))) };
+    const body = JSON.parse(json) as { cursor?: string; finished?: string[]; additions: Addition[]; lease: string; text: string };
+    if (first === "cursors") {
+      if (body.cursor) [this.saved, this.finished] = [Number(body.cursor), body.finished ?? []];
+      return { cursor: String(this.saved), finished: this.finished };
+    }
     if (first === "feed") {
       const events = this.events.slice(after, after + this.batchSize);
-      return events.length ? { events, cursor: String((this.read = after + events.length)) } : new Promise(() => {});
+      return events.length || query.get("wait") === "0"
+        ? { events, cursor: String((this.read = after + events.length)) }
+        : new Promise(() => {});
     }
     if (first === "streams") {
       this.posts.push({ at: this.clock.now(), bytes: Buffer.byteLength(json), additions: body.additions });

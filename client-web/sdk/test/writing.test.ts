@@ -231,6 +231,22 @@ describe("a streamed answer", () => {
     expect([server.stored, server.saved, problems]).toMatchObject([[stored], 1, [{ outcome: "retrying", error }]]);
   });
 
+  test.each([
+    ["", 16_000, "Sorry, I can't answer right now."],
+    ["Well,", 16_000, "Well,\n\nSorry, I can't answer right now."],
+    ["Well,", 20, "Well,"],
+  ])("a text that always fails after %j, with space for %i bytes, ends as %j after 3 attempts", async (first, capacity, text) => {
+    server.capacity = capacity;
+    server.ask("r", { type: "reaction" });
+    void listen(({ seq }) => (seq === 1 ? script(first, new Error("no model")) : "Next"));
+    await clock.advance(25_000);
+    expect(server.stored).toEqual([
+      [text, "interrupted"],
+      ["Next", "ordinary"],
+    ]);
+    expect([server.saved, problems.map(({ outcome }) => outcome)]).toEqual([2, ["retrying", "retrying", "skipped"]]);
+  });
+
   test("an encrypted room is reported", async () => {
     server.intercept = (path) => path.includes("streams") && problem(409, "encrypted");
     void listen(() => script("Hello"));
@@ -278,11 +294,50 @@ describe("listen", () => {
     server.batchSize = 2;
     for (const text of ["First", "Secret"]) server.ask("r", { body: { text } });
     const page = masked === "deleted" ? problem(404, "not_found") : new Response('{"items":[{"seq":2,"masked":"erased"}]}');
-    server.intercept = (path) => path.includes("entries") && page;
+    server.intercept = (path) => path.includes("timeline") && page;
     const seen: unknown[] = [];
     void listen(({ text, body, masked }) => seen.push([text, body, masked]) === 1 && script("Yes", ms), concurrency);
     await allHandled();
     expect(seen[1]).toEqual(masked ? ["", undefined, masked] : ["Secret", { text: "Secret" }, undefined]);
+  });
+
+  test("a failing handler is called without a limit, and leaves its place to other rooms", async () => {
+    for (const room of ["bad", "bad", "good"]) server.ask(room, { type: "reaction" });
+    void listen(({ seq }) => (seq === 1 && problems.length < 6 ? Promise.reject(new Error("down")) : `Re ${seq}`), 1);
+    await clock.advance(1_000);
+    expect([server.stored, server.saved]).toEqual([[["Re 3", "ordinary"]], 0]);
+    await clock.advance(15_000);
+    expect([server.messages.size, server.saved, problems]).toMatchObject([3, 3, Array(6).fill({ outcome: "retrying" })]);
+  });
+
+  test("a restart skips more than 200 finished events although another room hangs, but not new ones with their numbers", async () => {
+    const ask = (room: string, seq: number, at = seq) => server.ask(room, { id: `${room.repeat(32)}_${seq}_${at}` });
+    server.batchSize = 100;
+    ask("a", 1);
+    for (let seq = 1; seq <= 300; seq++) ask("b", seq);
+    const seen: string[] = [];
+    const options = { signal: stop.signal, onProblem() {} };
+    const first = backend.listen(({ room, id }) => (room === "a" ? script("Hm", Infinity) : void seen.push(id)), options);
+    await clock.until(() => seen.length === 300);
+    stop.abort();
+    await outcome(first);
+    // As after a restore.
+    ask("b", 7, 301);
+    [seen.length, stop] = [0, new AbortController()];
+    void listen(({ id }) => void seen.push(id.slice(31)));
+    await allHandled();
+    expect([seen, server.finished]).toEqual([["a_1_1", "b_7_301"], []]);
+  });
+
+  test("an old message has the edit from a later batch, and only that message is read again", async () => {
+    for (const text of ["Order 17", "Hello"]) server.ask("r", { at: 1, body: { text } });
+    server.ask("r", { at: 1, type: "edit", target: 1, body: { text: "Order 71" } });
+    const page = vi.fn(() => Response.json({ items: [{ seq: 1, at: 1, edit_seq: 3, body: { text: "Order 71" } }] }));
+    server.intercept = (path) => path.includes("timeline") && page();
+    const texts: string[] = [];
+    void listen(({ text }) => void texts.push(text));
+    await allHandled();
+    expect([texts, page.mock.calls.length]).toEqual([["Order 71", "Hello", "Order 71"], 1]);
   });
 
   test("the feed pauses while 10,000 events wait", async () => {

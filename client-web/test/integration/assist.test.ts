@@ -141,7 +141,7 @@ test.concurrent.for(scenarios.map((one) => [one.name, one] as const))("%s", asyn
   expect({ calls, problems }).toEqual({ calls: scenario.calls, problems: scenario.problems ?? [] });
 });
 
-test("`listen` can start from now, and receives what is sent while it skips the past", async () => {
+test("`listen` starts from now, and receives what is sent while it skips the past", async () => {
   const [key, control, texts] = [createKey(), new AbortController(), [] as string[]];
   const chat = new Backend(server.url, key);
   await chat.putRoom("help", { members: ["ada"] });
@@ -155,7 +155,7 @@ test("`listen` can start from now, and receives what is sent while it skips the 
     return fetch(url, init);
   };
   const handler = ({ text }: BackendEvent) => void (texts.push(text), control.abort());
-  await new Backend(server.url, key, { platform: { fetch: slow } }).listen(handler, { start: "now", signal: control.signal });
+  await new Backend(server.url, key, { platform: { fetch: slow } }).listen(handler, { signal: control.signal });
   expect(texts).toEqual(["New"]);
 });
 

@@ -1,7 +1,7 @@
 /** Tokens of bots and `answerMessages`, against the real server. */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { inThread, Rookery, textOf, threadOf, type Body, type Entry, type Id, type Kind, type Platform, type Seq } from "@rookery/sdk";
 import {
   answerMessages,
@@ -150,19 +150,53 @@ test("a bot skips what is deleted, its own, or of other bots, and answers in thr
   ]);
 });
 
-test("a handler that throws is called again with the same key, until it succeeds or the message is deleted", async () => {
+test("a handler that throws is called again with the same key, until it succeeds, the message is deleted or the bot gives up", async () => {
   const bot = await createBot(ada, room);
-  const [flaky, poison] = [await say("flaky"), await say("poison"), await say("end")];
+  const [flaky, , poison] = [await say("flaky"), await say("gone"), await say("poison"), await say("end")];
   const keys: string[] = [];
-  const { problems } = run(bot, ({ text, key }) => {
-    if (text === "poison" || (text === "flaky" && keys.push(key) < 3)) throw new Error(text);
-    return text;
-  });
-  await until(() => problems.some(({ seq }) => seq === poison), "the report");
-  await post("deletion", {}, poison);
-  expect((await answersUpTo("end", bot)).map(textOf)).toEqual(["flaky", "end"]);
-  expect(keys).toEqual(Array(3).fill(`${bot.id}-${room}-${flaky}`));
-  expect(problems[0]).toEqual({ room, seq: flaky, outcome: "retrying", error: new Error("flaky") });
+  const { problems } = run(
+    bot,
+    async ({ text, key, entry }) => {
+      if (text === "gone") await post("deletion", {}, entry.seq);
+      if (text === "flaky" ? keys.push(key) < 2 : text !== "end") throw new Error(text);
+      return text;
+    },
+    { attempts: 2 },
+  );
+  expect((await answersUpTo("end", bot)).map(textOf)).toEqual(["flaky", "Sorry, I can't answer right now.", "end"]);
+  expect(keys).toEqual(Array(2).fill(`${bot.id}-${room}-${flaky}`));
+  expect(problems.map(({ outcome }) => outcome)).toEqual(["retrying", "retrying", "retrying", "skipped"]);
+  expect(problems[3]).toEqual({ room, seq: poison, outcome: "skipped", error: new Error("poison") });
+});
+
+test("a streamed answer that is given up ends with the failure text, and a message arrives with its edit", async () => {
+  const bot = await createBot(ada, room);
+  await post("edit", { text: "Order 71" }, await say("Order 17"));
+  async function* failing({ text }: { text: string }) {
+    yield text;
+    throw new Error("no model");
+  }
+  run(bot, failing, { attempts: 1, failureText: "Sorry" });
+  expect(await answersUpTo("Order 71\n\nSorry", bot)).toMatchObject([{ body: { streamed: { end: "interrupted" } } }]);
+});
+
+test("only the first start leaves out old messages, and not if it asks for them", async () => {
+  const [bot, asking] = [await createBot(ada, room), await createBot(ada, room)];
+  await say("old");
+  // An hour later.
+  const { now } = Date;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => now() + 3_600_000);
+  onTestFinished(() => clock.mockRestore());
+  const stop = new AbortController();
+  const first = run(bot, echo, { signal: stop.signal });
+  await until(() => first.problems.length, "the report");
+  stop.abort();
+  await first.ended;
+  await say("missed");
+  run(bot, echo);
+  run(asking, echo, { start: "oldest" });
+  expect((await answersUpTo("missed", bot)).map(textOf)).toEqual(["missed"]);
+  expect((await answersUpTo("missed", asking)).map(textOf)).toEqual(["old", "missed"]);
 });
 
 test("an answer that is refused for good is reported and skipped", async () => {

@@ -168,7 +168,7 @@ test("a key that may not write stops `listen`, and a forged token is explained",
   await backend.putRoom("order-8", { members: [8] });
   await backend.send("order-8", "Hello", { from: 8 });
   const reader = new Backend(server.url, createKey("shop", "--scopes", "read"));
-  await expect(reader.listen(() => "Hello", { name: "reader" })).rejects.toMatchObject({ code: "forbidden" });
+  await expect(reader.listen(() => "Hello", { name: "reader", start: "oldest" })).rejects.toMatchObject({ code: "forbidden" });
   const forger = new Backend(server.url, `rkk_shop_${"0".repeat(48)}`);
   await expect(page(() => forger.token(8))).rejects.toMatchObject({ code: "unauthenticated" });
 });

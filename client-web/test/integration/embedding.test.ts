@@ -74,6 +74,7 @@ test("the tutorial's shop lets both users into its room, and answers what it has
   expect(agent.room).toBe(customer.room);
   expect(agent.user).not.toBe(customer.user);
 
+  await until(() => new Backend(server.url, ROOKERY_KEY).getCursor("default"), "the first start");
   await shop.kill();
   const question = { kind: "message", body: { text: "What is the status?" } };
   const { seq } = await request<{ seq: number }>("POST", `rooms/${customer.room}/entries`, customer.access, question);
@@ -161,6 +162,7 @@ test(
       // These questions arrive while no backend runs.
       await Promise.all(some().map((customer) => customer.ask()));
       const urls = await Promise.all(start().map((shop) => shop.url()));
+      await until(() => chat.getCursor("default"), "the first start");
       // Both backends create the same room at once, and repeat what the killed ones have begun.
       const unserved = customers.filter(({ access }) => !access).slice(-2);
       await Promise.all([

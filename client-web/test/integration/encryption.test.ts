@@ -444,7 +444,7 @@ test("whom a user saw removed outlasts a sign-in that the server ends, but not s
   expect(existsSync(removals)).toBe(false);
 });
 
-test("two copies of a bot that share a folder answer each message once", async () => {
+test("two copies of a bot that share a folder answer each message once, as it is now", async () => {
   const { ada, room } = await pair();
   const { id, token } = await createBot(ada.rookery, room);
   await ada.keys.add(room, [id]);
@@ -456,9 +456,17 @@ test("two copies of a bot that share a folder answer each message once", async (
   await Promise.race([...running, reads(ada, room, "secret 2!")]);
   stop.abort();
   await Promise.all(running);
+  ada.rookery.edit(room, await say(ada, room, "secret typo"), "secret 3");
+  await ada.rookery.settled();
+  const again = new AbortController();
+  const restarted = answerMessages(copies[0]!.rookery, room, ({ text }) => `${text}!`, { signal: again.signal });
+  await Promise.race([restarted, reads(ada, room, "secret 3!")]);
+  again.abort();
+  await restarted;
   expect(ada.rookery.messages(room).filter(({ from }) => from.id === id)).toMatchObject([
     { text: "secret 1!" },
     { text: "secret 2!", thread: root },
+    { text: "secret 3!" },
   ]);
 });
 

@@ -1,4 +1,4 @@
-/** Gives the application's `reply` a few attempts and a deadline for each question, and stops it when the conversation has moved on. */
+/** Gives the application's `reply` a deadline for each question, and stops it when the conversation has moved on. */
 import type { Clock } from "../runtime/platform.js";
 import { byteLength } from "../sending/sendable.js";
 import { isTextStream, type TextItem, type TextStream } from "../writing/source.js";
@@ -16,20 +16,17 @@ type Reply = string | TextStream | false | null | void;
 /** Returns the answer's text, or nothing. It is called only in the copy of the backend that writes the answer. */
 export type AssistantHandler = (question: BackendEvent, context: HandlerContext) => Reply | Promise<Reply>;
 
-export interface AssistOptions extends Pick<ListenOptions, "onProblem" | "signal"> {
+export interface AssistOptions extends Pick<ListenOptions, "attempts" | "failureText" | "onProblem" | "signal"> {
   /** The name of the stored cursor. Default: the assistant's id. */
   name?: string;
   /** How many rooms are answered at once. Default: 200. */
   concurrency?: number;
-  /** How often the handler may fail for one question. Default: 3. */
-  attempts?: number;
   /** The time for one answer with all its attempts, at most 30 minutes. Default: 120,000. */
   deadlineMs?: number;
-  /** Ends an answer after its last attempt or its deadline. Default: "Sorry, I can't answer right now." */
-  failureText?: string;
 }
 
-interface Settings extends Required<Pick<AssistOptions, "attempts" | "deadlineMs" | "failureText">> {
+interface Settings {
+  deadlineMs: number;
   clock: Clock;
   handler: AssistantHandler;
 }
@@ -45,14 +42,13 @@ export class Assistant extends Follower {
     private readonly user: string,
     private readonly reader: (room: string, repeat: Repeat, signal: AbortSignal) => RoomReader,
     handler: AssistantHandler,
-    { attempts = 3, deadlineMs = 120_000, failureText = "Sorry, I can't answer right now." }: AssistOptions,
+    { deadlineMs = 120_000 }: AssistOptions,
   ) {
     super();
     if (byteLength(user) > MAX_USER_BYTES) throw new RangeError(`the id of an assistant has at most ${MAX_USER_BYTES} bytes`);
-    if (!Number.isInteger(attempts) || attempts < 1) throw new RangeError("`attempts` must be an integer of at least 1");
     if (!(deadlineMs > 0 && deadlineMs <= MAX_DEADLINE_MS))
       throw new RangeError(`\`deadlineMs\` must be above 0, and at most ${MAX_DEADLINE_MS}`);
-    this.#settings = { clock, handler, attempts, deadlineMs, failureText };
+    this.#settings = { clock, handler, deadlineMs };
   }
 
   accept(event: BackendEvent): boolean {
@@ -72,10 +68,8 @@ export class Assistant extends Follower {
     return turn.isBlank ? { from: this.user, text: (function* () {})() } : undefined;
   }
 
-  finish({ room }: BackendEvent): boolean {
-    const isUnanswered = this.#turns.get(room)?.isBlank ?? false;
+  finish({ room }: BackendEvent): void {
     this.#turns.delete(room);
-    return isUnanswered;
   }
 }
 
@@ -84,7 +78,6 @@ class Turn {
   /** Whether an attempt has begun, and the latest one has no text. */
   isBlank = false;
   #isWithdrawn = false;
-  #failures = 0;
   #deadline: number | undefined;
   #attempt: AbortController | undefined;
 
@@ -98,9 +91,9 @@ class Turn {
     this.#attempt?.abort();
   }
 
-  /** One attempt. It begins when this copy holds the message, and throws the handler's error if another attempt should follow. */
+  /** One attempt. It begins when this copy holds the message, and throws `Abandoned` if no other attempt may follow. */
   async *text(question: BackendEvent, unneeded: AbortSignal): AsyncGenerator<TextItem> {
-    const { clock, handler, attempts, deadlineMs, failureText } = this.settings;
+    const { clock, handler, deadlineMs } = this.settings;
     const attempt = (this.#attempt = new AbortController());
     const expire = () => attempt.abort(new Error(`the answer has not ended within ${deadlineMs} ms`));
     const left = (this.#deadline ??= clock.now() + deadlineMs) - clock.now();
@@ -122,9 +115,7 @@ class Turn {
       if (this.#isWithdrawn) throw new Abandoned();
       const isLate = attempt.signal.aborted;
       attempt.abort();
-      if (!isLate && ++this.#failures < attempts) throw error;
-      yield this.isBlank ? failureText : `\n\n${failureText}`;
-      throw new Abandoned({ error });
+      throw isLate ? new Abandoned({ error }) : error;
     } finally {
       clock.clearTimeout(timer);
     }

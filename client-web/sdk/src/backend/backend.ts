@@ -204,8 +204,8 @@ export class Backend {
   }
 
   /** A page of messages as they are now, with their edits and reactions. Default: the newest 50. */
-  async messages(room: ExternalId, query: TimelineQuery = {}): Promise<BackendMessages> {
-    return this.#transport.call("GET", path`rooms/${room}/timeline`, { query: { ...query } });
+  async messages(room: ExternalId, query: TimelineQuery = {}, { signal }: Abortable = {}): Promise<BackendMessages> {
+    return this.#transport.call("GET", path`rooms/${room}/timeline`, { query: { ...query }, signal });
   }
 
   /** A page of a room's log, beginning after the position `after`. */
@@ -239,8 +239,9 @@ export class Backend {
 
   /**
    * Calls `handler` for each event of all rooms, in order for each room, and sends what it returns as the event's answer. It leaves out the
-   * system's entries and the backend's answers. No event is missed and each gets at most one answer, however many copies run and whenever
-   * they are killed. The handler may run twice. Waits for a server that is down; rejects if the key is revoked or lacks a scope.
+   * system's entries and the backend's answers. The first start begins from now. From then on, no event is missed and each gets at most
+   * one answer, however many copies run and whenever they are killed. The handler may run twice, and runs for several rooms at once.
+   * Waits for a server that is down; rejects if the key is revoked or lacks a scope.
    * Reports, blocks, erasures and `unattended` reach the handler, but are never answered.
    */
   listen(handler: StreamingEventHandler, options: ListenOptions = {}): Promise<void> {

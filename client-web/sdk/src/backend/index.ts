@@ -2,8 +2,8 @@
  * The entry `@rookery/sdk/backend`, for the server of a product that embeds the chat. It needs only `fetch` and Web Crypto.
  *
  * In reading order: `types` (the JSON objects) · `backend` (the calls) · `transport` (retries them) · `listener` (follows the feed) ·
- * `backlog` (orders its events) · `assistant` (attempts and deadlines) · `conversation` (what an assistant answers) ·
- * `../writing/` (streamed messages) · `signatures` (tokens and webhooks).
+ * `backlog` (orders its events) · `finished` (what a restart skips) · `current` (reads changed events again) · `assistant` (deadlines) ·
+ * `conversation` (what an assistant answers) · `../writing/` (streamed messages) · `signatures` (tokens and webhooks).
  */
 import { withTexts } from "./events.js";
 import { verifyRequest, type WebhookBody, type WebhookHeaders } from "./signatures.js";

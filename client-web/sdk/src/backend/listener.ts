@@ -1,32 +1,39 @@
 /**
- * Follows the feed from a cursor that the server stores. The cursor moves only after a batch is handled, so no event is missed. A room
- * stores one answer for each event, so handling a batch again does no harm.
+ * Follows the feed from a cursor that the server stores. The cursor moves only past handled events, so no event is missed. A room
+ * stores one answer for each event, so handling an event again does no harm. Each room waits only for its own events.
  */
 import { backoff } from "../connection/backoff.js";
-import { isRoomGone, Refusal } from "../protocol/refusal.js";
+import { Refusal } from "../protocol/refusal.js";
+import { within } from "../runtime/deadline.js";
 import { isTemporary, pause } from "../runtime/retries.js";
 import type { Seq } from "../protocol/wire.js";
 import type { Additions } from "../writing/additions.js";
+import { attemptsOf, type AttemptOptions } from "../writing/attempts.js";
 import { isTextStream, SourceFailure, type TextStream } from "../writing/source.js";
 import { repeating, Writer, type Destination, type HandlerContext } from "../writing/writer.js";
-import { Backlog } from "./backlog.js";
+import { Backlog, type Progress } from "./backlog.js";
+import { currentEvent, type ContentReader } from "./current.js";
 import { isPrivate } from "./events.js";
 import type { Abortable, BackendPlatform } from "./transport.js";
 import type { Answer, BackendEvent, EventBatch, StreamedAnswer } from "./types.js";
 
 /** The longest time for which the server holds a request for the feed. */
 const WAIT_S = 25;
-/** With `concurrency`, the feed is not read while so many events are waiting or running. */
+/** The rooms that are handled at once by default. Few enough for the connections that a database allows. */
+const CONCURRENCY = 32;
+/** The feed is not read while so many events are unfinished. */
 const MAX_BACKLOG = 10_000;
-/** With `concurrency`, the least times between reads of the feed and between saves of the cursor. They leave the rate limit to the answers. */
+/** The least times between reads of the feed and between saves of the cursor. They leave the rate limit to the answers. */
 const [READ_MS, SAVE_MS] = [50, 250];
-/** An event that has waited for so long behind a streamed answer is read again. */
+/** The longest wait for the last save, when the loop stops. */
+const LAST_SAVE_MS = 2_000;
+/** An event of this age may have been changed since. */
 const STALE_MS = 1_000;
 
 type HandlerResult = Answer | false | null | void;
-/** Returns the answer, or nothing. If it throws, it is called again until it succeeds; later events wait. */
+/** Returns the answer, or nothing. If it throws, it is called again until it succeeds; later events of that room wait. */
 export type EventHandler = (event: BackendEvent) => HandlerResult | Promise<HandlerResult>;
-/** An `EventHandler` that may stream its answer. It is also called again if its iterable throws. */
+/** An `EventHandler` that may stream its answer. If its iterable throws, it is called again, up to `attempts` times in all. */
 export type StreamingEventHandler = (
   event: BackendEvent,
   context: HandlerContext,
@@ -34,18 +41,19 @@ export type StreamingEventHandler = (
 
 /** A failure that does not stop `listen`. */
 export interface ListenProblem {
-  /** `skipped`: an answer was refused permanently, an assistant has given up, or events are missing (the code `missing`). */
+  /** `skipped`: an answer was refused permanently, a streamed answer was given up, or events are missing (the code `missing`). */
   outcome: "retrying" | "skipped";
   error: unknown;
   event?: BackendEvent | undefined;
 }
 
-export interface ListenOptions {
+/** `attempts` and `failureText` apply to streamed answers. */
+export interface ListenOptions extends AttemptOptions {
   /** The name of the stored cursor. Each loop with another purpose needs its own, of at most 20. Default: `default`. */
   name?: string;
-  /** Where the loop begins if no cursor is stored under `name`. Default: `oldest`, the oldest event that the server keeps. */
+  /** Where the loop begins if no cursor is stored under `name`. Default: `now`. `oldest`: with the oldest event that the server keeps. */
   start?: "oldest" | "now";
-  /** How many rooms are handled at once. An event waits until the previous answer in its room has ended. Default: 1. */
+  /** How many rooms are handled at once. An event waits until the previous answer in its room has ended. Default: 32. */
   concurrency?: number;
   /** Default: `console.error`. */
   onProblem?(problem: ListenProblem): void;
@@ -54,16 +62,9 @@ export interface ListenOptions {
 }
 
 /** The part of `Backend` that this file uses. */
-interface Feed {
+interface Feed extends ContentReader {
   readFeed(after: string | null, options: Abortable & { wait: number }): Promise<EventBatch>;
-  entries(room: string, query: { after: number; limit: number }, options: Abortable): Promise<BackendEvent[]>;
   answer(event: BackendEvent, answer: Answer, options: Abortable): Promise<unknown>;
-}
-
-/** All events before `cursor` are handled, and so are the later ones in `finished`. */
-interface Progress {
-  cursor: string | null;
-  finished?: string[];
 }
 
 /** The progress that the server keeps for this loop. */
@@ -93,22 +94,18 @@ export type Repeat = <T>(request: () => Promise<T>) => Promise<T>;
 export abstract class Follower {
   /** Receives each event as soon as it is read. Returns whether to answer it. */
   abstract accept(event: BackendEvent): boolean;
-  /** Is called again if its text throws anything but `Abandoned`. */
+  /** Is called again if its text throws anything but `Abandoned`, as long as attempts are left. */
   abstract answer(event: BackendEvent, context: HandlerContext, repeat: Repeat, signal: AbortSignal): Promise<StreamedAnswer | undefined>;
-  /** Returns whether only the stored progress can tell a later start that the event is finished. */
-  abstract finish(event: BackendEvent): boolean;
+  /** No further call of `answer` follows for this event. */
+  abstract finish(event: BackendEvent): void;
 }
 
-/** A follower's text throws this to end its message as `interrupted`. `failure` is reported. */
+/** A follower's text throws this to end its message as `interrupted`. With a `failure`, which is reported, it ends with `failureText`. */
 export class Abandoned extends Error {
   constructor(readonly failure?: { error: unknown }) {
     super("the answer was abandoned");
   }
 }
-
-const isAbandoned = (error: unknown): error is { cause: Abandoned } => error instanceof SourceFailure && error.cause instanceof Abandoned;
-
-const deservesAnotherCall = (error: unknown): boolean => error instanceof SourceFailure && !isAbandoned(error);
 
 /** A handler would answer its own answers. */
 const isForHandler = (event: BackendEvent): boolean => event.type === "unread" || isPrivate(event) || !(event.system || event.answer);
@@ -140,14 +137,10 @@ export class Listener {
   #failure: { error: unknown } | undefined;
   /** The tasks that wait for a change of the backlog. */
   #sleepers: (() => void)[] = [];
-  #readAt = new WeakMap<BackendEvent, number>();
-  /** When the last streamed answer has ended or failed. */
-  #streamedAt = -Infinity;
-  /** The ids of the events in the first batch that precede a start from now. */
-  #beforeStart = new Set<string>();
-  /** The ids of the events that an earlier start has finished. */
-  #finishedEarlier = new Set<string>();
+  #attempts: Required<AttemptOptions>;
   #follower: Follower | undefined;
+  /** The progress, if the server lacks it. */
+  #unsaved: () => Progress | undefined = () => undefined;
 
   constructor(
     private readonly platform: BackendPlatform,
@@ -158,65 +151,63 @@ export class Listener {
     private readonly options: ListenOptions,
   ) {
     if (handler instanceof Follower) this.#follower = handler;
+    this.#attempts = attemptsOf(options);
   }
 
   async run(): Promise<void> {
-    const { concurrency = 1, start = "oldest", signal } = this.options;
+    const { concurrency = CONCURRENCY, start = "now", signal } = this.options;
     if (!Number.isInteger(concurrency) || concurrency < 1) throw new RangeError("`concurrency` must be an integer of at least 1");
     if (start !== "oldest" && start !== "now") throw new RangeError('`start` must be "oldest" or "now"');
     if (signal?.aborted) return;
+    const now = Date.now();
     signal?.addEventListener("abort", this.#stop);
     this.#spawn(async (signal) => {
-      const after = (await this.#storedCursor(signal)) ?? (start === "now" ? await this.#skipPast(signal) : null);
-      await (concurrency > 1 || this.#follower ? this.#runConcurrently(after, concurrency, signal) : this.#runInTurn(after, signal));
+      const stored = await this.#load(signal);
+      const backlog = new Backlog(stored.cursor || start === "oldest" ? stored : await this.#skipPast(now, signal), concurrency);
+      this.#spawn((signal) => this.#saveRegularly(backlog, signal));
+      await this.#follow(backlog, signal);
     });
     while (this.#tasks.size) await Promise.all(this.#tasks.values());
     signal?.removeEventListener("abort", this.#stop);
+    await this.#saveLast();
     if (this.#failure) throw this.#failure.error;
   }
 
-  async #storedCursor(signal: AbortSignal): Promise<string | null> {
-    const { cursor, finished } = await this.#repeat(() => this.progress.load(signal), signal);
-    this.#finishedEarlier = new Set(finished);
-    return cursor;
+  #load(signal: AbortSignal): Promise<Progress> {
+    return this.#repeat(() => this.progress.load(signal), signal);
   }
 
   #save(progress: Progress, signal: AbortSignal): Promise<void> {
     return this.#repeat(() => this.progress.save(progress, signal), signal);
   }
 
-  /** Reads up to the feed's end or its first new event, and stores that place at once. Returns the cursor from which to continue. */
-  async #skipPast(signal: AbortSignal): Promise<string | null> {
-    const now = Date.now();
+  /** Reads up to the feed's end or its first event from `now` on, and stores that place at once. Returns where to continue. */
+  async #skipPast(now: number, signal: AbortSignal): Promise<Progress> {
     for (let after: string | null = null; ;) {
       const { events, cursor }: EventBatch = await this.#repeat(() => this.feed.readFeed(after, { wait: 0, signal }), signal);
       if (cursor === after || events.some(({ at }) => at >= now)) {
         // Another copy may have started meanwhile. A later cursor would pass over the events that it has not finished.
-        const stored = await this.#storedCursor(signal);
-        if (stored) return stored;
-        await this.#save({ cursor }, signal);
-        this.#beforeStart = new Set(events.filter(({ at }) => at < now).map(({ id }) => id));
-        return after;
+        const stored = await this.#load(signal);
+        if (stored.cursor) return stored;
+        const start = { cursor: after, finished: events.filter(({ at }) => at < now).map(({ id }) => id) };
+        // The place before the first batch has no cursor.
+        await this.#save(after ? start : { cursor }, signal);
+        return start;
       }
       after = cursor;
     }
   }
 
-  async #runInTurn(after: string | null, signal: AbortSignal): Promise<never> {
+  async #follow(backlog: Backlog, signal: AbortSignal): Promise<never> {
+    const isWanted = (event: BackendEvent) => this.#follower?.accept(event) ?? isForHandler(event);
     for (;;) {
-      const { events, cursor } = await this.#read(after, signal);
-      for (const event of events) await this.#handle(event, signal);
-      if (cursor !== after) await this.#save({ cursor }, signal);
-      after = cursor;
-    }
-  }
-
-  async #runConcurrently(after: string | null, concurrency: number, signal: AbortSignal): Promise<never> {
-    const backlog = new Backlog(after, concurrency);
-    this.#spawn((signal) => this.#saveRegularly(backlog, signal));
-    for (;;) {
-      const { events, cursor } = await this.#read(backlog.end, signal);
-      backlog.add(events, cursor);
+      const [after, wait] = [backlog.end, backlog.isHeld ? 0 : WAIT_S];
+      const { events, cursor, gap } = await this.#repeat(() => this.feed.readFeed(after, { wait, signal }), signal);
+      if (gap) this.#report("skipped", new Refusal("missing", "events have expired, or the server was restored from a backup", 0));
+      backlog.add(events, cursor, isWanted);
+      // Old messages wait until the rest of the feed is read, because it may have their edits.
+      backlog.isHeld = cursor !== after && backlog.size < MAX_BACKLOG && events.every(({ at }) => at < Date.now() - STALE_MS);
+      if (backlog.isHeld) continue;
       this.#dispatch(backlog);
       if (backlog.size >= MAX_BACKLOG)
         this.#report("retrying", new Refusal("too_many", `${MAX_BACKLOG} events are waiting, so the feed is paused`, 0));
@@ -226,71 +217,87 @@ export class Listener {
   }
 
   async #saveRegularly(backlog: Backlog, signal: AbortSignal): Promise<never> {
-    const state = () => backlog.handled && `${backlog.handled} ${backlog.finished.at(-1)}`;
-    for (let saved = state(); ;) {
-      await this.#until(() => state() !== saved, signal);
-      const { handled: cursor, finished } = backlog;
-      saved = state();
-      await this.#save({ cursor, ...(finished.length > 0 && { finished }) }, signal);
+    let saved = JSON.stringify(backlog.progress);
+    this.#unsaved = () => {
+      const { progress } = backlog;
+      return progress.cursor && JSON.stringify(progress) !== saved ? progress : undefined;
+    };
+    for (;;) {
+      // A held backlog has not seen all events that an earlier start has finished, and a later cursor would replace their ids.
+      await this.#until(() => !backlog.isHeld && !!this.#unsaved(), signal);
+      const { progress } = backlog;
+      await this.#save(progress, signal);
+      saved = JSON.stringify(progress);
       await pause(this.platform.clock, SAVE_MS, signal);
     }
   }
 
+  /** If this fails, the next start handles some events again. */
+  async #saveLast(): Promise<void> {
+    const progress = this.#unsaved();
+    if (progress) await within(this.platform.clock, LAST_SAVE_MS, (signal) => this.progress.save(progress, signal)).catch(() => {});
+  }
+
   #dispatch(backlog: Backlog): void {
+    const { clock } = this.platform;
     for (;;) {
       const event = backlog.take();
       if (!event) return this.#wake();
       this.#spawn(async (signal) => {
-        backlog.finish(event, this.#finishedEarlier.has(event.id) || (await this.#handle(event, signal)));
+        const begunAt = clock.now();
+        await this.#handle(event, backlog, signal);
+        backlog.finish(event);
+        // The feed does not tell of a deleted room, and may be paused.
+        if (clock.now() - begunAt > STALE_MS) backlog.outdate(({ room }) => room === event.room);
         this.#dispatch(backlog);
       });
     }
   }
 
-  async #read(after: string | null, signal: AbortSignal): Promise<EventBatch> {
-    const { events, cursor, gap } = await this.#repeat(() => this.feed.readFeed(after, { wait: WAIT_S, signal }), signal);
-    if (gap) this.#report("skipped", new Refusal("missing", "events have expired, or the server was restored from a backup", 0));
-    for (const event of events) this.#readAt.set(event, this.platform.clock.now());
-    const isWanted = (event: BackendEvent) => !this.#beforeStart.has(event.id) && (this.#follower?.accept(event) ?? isForHandler(event));
-    return { events: events.filter(isWanted), cursor };
-  }
-
-  /** Returns what `Follower.finish` says. */
-  async #handle(event: BackendEvent, signal: AbortSignal): Promise<boolean> {
+  async #handle(event: BackendEvent, backlog: Backlog, signal: AbortSignal): Promise<void> {
     const writer = new Writer(this.streams.additions, signal);
-    let leavesNoTrace = false;
+    let lastWords: string | undefined;
     try {
-      let hasEnded = false;
-      while (!hasEnded) hasEnded = await this.#repeat(() => this.#answer(event, writer, signal), signal, event, deservesAnotherCall);
+      await this.#callUntilEnded(event, backlog, writer, signal);
     } catch (error) {
-      if (signal.aborted || !(isAbandoned(error) || isAboutAnswer(error))) throw error;
-      const failure = isAbandoned(error) ? error.cause.failure : { error };
+      const isGivenUp = error instanceof Abandoned;
+      if (signal.aborted || !(isGivenUp || isAboutAnswer(error))) throw error;
+      const failure = isGivenUp ? error.failure : { error };
       if (failure) this.#report("skipped", failure.error, event);
+      if (failure && isGivenUp) lastWords = this.#attempts.failureText;
     } finally {
-      leavesNoTrace = this.#follower?.finish(event) ?? false;
+      this.#follower?.finish(event);
       writer.close();
     }
-    await writer.interrupt();
-    return leavesNoTrace;
+    await writer.interrupt(lastWords);
   }
 
-  /** A copy of the event, which the handler may change. It is masked if its content was removed during a streamed answer. */
-  async #current(event: BackendEvent, signal: AbortSignal): Promise<BackendEvent> {
-    const { body, ...bare } = event;
-    const hasContent = body && ["message", "reply", "edit", "unread"].includes(event.type);
-    if (!hasContent || this.#streamedAt - this.#readAt.get(event)! <= STALE_MS) return { ...event };
-    const read = () => this.feed.entries(event.room, { after: event.seq - 1, limit: 1 }, { signal });
-    const [now] = await this.#repeat(read, signal, event).catch((error: unknown) => {
-      if (error instanceof Refusal && isRoomGone(error.code)) return [];
-      throw error;
-    });
-    if (now?.seq !== event.seq) return { ...bare, text: "", masked: "deleted" };
-    return now.masked ? { ...bare, text: "", masked: now.masked, from: now.from } : { ...event };
+  /** Throws `Abandoned` when a streamed answer has no attempt left. Other failures of the handler are repeated without a limit. */
+  async #callUntilEnded(event: BackendEvent, backlog: Backlog, writer: Writer, signal: AbortSignal): Promise<void> {
+    for (let failures = 0; ;) {
+      signal.throwIfAborted();
+      const isOutdated = !this.#follower && backlog.isOutdated(event);
+      const current = isOutdated ? await this.#repeat(() => currentEvent(this.feed, event, { signal }), signal, event) : event;
+      try {
+        if (await this.#answer(current, writer, signal)) return;
+      } catch (thrown) {
+        if (signal.aborted || !(thrown instanceof SourceFailure)) throw thrown;
+        const error = thrown.cause;
+        if (error instanceof Abandoned) throw error;
+        if (writer.failures >= this.#attempts.attempts) throw new Abandoned({ error });
+        backlog.pause(event);
+        this.#dispatch(backlog);
+        await this.#backOff(error, failures++, signal, event);
+        backlog.resume(event);
+        this.#dispatch(backlog);
+        await this.#until(() => backlog.isRunning(event), signal);
+      }
+    }
   }
 
-  /** Calls the handler once. Returns false if its text is needed again. */
+  /** Calls the handler once, with a copy of the event that it may change. Returns false if its text is needed again. */
   async #answer(read: BackendEvent, writer: Writer, signal: AbortSignal): Promise<boolean> {
-    const event = this.#follower ? read : await this.#current(read, signal);
+    const event = { ...read };
     const repeat = <T>(request: () => Promise<T>) => this.#repeat(request, signal, event);
     const [handler, context] = [this.handler, writer.newContext()];
     const result = await (handler instanceof Follower
@@ -299,30 +306,29 @@ export class Listener {
     if (isPrivate(read)) return SourceFailure.wrap(() => begin(result)).then(() => true);
     if (isStreamed(result)) {
       const { text, to } = this.streams.address(event, result, signal);
-      return writer.write(repeating(to, repeat), text as TextStream).finally(() => (this.#streamedAt = this.platform.clock.now()));
+      return writer.write(repeating(to, repeat), text as TextStream);
     }
     if (isAnswer(result)) await repeat(() => this.feed.answer(event, result, { signal }));
     return true;
   }
 
-  async #repeat<T>(
-    work: () => Promise<T>,
-    signal: AbortSignal,
-    event?: BackendEvent,
-    mayRetry: (error: unknown) => boolean = isTemporary,
-  ): Promise<T> {
-    const { clock, random } = this.platform;
-    for (let attempt = 0; ; attempt++) {
+  async #repeat<T>(request: () => Promise<T>, signal: AbortSignal, event?: BackendEvent): Promise<T> {
+    for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       try {
-        return await work();
-      } catch (thrown) {
-        if (signal.aborted || !mayRetry(thrown)) throw thrown;
-        const error = thrown instanceof SourceFailure ? thrown.cause : thrown;
-        this.#report("retrying", error, event);
-        await pause(clock, ((error instanceof Refusal && error.retryAfterMs) || 0) + backoff(attempt, random), signal);
+        return await request();
+      } catch (error) {
+        if (signal.aborted || !isTemporary(error)) throw error;
+        await this.#backOff(error, failures, signal, event);
       }
     }
+  }
+
+  /** Reports a failure, and waits before the next attempt. */
+  #backOff(error: unknown, failures: number, signal: AbortSignal, event?: BackendEvent): Promise<void> {
+    const { clock, random } = this.platform;
+    this.#report("retrying", error, event);
+    return pause(clock, ((error instanceof Refusal && error.retryAfterMs) || 0) + backoff(failures, random), signal);
   }
 
   /** The first task that fails stops all others. */

@@ -2,7 +2,7 @@
  * Writes one streamed text of a backend or bot, in as many messages as it needs. `docs/reference/streaming.md` has the protocol.
  *
  * In reading order: this file (starts, waits and takes over) · `source` (reads the iterable) · `splitter` (ends a full message) ·
- * `draft` (one unfinished message) · `additions` (the shared requests) · `bots` (the routes of bots).
+ * `draft` (one unfinished message) · `additions` (the shared requests) · `attempts` (when to give up) · `bots` (the routes of bots).
  */
 import { Refusal } from "../protocol/refusal.js";
 import type { Seq } from "../protocol/wire.js";
@@ -73,10 +73,14 @@ export async function writeOnce(
 export class Writer {
   /** The position of the first part. */
   seq: Seq | null = null;
+  /** How often an iterable has thrown. */
+  failures = 0;
   /** The texts of the parts that are stored as `continued`. */
   #stored: string[] = [];
   /** The message that this writer holds. */
   #held: Draft | undefined;
+  /** The bytes of JSON that its text may have. */
+  #capacity = 0;
   #call = new AbortController();
   #abort = (): void => this.#call.abort();
 
@@ -100,19 +104,25 @@ export class Writer {
     try {
       if (byteLength(to.id) > MAX_ID_BYTES) throw new TypeError(`the id of a streamed message has at most ${MAX_ID_BYTES} bytes`);
       return await this.#writeParts(to, await this.#start(to), source, canRestart);
+    } catch (error) {
+      if (error instanceof SourceFailure) this.failures++;
+      throw error;
     } finally {
       source.close();
     }
   }
 
-  /** Ends the message that a failure has left unfinished, if there is one. */
-  async interrupt(): Promise<void> {
+  /** Ends the message that a failure has left unfinished, with `lastWords` if they fit. Returns false if there is no such message. */
+  async interrupt(lastWords = ""): Promise<boolean> {
     const draft = this.#held;
-    if (!draft) return;
+    if (!draft) return false;
     this.#held = undefined;
+    const ending = draft.text.trim() ? `\n\n${lastWords}` : lastWords;
+    if (lastWords && byteLength(JSON.stringify(draft.text + ending)) <= this.#capacity) draft.append(ending);
     draft.patienceMs = INTERRUPT_MS;
     draft.finish("interrupted");
     await this.additions.carry(draft).catch(() => {});
+    return true;
   }
 
   close(): void {
@@ -153,6 +163,7 @@ export class Writer {
         if (isDiscarded(await this.additions.carry(draft, this.signal))) return true;
       } else {
         draft = this.#held = this.#draft(start, "writer");
+        this.#capacity = start.capacity;
         if (source.isClosed) return !canRestart;
         if (await this.#fill(draft, source, start.capacity)) return true;
       }
