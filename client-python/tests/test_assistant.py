@@ -208,7 +208,7 @@ def test_asynchronous_handlers_are_cancelled_at_the_deadline(chat: Backend) -> N
         until(lambda: sorted(cancelled) == ["coroutine", "generator"])
 
 
-def test_listen_can_start_from_now_and_receives_what_is_sent_while_it_skips_the_past(server: Server, key: str, chat: Backend) -> None:
+def test_listen_starts_from_now_and_receives_what_is_sent_while_it_skips_the_past(server: Server, key: str, chat: Backend) -> None:
     def send(text: str) -> Event:
         chat.send("help", text, from_="ada")
         return until(lambda: [event for event in chat.read_feed().events if event.text == text])[0]
@@ -222,7 +222,7 @@ def test_listen_can_start_from_now_and_receives_what_is_sent_while_it_skips_the_
     chat.put_room("help", members=["ada"])
     old, sent, texts, stop = send("Old"), [], [], threading.Event()
     until(lambda: time.time() * 1000 > old.at + 1)
-    Slow(server.url, key).listen(lambda event: (texts.append(event.text), stop.set()), start="now", stop=stop)
+    Slow(server.url, key).listen(lambda event: (texts.append(event.text), stop.set()), stop=stop)
     assert texts == ["New"]
 
 

@@ -7,7 +7,7 @@ from uuid import UUID
 import jwt
 import pytest
 
-from rookery import Answer, Backend, NewFile, Refusal, Settings, Unread
+from rookery import Answer, Backend, NewFile, Refusal, Settings, Unread, listener
 from servers import PATIENCE, ROOT, running, until
 
 
@@ -127,6 +127,7 @@ def test_two_listeners_answer_once_and_the_next_one_continues_after_them(chat):
             return Answer(f"Heard {event.text}", data={"seq": event.seq})
 
     with running(chat.listen, handler, name="one", wait=1), running(chat.listen, handler, name="two", wait=1):
+        until(lambda: chat.get_cursor("one") and chat.get_cursor("two"))
         first = chat.send("order-17", "first", from_=42)
         until(lambda: heard == ["first"] * 2)
         until(lambda: (cursor := chat.get_cursor("one")) and all(event.seq > first for event in chat.read_feed(cursor).events))
@@ -136,6 +137,26 @@ def test_two_listeners_answer_once_and_the_next_one_continues_after_them(chat):
     assert heard == ["first", "first", "second"]
     answers = [(event.text, event.body["data"]["seq"]) for event in messages(chat, "order-17") if event.system]
     assert answers == [("Heard first", first), ("Heard second", second)]
+
+
+def test_a_waiting_reply_in_a_thread_arrives_with_its_edit_and_a_deleted_message_masked(chat, monkeypatch):
+    chat.put_room("order-17", members=[42])
+    root = chat.send("order-17", "Hello", from_=42)
+    edited, deleted = chat.send("order-17", "Order 17", from_=42, reply_to=root, thread=True), chat.send("order-17", "Oops", from_=42)
+    until(lambda: any(event.seq == deleted for event in chat.read_feed().events))
+    events = []
+
+    def handler(event):
+        if event.seq == root:
+            chat.edit("order-17", edited, text="Order 71")
+            chat.delete_message("order-17", deleted)
+        events.append(event)
+
+    monkeypatch.setattr(listener, "STALE_AFTER", 0)
+    with running(chat.listen, handler, wait=1, start="oldest"):
+        until(lambda: any(event.seq == deleted for event in events))
+    heard = [(event.text, event.masked, event.body.get("thread")) for event in events if event.seq in (edited, deleted)]
+    assert heard == [("Order 71", None, True), ("", "deleted", None)]
 
 
 def test_an_answer_stays_in_the_thread_of_its_message(chat):
@@ -160,10 +181,10 @@ def test_an_archived_room_does_not_stop_a_listener_but_a_missing_scope_does(serv
             return "Thanks"
 
     reader = Backend(server.url, server.create_key(chat.name, "--scopes", "read")["key"])
-    with pytest.raises(Refusal, match="scope"), running(reader.listen, handler, name="reader", wait=1) as outcome:
+    with pytest.raises(Refusal, match="scope"), running(reader.listen, handler, name="reader", wait=1, start="oldest") as outcome:
         outcome.result(PATIENCE)
     heard.clear()
-    with running(chat.listen, handler, wait=1):
+    with running(chat.listen, handler, wait=1, start="oldest"):
         until(lambda: len(heard) == 2 and len(messages(chat, "open")) == 2)
 
 
@@ -172,7 +193,7 @@ def test_an_unread_message_is_counted_and_reported(chat):
     chat.put_room("order-17", name="Order 17", members=[42])
     seq = chat.send("order-17", "Shipped", mentions=[42])
     events = []
-    with running(chat.listen, events.append, wait=1):
+    with running(chat.listen, events.append, wait=1, start="oldest"):
         event = until(lambda: next((event for event in events if event.type == "unread"), None))
     assert (event.user, event.room, event.seq, event.text) == ("42", "order-17", seq, "Shipped")
     until(lambda: chat.unread(42) == [Unread(room="order-17", unread=1, mentions=1)])

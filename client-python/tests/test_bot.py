@@ -8,7 +8,8 @@ from unittest.mock import ANY
 
 import pytest
 
-from rookery import Bot, Refusal, staleness
+from rookery import Bot, Refusal
+from rookery import bot as bots
 from servers import PATIENCE, ROOT, running, serving, until
 
 _numbers = count(1)
@@ -89,7 +90,7 @@ def test_a_bot_streams_in_a_thread_while_its_answer_in_another_room_hangs(ada):
 
     root = bot.send(room, iter(["Ask ", "me"]))
     ada.say(slow, "essay")
-    with running(bot.listen, spell, interval=0.2, concurrency=2):
+    with running(bot.listen, spell, interval=0.2):
         until(lambda: signals)
         ada.wait_until_handled(room, token, ada.say(room, "two", thread=root))
     (answer,) = ada.answers(room, id)
@@ -97,23 +98,39 @@ def test_a_bot_streams_in_a_thread_while_its_answer_in_another_room_hangs(ada):
     assert [signal.is_set() for signal in signals] == [True, False]
 
 
-def test_a_failing_handler_holds_up_only_its_room_until_the_message_is_deleted(ada):
+def test_a_failing_handler_is_given_up_with_the_failure_text_and_a_message_arrives_with_its_edit(ada):
     id, token = ada.create_bot()
-    stuck, other = ada.create_room(id), ada.create_room(id)
-    poison, _, last = (ada.say(stuck, text) for text in ("poison", "long", "after"))
+    room = ada.create_room(id)
+    poison, _, last = (ada.say(room, text) for text in ("poison", "long", "typo"))
+    ada.request("POST", f"/rooms/{room}/entries", {"kind": "edit", "target": last, "body": {"text": "after"}})
     heard = []
 
     def handler(message):
         heard.append(message.text)
-        return {"long": "x" * 20_000, "after": "Done", "elsewhere": "Done"}[message.text]
+        return {"long": "x" * 20_000, "after": "Done"}[message.text]
 
-    with running(Bot(ada.url, token).listen, handler, interval=0.2):
-        until(lambda: heard.count("poison") >= 2)
-        ada.wait_until_handled(other, token, ada.say(other, "elsewhere"))
-        assert set(heard) == {"poison", "elsewhere"}
-        ada.request("POST", f"/rooms/{stuck}/entries", {"kind": "deletion", "target": poison, "body": {}})
-        ada.wait_until_handled(stuck, token, last)
-    assert [entry["target"] for entry in ada.answers(stuck, id)] == [last]
+    with running(Bot(ada.url, token).listen, handler, interval=0.2, attempts=2, failure_text="Sorry"):
+        ada.wait_until_handled(room, token, last)
+    assert heard == ["poison", "poison", "long", "after"]
+    assert [(entry["target"], entry["body"]["text"]) for entry in ada.answers(room, id)] == [(poison, "Sorry"), (last, "Done")]
+
+
+def test_only_the_first_start_leaves_out_old_messages_and_not_if_it_asks_for_them(ada, monkeypatch):
+    monkeypatch.setattr(bots, "RECENT", -PATIENCE)
+    (id, token), (asking, asking_token) = ada.create_bot(), ada.create_bot()
+    room, heard = ada.create_room(id, asking), []
+
+    def listen_until(room, token, seq, **options):
+        with running(Bot(ada.url, token).listen, lambda message: heard.append(message.text), interval=0.2, **options):
+            ada.wait_until_handled(room, token, seq)
+
+    old = ada.say(room, "old")
+    listen_until(room, token, old)
+    assert heard == []
+    later = ada.create_room(id)
+    listen_until(later, token, ada.say(later, "missed"))
+    listen_until(room, asking_token, old, start="oldest")
+    assert heard == ["missed", "old"]
 
 
 def test_a_message_gets_one_answer_from_the_example_and_a_slower_copy(ada):
@@ -146,7 +163,7 @@ def test_a_wrong_token_ends_the_bot(server):
 
 
 def test_a_question_that_is_deleted_behind_a_streamed_answer_is_skipped(ada, monkeypatch):
-    monkeypatch.setattr(staleness, "STALE_AFTER", 0)
+    monkeypatch.setattr(bots, "CURRENT_FOR", 0)
     id, token = ada.create_bot()
     room = ada.create_room(id)
     first, secret, last = (ada.say(room, text) for text in ("first", "secret", "last"))
@@ -175,7 +192,7 @@ def test_a_bot_returns_to_the_stored_position_after_a_restore_and_reports_an_enc
         else:
             exchange.respond(200, {"id": "bot", "after": 3 if is_restored else 9})
 
-    with serving(handle) as url, running(Bot(url, "token").listen, print, interval=0.01):
+    with serving(handle) as url, running(Bot(url, "token").listen, print, interval=0.01, concurrency=1, start="oldest"):
         until(lambda: len(asked) >= 5)
     assert asked[:5] == [{}, {"r": 9}, {"r": 9}, {}, {"r": 5}]
     assert caplog.text.count("are encrypted") == 1
@@ -183,6 +200,7 @@ def test_a_bot_returns_to_the_stored_position_after_a_restore_and_reports_an_enc
 
 def test_a_bot_whose_check_value_fails_returns_to_the_stored_position_and_dates_the_keys_of_new_messages():
     positions = iter([{"after": 9, "check": 90}, {"after": 3, "check": 30, "dated_keys_from": 100}])
+    entries = [{"seq": seq, "at": at, "kind": "message", "from": "ada", "body": {"text": "?"}} for seq, at in ((4, 40), (5, 100))]
     asked, keys = [], []
 
     def handle(exchange):
@@ -192,15 +210,15 @@ def test_a_bot_whose_check_value_fails_returns_to_the_stored_position_and_dates_
             if asked[-1]["checks"] == {"r": 90}:
                 feed["reset"] = ["r"]
             elif asked[-1]["checks"] == {"r": 30}:
-                entries = [
-                    {"seq": seq, "at": at, "kind": "message", "from": "ada", "body": {"text": "?"}} for seq, at in ((4, 40), (5, 100))
-                ]
                 feed["items"] = [{"room": "r", "entries": entries}]
             exchange.respond(200, feed)
+        elif "/messages" in exchange.path:
+            exchange.respond(200, {"items": entries})
         else:
             exchange.respond(200, next(positions) if exchange.command == "GET" and "position" in exchange.path else {"id": "bot"})
 
-    with serving(handle) as url, running(Bot(url, "token").listen, lambda one: keys.append(one.key), include_bots=True, interval=0.01):
+    options = {"include_bots": True, "interval": 0.01, "start": "oldest"}
+    with serving(handle) as url, running(Bot(url, "token").listen, lambda one: keys.append(one.key), **options):
         until(lambda: {"after": {"r": 5}, "checks": {"r": 100}} in asked)
     assert keys == ["bot-r-4", "bot-r-5-100"]
 

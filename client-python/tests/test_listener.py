@@ -4,17 +4,22 @@ import asyncio
 import io
 from functools import partial, wraps
 from threading import Event as Flag
+from unittest.mock import Mock
 
 import pytest
 
-from rookery import Batch, Event, Refusal, listener, transport
-from rookery.handlers import with_signal
+from rookery import Batch, CurrentMessage, Event, Refusal, listener, transport
+from rookery.handlers import Attempts, with_signal
 from servers import PATIENCE, running, until
+
+# The time of an event that is handled as soon as it is read.
+FUTURE = 2**50
 
 
 @pytest.fixture(autouse=True)
 def no_backoff(monkeypatch):
     monkeypatch.setattr(transport, "BACKOFF_FIRST", 0)
+    monkeypatch.setattr(listener, "SAVE_INTERVAL", 0.005)
 
 
 def message(id, **fields):
@@ -34,6 +39,8 @@ class Source:
         self.steps.append(f"{name} {subject}")
 
     def read_feed(self, after, *, wait):
+        if after == "end":
+            return Batch(events=[], cursor="end")
         self.step("read", after)
         return self._batch
 
@@ -41,13 +48,14 @@ class Source:
         self.step("answer", event.id)
 
     def save(self, progress):
-        self.step("save", progress["cursor"])
-        self.stop.set()
+        if progress["cursor"] == "end" and not self.stop.is_set():
+            self.step("save", "end")
+            self.stop.set()
 
     def listen(self, handler=None):
         handler = handler or (lambda event: self.step("handle", event.id) or "Thanks")
         progress = listener.StoredProgress(lambda: {"cursor": "stored"}, self.save)
-        listener.Listener(self, progress, None, None, handler).run(0, self.stop, 1)
+        listener.Listener(self, progress, None, None, handler, Attempts()).run(0, self.stop, 1, "now")
         return self.steps
 
 
@@ -137,10 +145,11 @@ class Feed:
     """A batch for each event, whose room is the first letter of its id. A cursor is a number of events."""
 
     def __init__(self, *ids):
-        self._events, self.saved, self.read = [message(id, room=id[0]) for id in ids], "0", 0
+        self._events, self.saved, self.read = [message(id, room=id[0], at=FUTURE) for id in ids], "0", 0
+        self.finished = []
 
     def save(self, progress):
-        self.saved = progress["cursor"]
+        self.saved, self.finished = progress["cursor"], progress.get("finished", [])
 
     def read_feed(self, after, *, wait):
         events = self._events[int(after) :][:1]
@@ -150,8 +159,8 @@ class Feed:
         return Batch(events=events, cursor=str(self.read))
 
     def listen(self, handler, stop, concurrency=2):
-        progress = listener.StoredProgress(lambda: {"cursor": self.saved}, self.save)
-        listener.Listener(self, progress, None, None, handler).run(0, stop, concurrency)
+        progress = listener.StoredProgress(lambda: {"cursor": self.saved, "finished": self.finished}, self.save)
+        listener.Listener(self, progress, None, None, handler, Attempts()).run(0, stop, concurrency, "now")
 
 
 def test_a_slow_event_holds_up_its_room_and_the_cursor_but_other_rooms_only_when_the_backlog_is_full(monkeypatch, caplog):
@@ -164,6 +173,48 @@ def test_a_slow_event_holds_up_its_room_and_the_cursor_but_other_rooms_only_when
         until(lambda: feed.saved == "6")
     assert [id for id in seen if id[0] == "a"] == ["a1", "a2", "a3"]
     assert "the feed is paused" in caplog.text
+
+
+def test_a_failing_handler_is_called_without_a_limit_and_leaves_its_place_to_other_rooms(monkeypatch):
+    monkeypatch.setattr(transport, "BACKOFF_FIRST", 0.002)
+    monkeypatch.setattr(listener, "CHECK_INTERVAL", 0.002)
+    feed, seen = Feed("a1", "a2", "b1"), []
+
+    def handler(event):
+        seen.append(event.id)
+        if event.id == "a1" and (seen.count("a1") < 5 or "b1" not in seen):
+            raise KeyError
+
+    with running(feed.listen, handler, concurrency=1):
+        until(lambda: feed.saved == "3")
+    assert [id for id in seen if id != "a1"] == ["b1", "a2"]
+
+
+def test_a_restart_skips_more_than_200_finished_events_although_another_room_fails_but_not_new_ones_with_their_numbers(monkeypatch):
+    monkeypatch.setattr(listener, "READ_INTERVAL", 0)
+    monkeypatch.setattr(transport, "BACKOFF_FIRST", PATIENCE)
+    stuck, *done, restored = [f"{'a' * 32}_1_1", *(f"{'b' * 32}_{seq}_{seq}" for seq in range(1, 301)), f"{'b' * 32}_7_301"]
+    first, seen = Feed(stuck, *done), []
+    with running(first.listen, lambda event: 1 / (event.id != stuck) and seen.append(event.id)):
+        until(lambda: seen == done)
+    second, seen = Feed(stuck, *done, restored), []
+    second.saved, second.finished = first.saved, first.finished
+    with running(second.listen, lambda event: seen.append(event.id)):
+        until(lambda: second.saved == "302")
+    assert sorted(seen) == [stuck, restored]
+
+
+def test_an_old_message_has_the_edit_from_a_later_batch_and_only_that_message_is_read_again():
+    feed, texts = Feed(), []
+    feed._events = [
+        message("a", body={"text": "Order 17"}),
+        message("b", seq=2, body={"text": "Hello"}),
+        message("c", seq=3, type="edit", target=1, body={"text": "Order 71"}),
+    ]
+    feed.messages = Mock(return_value=Mock(items=[CurrentMessage(seq=1, at=0, from_id="ada", edited_at=1, body={"text": "Order 71"})]))
+    with running(feed.listen, lambda event: texts.append(event.text)):
+        until(lambda: feed.saved == "3")
+    assert (texts, feed.messages.call_count) == (["Order 71", "Hello", "Order 71"], 1)
 
 
 def test_private_events_run_each_kind_of_handler_and_are_never_answered():

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from rookery import Backend, Batch, Event, Refusal, backend, staleness, transport
+from rookery import Backend, Batch, Event, Refusal, backend, listener, transport
 from rookery.writing import draft, writer
 from rookery.writing.splitter import Splitter
 from servers import PATIENCE, running, until
@@ -43,12 +43,12 @@ class Rooms:
         if path == "/backend/feed":
             event = {"id": "q", "type": "message", "room": "r", "seq": 1, "at": 0, "from_id": "ada"}
             Flag().wait(0.01)
-            return {"events": [] if "after" in query else [event], "cursor": "end"}
+            return {"events": [event] if query["after"] == "start" else [], "cursor": "end"}
         with self.lock:
             match path.split("/")[2:]:
                 case ["cursors", _]:
                     self.cursor = body and body["cursor"]
-                    return {"cursor": self.cursor}
+                    return {"cursor": self.cursor or "start"}
                 case ["streams"]:
                     self.requests.append(body)
                     return {"results": [self._add(**addition) for addition in body["additions"]]}
@@ -89,6 +89,7 @@ def rooms():
 def chat(rooms, monkeypatch):
     for module, name in [(draft, "HEARTBEAT"), (draft, "POLL"), (writer, "HEAD_START"), (backend, "ADDITIONS_INTERVAL")]:
         monkeypatch.setattr(module, name, 0.005)
+    monkeypatch.setattr(listener, "SAVE_INTERVAL", 0.005)
     monkeypatch.setattr(transport, "BACKOFF_FIRST", 0)
     monkeypatch.setattr(transport.Transport, "request", rooms.request)
     return Backend("http://127.0.0.1", "rkk_shop_" + "a" * 48)
@@ -199,6 +200,22 @@ def test_a_handler_is_called_again_after_it_has_failed_and_after_it_was_replaced
     assert rooms.stored() == [("call 3", "finished")]
 
 
+@pytest.mark.parametrize(
+    ("first", "capacity", "attempts", "text"), [("", 100, 3, "Sorry"), ("Well,", 100, 1, "Well,\n\nSorry"), ("Well,", 10, 1, "Well,")]
+)
+def test_a_text_that_always_fails_ends_with_the_failure_text_if_that_fits(chat, rooms, first, capacity, attempts, text):
+    rooms.capacity, calls = capacity, []
+
+    def handler(event):
+        calls.append(event)
+        yield first
+        raise KeyError
+
+    with running(chat.listen, handler, attempts=attempts, failure_text="Sorry"):
+        until(lambda: rooms.cursor)
+    assert (rooms.stored(), len(calls)) == ([(text, "interrupted")], attempts)
+
+
 def test_messages_share_requests_within_the_limit_of_size(chat, rooms):
     all_started = Barrier(20, rooms.lock.acquire)
     all_written = Barrier(20, rooms.lock.release)
@@ -248,9 +265,10 @@ def test_options_in_place_of_the_text_are_explained(chat):
 
 @pytest.mark.parametrize(("stale_after", "expected"), [(0, ("", "deleted")), (PATIENCE, ("Hi", None))])
 def test_only_a_question_that_has_waited_is_masked_when_its_room_is_gone(chat, monkeypatch, stale_after, expected):
-    monkeypatch.setattr(staleness, "STALE_AFTER", stale_after)
+    monkeypatch.setattr(listener, "STALE_AFTER", stale_after)
     events = [Event(id=str(seq), type="message", room="r", seq=seq, at=0, from_id="ada", body={"text": "Hi"}) for seq in (1, 2)]
-    chat.read_feed, chat.entries = Mock(return_value=Batch(events=events, cursor="end")), Mock(side_effect=Refusal("not_found", "", 404))
+    chat.read_feed = lambda after, wait: Batch(events=events if after == "start" else [], cursor="end")
+    chat.messages = Mock(side_effect=Refusal("not_found", "", 404))
     seen, stop = [], Flag()
 
     def handler(event):

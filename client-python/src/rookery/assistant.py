@@ -1,4 +1,4 @@
-"""Gives the application's handler a few attempts and a deadline for each question, and stops it when the conversation has moved on."""
+"""Gives the application's handler a deadline for each question, and stops it when the conversation has moved on."""
 
 import asyncio
 import inspect
@@ -7,7 +7,6 @@ from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, 
 from concurrent.futures import Future
 from contextlib import aclosing, closing
 from contextvars import copy_context
-from dataclasses import dataclass
 from functools import partial
 from queue import SimpleQueue
 from threading import Event as Flag
@@ -31,24 +30,13 @@ AssistantHandler: TypeAlias = Callable[[Event], ReplyResult] | Callable[[Event, 
 _END = object()
 
 
-@dataclass(frozen=True)
-class Limits:
-    attempts: int
-    deadline: float
-    failure_text: str
-
-    def __post_init__(self) -> None:
-        if isinstance(self.attempts, bool) or not isinstance(self.attempts, int) or self.attempts < 1:
-            raise ValueError("attempts must be an integer of at least 1")
-        if not 0 < self.deadline <= MAX_DEADLINE:
-            raise ValueError(f"deadline must be above 0, and at most {MAX_DEADLINE}")
-
-
 class Assistant:
-    def __init__(self, user: str, reader: RoomReader, handler: Callable[[Event, Flag], object], limits: Limits) -> None:
+    def __init__(self, user: str, reader: RoomReader, handler: Callable[[Event, Flag], object], deadline: float) -> None:
         if len(user.encode()) > MAX_USER_BYTES:
             raise ValueError(f"the id of an assistant has at most {MAX_USER_BYTES} bytes")
-        self.user, self._reader, self._handler, self._limits = user, reader, handler, limits
+        if not 0 < deadline <= MAX_DEADLINE:
+            raise ValueError(f"deadline must be above 0, and at most {MAX_DEADLINE}")
+        self.user, self._reader, self._handler, self._deadline = user, reader, handler, deadline
         self._lock = Lock()
         # By room, because a room has one question at a time.
         self._turns: dict[str, _Turn] = {}
@@ -62,36 +50,34 @@ class Assistant:
         return is_question(event, self.user)
 
     def answer(self, asked: Event, stopped: Flag) -> Answer | None:
-        """Is called again if its text raises anything but `Abandoned`."""
+        """Is called again if its text raises anything but `Abandoned`, as long as attempts are left."""
         # Before the room is read, so that each later event is either in the log or reaches `accept`.
         with self._lock:
-            turn = self._turns.setdefault(asked.room, _Turn(asked, self._limits))
+            turn = self._turns.setdefault(asked.room, _Turn(asked, self._deadline))
         if question := open_question(self._reader, asked, self.user):
             return Answer(turn.text(partial(self._handler, question, stopped), stopped), from_=self.user)
         # An empty text discards the message that a failed attempt has left. Otherwise, it would be stored as "…".
         return Answer(iter(()), from_=self.user) if turn.is_blank else None
 
-    def finish(self, asked: Event) -> bool:
-        """Returns whether the handler has left the question without an answer."""
+    def finish(self, asked: Event) -> None:
+        """No further call of `answer` follows for this event."""
         with self._lock:
-            turn = self._turns.pop(asked.room, None)
-        return bool(turn and turn.is_blank)
+            self._turns.pop(asked.room, None)
 
 
 class _Turn:
     """Lasts through all attempts for one question."""
 
-    def __init__(self, asked: Event, limits: Limits) -> None:
-        self.asked, self._limits = asked, limits
+    def __init__(self, asked: Event, seconds: float) -> None:
+        self.asked, self._seconds = asked, seconds
         self.withdrawn: Future[None] = Future()
         # Whether an attempt has begun, and the latest one has no text.
         self.is_blank = False
-        self._failures = 0
         self._deadline: float | None = None
 
     async def text(self, call: Callable[[], object], stopped: Flag) -> AsyncGenerator[TextItem]:
-        """One attempt. It begins when this copy holds the message, and raises the handler's error if another attempt should follow."""
-        deadline = self._deadline = self._deadline or time.monotonic() + self._limits.deadline
+        """One attempt. It begins when this copy holds the message, and raises `Abandoned` if no other attempt may follow."""
+        deadline = self._deadline = self._deadline or time.monotonic() + self._seconds
         self.is_blank = True
         try:
             async with aclosing(self._until_interrupted(call, deadline - time.monotonic())) as items:
@@ -104,15 +90,13 @@ class _Turn:
                 if self.is_blank:
                     return
                 raise Abandoned from None
-            self._failures += 1
-            if self._failures < self._limits.attempts and not isinstance(error, _Late):
-                raise
-            yield self._limits.failure_text if self.is_blank else f"\n\n{self._limits.failure_text}"
-            raise Abandoned from error
+            if isinstance(error, _Late):
+                raise Abandoned from error
+            raise
 
     async def _until_interrupted(self, call: Callable[[], object], seconds: float) -> AsyncGenerator[Any]:
         """Raises as soon as the time is up or the question is withdrawn, even if the handler hangs."""
-        late = _Late(f"the answer has not ended within {self._limits.deadline} s")
+        late = _Late(f"the answer has not ended within {self._seconds} s")
         if self.withdrawn.done() or seconds <= 0:
             raise Abandoned if self.withdrawn.done() else late
         # Holds at most one item, the deadline and the withdrawal.

@@ -10,8 +10,8 @@ from typing import Any, Literal, cast
 from uuid import uuid4
 
 from . import listener, tokens
-from .assistant import Assistant, AssistantHandler, Limits
-from .handlers import with_signal
+from .assistant import Assistant, AssistantHandler
+from .handlers import ATTEMPTS, CONCURRENCY, FAILURE_TEXT, Attempts, with_signal
 from .listener import MAX_WAIT, Handler
 from .models import (
     PRIVATE_EVENTS,
@@ -215,13 +215,14 @@ class Backend:
         after: int | None = None,
         around: int | None = None,
         thread: int | None = None,
+        replies: bool = False,
         limit: int = 50,
     ) -> MessagePage:
         """A page of up to 100 messages as they are now: the newest, or those before, after or around a `seq`.
 
-        `thread` is the `seq` of a thread's first message.
+        `thread` is the `seq` of a thread's first message. With `replies`, a room's page also has the replies that are only in threads.
         """
-        query = given(before=before, after=after, around=around, thread=thread, limit=limit)
+        query = given(before=before, after=after, around=around, thread=thread, replies="true" if replies else None, limit=limit)
         return MessagePage.from_json(self._call("GET", "rooms", room, "timeline", query=query))
 
     def entries(self, room: Id, *, after: int = 0, limit: int = 100) -> list[Event]:
@@ -306,26 +307,30 @@ class Backend:
         name: str = "default",
         wait: int = MAX_WAIT,
         stop: Flag | None = None,
-        concurrency: int = 1,
-        start: Literal["oldest", "now"] = "oldest",
+        concurrency: int = CONCURRENCY,
+        start: Literal["oldest", "now"] = "now",
+        attempts: int = ATTEMPTS,
+        failure_text: str = FAILURE_TEXT,
     ) -> None:
         """Calls `handler` for each event, in order for each room, and sends what it returns as the event's answer, until `stop` is set.
 
-        The server stores the cursor under `name`. No event is left out and each gets at most one answer, however many copies run and
-        whenever they are killed. The handler may run twice. If it or its generator raises, it is called again, and later events wait.
-        The system's entries and the backend's answers are not passed to it. Failures go to the logger `rookery`. Stopping takes up to
-        `wait` seconds. Reports, blocks and erasures reach the handler, but are never answered.
+        The server stores the cursor under `name`. From the first start on, no event is left out and each gets at most one answer, however
+        many copies run and whenever they are killed. The handler may run twice. If it raises, it is called again until it succeeds, and
+        later events of that room wait. The system's entries and the backend's answers are not passed to it. Failures go to the logger
+        `rookery`. Reports, blocks and erasures reach the handler, but are never answered.
 
         Args:
             handler: If it requires a second argument, `stopped`, it receives a `threading.Event`. That is set when the text of its
                 generator is no longer needed.
             concurrency: How many rooms are handled at once. Above 1, handlers run in other threads.
-            start: Where the loop begins if no cursor is stored under `name`: with the oldest event that the server keeps, or now.
+            start: Where the loop begins if no cursor is stored under `name`: now, or with the oldest event that the server keeps.
+            attempts: How often the generator of one answer may raise.
+            failure_text: Ends that answer after its last attempt.
 
         Raises:
             Refusal: The key is wrong, was revoked, or lacks a scope.
         """
-        self._listener(name, handler).run(wait, stop or Flag(), concurrency, start)
+        self._listener(name, handler, Attempts(attempts, failure_text)).run(wait, stop or Flag(), concurrency, start)
 
     def assist(
         self,
@@ -335,9 +340,9 @@ class Backend:
         name: str | None = None,
         stop: Flag | None = None,
         concurrency: int = 200,
-        attempts: int = 3,
+        attempts: int = ATTEMPTS,
         deadline: float = 120,
-        failure_text: str = "Sorry, I can't answer right now.",
+        failure_text: str = FAILURE_TEXT,
     ) -> None:
         """Answers the users' messages as `user`, in the rooms that have this member and no staff, until `stop` is set.
 
@@ -356,8 +361,9 @@ class Backend:
         Raises:
             Refusal: The key is wrong, was revoked, or lacks a scope.
         """
-        assistant = Assistant(text_of_id(user), self, with_signal(handler), Limits(attempts, deadline, failure_text))
-        self._listener(name or text_of_id(user), assistant).run(MAX_WAIT, stop or Flag(), concurrency, "now")
+        assistant = Assistant(text_of_id(user), self, with_signal(handler), deadline)
+        loop = self._listener(name or text_of_id(user), assistant, Attempts(attempts, failure_text))
+        loop.run(MAX_WAIT, stop or Flag(), concurrency, "now")
 
     def get_cursor(self, name: str) -> str | None:
         cursor: str | None = self._call("GET", "cursors", name)["cursor"]
@@ -384,13 +390,13 @@ class Backend:
     def delete_webhook(self) -> None:
         self._call("DELETE", "webhook")
 
-    def _listener(self, name: str, handler: listener.Handler | Assistant) -> listener.Listener:
+    def _listener(self, name: str, handler: listener.Handler | Assistant, attempts: Attempts) -> listener.Listener:
         progress = listener.StoredProgress(
             lambda: self._call("GET", "cursors", name), lambda body: self._call("PUT", "cursors", name, body=body)
         )
         # With ids of its own, an assistant answers also what another assistant or a handler of `listen` answers.
         prefix = f"answer-{handler.user}" if isinstance(handler, Assistant) else "answer"
-        return listener.Listener(self, progress, self._additions.get(), partial(self._address, prefix=prefix), handler)
+        return listener.Listener(self, progress, self._additions.get(), partial(self._address, prefix=prefix), handler, attempts)
 
     def _address(self, event: Event, answer: Answer, prefix: str = "answer") -> _Address:
         if event.type in PRIVATE_EVENTS:

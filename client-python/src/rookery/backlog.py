@@ -1,64 +1,90 @@
-"""The events that are read but not handled. Decides which one is next, and how far the cursor may move."""
+"""The events that are read but not handled. Decides which one is next, which ones are outdated, and how far the cursor may move."""
 
-import time
-from itertools import count
-from typing import NamedTuple
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from functools import partial
 
-from .models import Event
+from .finished import Finished
+from .models import Batch, Event, Json
+from .transport import backoff, given
+from .writing.writer import Writer
 
-# The server keeps so many finished events beside a cursor.
-MAX_FINISHED = 200
 
+@dataclass(eq=False)
+class Task:
+    """An event through all calls of its handler."""
 
-class _Read(NamedTuple):
     event: Event
     batch: int
-    # The cursor before that batch.
     after: str | None
-    at: float
+    """The cursor before that batch."""
+    is_outdated: bool = False
+    """The event's content has to be read again."""
+    begun_at: float | None = None
+    retry_at: float = 0
+    pauses: Iterator[float] = field(default_factory=backoff)
+    writer: Writer | None = None
 
 
 class Backlog:
-    def __init__(self, cursor: str | None, concurrency: int) -> None:
-        self._end, self._concurrency = cursor, concurrency
-        self._numbers, self._batches = count(), count()
-        # Each waiting or running event, oldest first.
-        self._unfinished: dict[int, _Read] = {}
-        self._remembered: list[_Read] = []
-        # The number of each busy room's event.
-        self._running: dict[str, int] = {}
+    def __init__(self, progress: Json, concurrency: int) -> None:
+        # The cursor after the last batch.
+        self.end: str | None = progress.get("cursor")
+        # No event begins while this is set.
+        self.is_held = False
+        self._concurrency, self._batches = concurrency, 0
+        self._finished = Finished(progress.get("finished", ()))
+        # Oldest first.
+        self._unfinished: dict[Task, None] = {}
+        # The rooms that count towards the concurrency. One that pauses after a failure does not.
+        self.running: set[str] = set()
 
     def __len__(self) -> int:
         return len(self._unfinished)
 
     @property
-    def handled(self) -> str | None:
-        """All events before this cursor are handled."""
-        return next((read.after for read in self._unfinished.values()), self._end)
+    def progress(self) -> Json:
+        """All events before `cursor` are handled, and so are the later ones that `finished` stands for."""
+        batch, cursor = next(((task.batch, task.after) for task in self._unfinished), (self._batches, self.end))
+        return given(cursor=cursor, finished=self._finished.since(batch) or None)
 
-    @property
-    def finished(self) -> list[str]:
-        """The ids of the remembered events after that cursor, in the order in which they have finished."""
-        return [read.event.id for read in self._remembered]
+    def add(self, batch: Batch, is_wanted: Callable[[Event], bool]) -> None:
+        """`is_wanted` receives each event, and says whether to handle it."""
+        for event in batch.events:
+            if event.type in ("edit", "deletion", "erasure"):
+                self.outdate(partial(_changes, event))
+            if not is_wanted(event):
+                continue
+            if self._finished.was_finished(event.id):
+                self._finished.add(event.id, self._batches)
+            else:
+                self._unfinished[Task(event, self._batches, self.end)] = None
+        self.end = batch.cursor
+        self._batches += 1
 
-    def add(self, events: list[Event], cursor: str) -> None:
-        batch = next(self._batches)
-        self._unfinished |= {next(self._numbers): _Read(event, batch, self._end, time.monotonic()) for event in events}
-        self._end = cursor
+    def outdate(self, matches: Callable[[Event], bool]) -> None:
+        for task in self._unfinished:
+            task.is_outdated = task.is_outdated or matches(task.event)
 
-    def take(self) -> tuple[Event, float] | None:
-        """The oldest event that may run now, and when it was read."""
-        if len(self._running) < self._concurrency:
-            for number, (event, _, _, read_at) in self._unfinished.items():
-                if event.room not in self._running:
-                    self._running[event.room] = number
-                    return event, read_at
+    def take(self, now: float) -> Task | None:
+        """The oldest event that may run now."""
+        if self.is_held or len(self.running) >= self._concurrency:
+            return None
+        busy = set(self.running)
+        for task in self._unfinished:
+            if task.event.room not in busy and task.retry_at <= now:
+                self.running.add(task.event.room)
+                return task
+            busy.add(task.event.room)
         return None
 
-    def finish(self, event: Event, remembers: bool) -> None:
-        """`remembers`: lists the event in `finished` until the cursor has passed it."""
-        read = self._unfinished.pop(self._running.pop(event.room))
-        if remembers:
-            self._remembered.append(read)
-        oldest = next(iter(self._unfinished.values()), None)
-        self._remembered = [one for one in self._remembered if oldest and one.batch >= oldest.batch][-MAX_FINISHED:]
+    def finish(self, task: Task) -> None:
+        del self._unfinished[task]
+        self._finished.add(task.event.id, task.batch)
+
+
+def _changes(later: Event, event: Event) -> bool:
+    """Whether a later event edits, deletes or erases the content of an earlier one."""
+    if later.type == "erasure":
+        return later.user_id == event.from_id
+    return later.room == event.room and (later.target == event.seq or (later.type == "deletion" and later.target == event.target))

@@ -42,4 +42,7 @@ class Stopped(Exception):
 
 
 class Abandoned(Exception):
-    """Ends an assistant's message as `interrupted`, without another attempt. Its cause is logged. Never leaves this package."""
+    """Ends an assistant's message as `interrupted`, without another attempt. Never leaves this package.
+
+    If it has a cause, that is logged, and the message ends with the failure text.
+    """

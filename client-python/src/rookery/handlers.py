@@ -4,9 +4,26 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import Future
+from dataclasses import dataclass
 from threading import Event as Flag
 from threading import Lock, Thread
 from typing import Any
+
+# The rooms that `listen` handles at once by default. Few enough for the connections that a database allows.
+CONCURRENCY = 32
+ATTEMPTS = 3
+FAILURE_TEXT = "Sorry, I can't answer right now."
+
+
+@dataclass(frozen=True)
+class Attempts:
+    """When a bot, an assistant or a streamed answer gives up, and what the user reads then."""
+
+    limit: int = ATTEMPTS
+    failure_text: str = FAILURE_TEXT
+
+    def __post_init__(self) -> None:
+        check_count("attempts", self.limit)
 
 
 class HandlerFailure(Exception):
@@ -31,9 +48,14 @@ def with_signal(handler: Callable[..., object]) -> Callable[[object, Flag], obje
     return handler if len(required) == 2 else lambda argument, _: handler(argument)
 
 
-def check_concurrency(concurrency: int) -> None:
-    if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
-        raise ValueError("concurrency must be an integer of at least 1")
+def check_count(name: str, value: int) -> None:
+    if isinstance(value, bool) or not isinstance(value, int) or value < 1:
+        raise ValueError(f"{name} must be an integer of at least 1")
+
+
+def check_start(start: str) -> None:
+    if start not in ("oldest", "now"):
+        raise ValueError('start must be "oldest" or "now"')
 
 
 class Runner:

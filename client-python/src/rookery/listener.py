@@ -1,23 +1,22 @@
-"""Follows a backend's feed, through outages of the server and failures of the handler."""
+"""Follows a backend's feed, through outages of the server and failures of the handler. Each room waits only for its own events."""
 
 import logging
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from contextlib import closing, suppress
 from contextvars import copy_context
-from dataclasses import replace
 from functools import partial
 from threading import Condition, Thread
 from threading import Event as Flag
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
 from .assistant import Assistant
-from .backlog import Backlog
+from .backlog import Backlog, Task
+from .current import ContentReader, current_event
 from .errors import Abandoned, Refusal, Stopped
-from .handlers import HandlerFailure, Runner, check_concurrency, with_signal
+from .handlers import Attempts, HandlerFailure, Runner, check_count, check_start, with_signal
 from .models import PRIVATE_EVENTS, Answer, Batch, Event, Json, TextStream
-from .staleness import Staleness
-from .transport import backoff, given
+from .transport import backoff
 from .writing.additions import Additions
 from .writing.source import is_text_stream
 from .writing.writer import Destination, Writer
@@ -26,25 +25,28 @@ log = logging.getLogger("rookery")
 
 # The most seconds for which the server holds a request for the feed.
 MAX_WAIT = 25
-# With `concurrency`, the feed is not read while so many events are waiting or running.
+# The feed is not read while so many events are unfinished.
 MAX_BACKLOG = 10_000
-# With `concurrency`, the seconds between reads of the feed and between saves of the cursor. They leave the rate limit to the answers.
+# The seconds between reads of the feed and between saves of the cursor. They leave the rate limit to the answers.
 READ_INTERVAL, SAVE_INTERVAL = 0.05, 0.25
+# Seconds between checks of `stop` and of the pauses after failures: a thread can't wait for several things at once.
+CHECK_INTERVAL = 0.05
+# An event that is older than so many seconds may have been changed since.
+STALE_AFTER = 1.0
 
 Returned: TypeAlias = str | TextStream | Answer | None
 Handler: TypeAlias = Callable[[Event], Returned | Awaitable[Returned]] | Callable[[Event, Flag], Returned | Awaitable[Returned]]
 
 
-class Source(Protocol):
+class Source(ContentReader, Protocol):
     """What this module uses of `Backend`."""
 
     def read_feed(self, after: str | None, *, wait: int) -> Batch: ...
-    def entries(self, room: str, *, after: int, limit: int) -> list[Event]: ...
     def answer(self, event: Event, answer: str | Answer) -> int: ...
 
 
 class StoredProgress(NamedTuple):
-    """What the server keeps for this loop: all events before `cursor` are handled, and so are the later ones in `finished`."""
+    """What the server keeps for this loop, in the form of `Backlog.progress`."""
 
     load: Callable[[], Json]
     save: Callable[[Json], object]
@@ -67,104 +69,67 @@ class Listener:
         additions: Additions,
         address: Callable[[Event, Answer], Destination],
         handler: Handler | Assistant,
+        attempts: Attempts,
     ) -> None:
         self._source, self._progress, self._additions, self._address = source, progress, additions, address
         self._handler = handler if isinstance(handler, Assistant) else with_signal(handler)
         self._assistant = handler if isinstance(handler, Assistant) else None
-        self._runner, self._staleness = Runner(), Staleness()
-        # The ids of the events in the first batch that precede a start from now.
-        self._before_start: set[str] = set()
-        # The ids of the events that an earlier start has finished.
-        self._finished_earlier: set[str] = set()
+        self._attempts, self._runner = attempts, Runner()
 
-    def run(self, wait: int, stop: Flag, concurrency: int, start: Literal["oldest", "now"] = "oldest") -> None:
-        check_concurrency(concurrency)
-        if start not in ("oldest", "now"):
-            raise ValueError('start must be "oldest" or "now"')
+    def run(self, wait: int, stop: Flag, concurrency: int, start: Literal["oldest", "now"]) -> None:
+        check_count("concurrency", concurrency)
+        check_start(start)
+        now = time.time_ns() // 1_000_000
         with suppress(Stopped), closing(self._runner):
-            after = self._stored_cursor(stop)
-            if after is None and start == "now":
-                after = self._skip_past(stop)
-            if concurrency > 1 or self._assistant:
-                workers = _Workers(Backlog(after, concurrency), self._select, self._handle)
-                workers.run(partial(batches, self._source, after, wait), partial(self._save, stop), stop)
-                return
-            for batch in batches(self._source, after, wait, stop):
-                read_at = time.monotonic()
-                for event in self._select(batch):
-                    self._handle(event, read_at, stop)
-                self._save(stop, batch.cursor)
+            progress = _repeat(self._progress.load, stop)
+            if not progress.get("cursor") and start == "now":
+                progress = self._skip_past(now, stop)
+            is_wanted = self._assistant.accept if self._assistant else _is_for_handler
+            workers = _Workers(Backlog(progress, concurrency), self._source, self._progress, is_wanted, self._attempt)
+            workers.run(wait, stop, is_inline=concurrency == 1)
 
-    def _stored_cursor(self, stop: Flag) -> str | None:
-        stored = _repeat(self._progress.load, stop)
-        self._finished_earlier = set(stored.get("finished", ()))
-        return stored.get("cursor")
-
-    def _save(self, stop: Flag, cursor: str, finished: list[str] | None = None) -> None:
-        _repeat(partial(self._progress.save, given(cursor=cursor, finished=finished or None)), stop)
-
-    def _skip_past(self, stop: Flag) -> str | None:
-        """Reads up to the feed's end or its first new event, and stores that place at once. Returns the cursor from which to continue."""
-        now, after = time.time_ns() // 1_000_000, None
+    def _skip_past(self, now: int, stop: Flag) -> Json:
+        """Reads up to the feed's end or its first event from `now` on, and stores that place at once. Returns where to continue."""
+        after = None
         while not stop.is_set():
             batch = _repeat(partial(self._source.read_feed, after, wait=0), stop)
             if batch.cursor == after or any(event.at >= now for event in batch.events):
                 # Another copy may have started meanwhile. A later cursor would pass over the events that it has not finished.
-                if stored := self._stored_cursor(stop):
+                if (stored := _repeat(self._progress.load, stop)).get("cursor"):
                     return stored
-                self._save(stop, batch.cursor)
-                self._before_start = {event.id for event in batch.events if event.at < now}
-                return after
+                start = {"cursor": after, "finished": [event.id for event in batch.events if event.at < now]}
+                # The place before the first batch has no cursor.
+                _repeat(partial(self._progress.save, start if after else {"cursor": batch.cursor}), stop)
+                return start
             after = batch.cursor
         raise Stopped
 
-    def _select(self, batch: Batch) -> list[Event]:
-        if batch.gap:
-            log.warning("events are missing: they have expired, or the server was restored from a backup")
-        is_wanted = self._assistant.accept if self._assistant else _is_for_handler
-        return [event for event in batch.events if event.id not in self._before_start and is_wanted(event)]
-
-    def _handle(self, event: Event, read_at: float, stop: Flag) -> bool:
-        """Returns whether only the stored progress can tell a later start that the event is finished."""
-        if self._assistant and event.id in self._finished_earlier:
-            return True
-        writer, pauses, has_ended = Writer(self._additions, self._runner, stop), backoff(), False
-        while not has_ended:
-            if stop.is_set():
-                raise Stopped
-            try:
-                if not self._assistant and self._staleness.is_stale(read_at):
-                    event = self._current(event, stop)
-                has_ended = self._answer(event, writer, stop)
-            except HandlerFailure as failure:
-                if isinstance(failure.error, Abandoned):
-                    if cause := failure.error.__cause__:
-                        log.error("the assistant has given up on the event %s", event.id, exc_info=cause)
-                    break
-                log.error("the handler has failed for the event %s, trying again", event.id, exc_info=failure.error)
-                stop.wait(next(pauses))
-            except (Refusal, TypeError, ValueError) as error:
-                if isinstance(error, Refusal) and not _is_about_answer(error):
-                    raise
-                log.error("the answer to the event %s is skipped: %s", event.id, error)
-                break
-        is_unanswered = bool(self._assistant and self._assistant.finish(event))
-        writer.interrupt()
-        return is_unanswered
-
-    def _current(self, event: Event, stop: Flag) -> Event:
-        """Masks the event if its content was removed since it was read."""
-        if not event.body or event.type not in ("message", "reply", "edit", "unread"):
-            return event
+    def _attempt(self, task: Task, stop: Flag) -> bool:
+        """Returns false if the handler has to be called again. Only a streamed answer has a limit for that."""
+        writer = task.writer = task.writer or Writer(self._additions, self._runner, stop)
+        event, last_words = task.event, ""
+        if task.is_outdated and not self._assistant:
+            event = _repeat(partial(current_event, self._source, event), stop)
         try:
-            page = _repeat(partial(self._source.entries, event.room, after=event.seq - 1, limit=1), stop)
-        except Refusal as refusal:
-            if refusal.code not in ("not_a_member", "not_found"):
+            if not self._answer(event, writer, stop):
+                return False
+        except HandlerFailure as failure:
+            is_abandoned = isinstance(failure.error, Abandoned)
+            if not is_abandoned and writer.failures < self._attempts.limit:
+                log.error("the handler has failed for the event %s, trying again", event.id, exc_info=failure.error)
+                task.retry_at = time.monotonic() + next(task.pauses)
+                return False
+            if cause := failure.error.__cause__ if is_abandoned else failure.error:
+                log.error("the answer to the event %s is given up", event.id, exc_info=cause)
+                last_words = self._attempts.failure_text
+        except (Refusal, TypeError, ValueError) as error:
+            if isinstance(error, Refusal) and not _is_about_answer(error):
                 raise
-            page = []
-        if not page or (now := page[0]).seq != event.seq:
-            return replace(event, body={}, masked="deleted")
-        return replace(event, body={}, masked=now.masked, from_=now.from_) if now.masked else event
+            log.error("the answer to the event %s is skipped: %s", event.id, error)
+        if self._assistant:
+            self._assistant.finish(event)
+        writer.interrupt(last_words)
+        return True
 
     def _answer(self, event: Event, writer: Writer, stop: Flag) -> bool:
         """Calls the handler once. Returns false if its text is needed again."""
@@ -182,79 +147,127 @@ class Listener:
         elif is_text_stream(answer):
             log.warning("the %s for the event %s is ignored: to stream it, return it in an Answer", type(answer).__name__, event.id)
         if isinstance(answer, Answer) and is_text_stream(answer.text):
-            with self._staleness.streaming():
-                return writer.write(_repeating(self._address(event, answer), stop), answer.text, stopped)
+            return writer.write(_repeating(self._address(event, answer), stop), answer.text, stopped)
         if answer and isinstance(answer, str | Answer):
             _repeat(partial(self._source.answer, event, answer), stop)
         return True
 
 
 class _Workers:
-    """One thread reads the feed, each running event has a thread, and the caller's thread saves the cursor."""
+    """One thread reads the feed, and one saves the cursor. The caller's thread starts a thread for each attempt, or makes it itself."""
 
-    def __init__(self, backlog: Backlog, select: Callable[[Batch], list[Event]], handle: Callable[[Event, float, Flag], bool]) -> None:
-        self._backlog, self._select, self._handle = backlog, select, handle
+    def __init__(
+        self,
+        backlog: Backlog,
+        source: Source,
+        progress: StoredProgress,
+        is_wanted: Callable[[Event], bool],
+        attempt: Callable[[Task, Flag], bool],
+    ) -> None:
+        self._backlog, self._source, self._progress, self._is_wanted, self._attempt = backlog, source, progress, is_wanted, attempt
+        self._saved = backlog.progress
         self._context = copy_context()
+        # Threads must also stop after a failure, which leaves the caller's flag as it is.
         self._over = Flag()
         self._failures: list[BaseException] = []
-        # Guards the backlog and the number of running events.
+        # Guards the backlog.
         self._changed = Condition()
-        self._running = 0
 
-    def run(self, feed: Callable[[Flag], Iterator[Batch]], save: Callable[[str, list[str]], None], stop: Flag) -> None:
-        saved, is_last = (self._backlog.handled, self._backlog.finished), False
-        self._spawn(partial(self._read, feed(self._over)))
+    def run(self, wait: int, stop: Flag, is_inline: bool) -> None:
+        self._spawn(partial(self._read, wait))
+        self._spawn(self._save_regularly)
+        threads: list[Thread] = []
         try:
-            while not is_last:
-                is_last = stop.wait(SAVE_INTERVAL)
-                if self._failures:
-                    raise self._failures[0]
-                with self._changed:
-                    handled, finished = self._backlog.handled, self._backlog.finished
-                if handled and (handled, finished) != saved:
-                    save(handled, finished)
-                    saved = handled, finished
+            while task := self._next(stop):
+                if is_inline:
+                    self._work(task, stop)
+                else:
+                    threads = [thread for thread in threads if thread.is_alive()]
+                    threads.append(self._spawn(partial(self._work, task, self._over)))
+            if self._failures:
+                raise self._failures[0]
         finally:
             with self._changed:
                 self._over.set()
                 self._changed.notify_all()
-                self._changed.wait_for(lambda: not self._running)
+            for thread in threads:
+                thread.join()
+            # If this fails, the next start handles some events again.
+            with suppress(Refusal):
+                self._save()
 
-    def _read(self, feed: Iterator[Batch]) -> None:
-        for batch in feed:
+    def _next(self, stop: Flag) -> Task | None:
+        """Waits for an event that may run. Returns `None` when the listener stops."""
+        with self._changed:
+            while not (stop.is_set() or self._over.is_set()):
+                if task := self._backlog.take(time.monotonic()):
+                    return task
+                self._changed.wait(CHECK_INTERVAL)
+        return None
+
+    def _read(self, wait: int) -> None:
+        backlog = self._backlog
+        while not self._over.is_set():
+            after = backlog.end
+            batch = _repeat(partial(self._source.read_feed, after, wait=0 if backlog.is_held else wait), self._over)
+            if batch.gap:
+                log.warning("events are missing: they have expired, or the server was restored from a backup")
+            is_old = all(event.at < (time.time() - STALE_AFTER) * 1000 for event in batch.events)
             with self._changed:
-                self._backlog.add(self._select(batch), batch.cursor)
-                self._dispatch()
-                if len(self._backlog) >= MAX_BACKLOG:
+                backlog.add(batch, self._is_wanted)
+                # Old messages wait until the rest of the feed is read, because it may have their edits.
+                backlog.is_held = batch.cursor != after and len(backlog) < MAX_BACKLOG and is_old
+                if backlog.is_held:
+                    continue
+                self._changed.notify_all()
+                if len(backlog) >= MAX_BACKLOG:
                     log.warning("%d events are waiting, so the feed is paused", MAX_BACKLOG)
-                self._changed.wait_for(lambda: len(self._backlog) < MAX_BACKLOG or self._over.is_set())
+                self._changed.wait_for(lambda: len(backlog) < MAX_BACKLOG or self._over.is_set())
             self._over.wait(READ_INTERVAL)
 
-    def _dispatch(self) -> None:
-        while not self._over.is_set() and (taken := self._backlog.take()):
-            self._spawn(partial(self._work, *taken))
-            self._running += 1
+    def _save_regularly(self) -> None:
+        while not self._over.wait(SAVE_INTERVAL):
+            _repeat(self._save, self._over)
 
-    def _work(self, event: Event, read_at: float) -> None:
+    def _save(self) -> None:
+        with self._changed:
+            # A held backlog has not seen all events that an earlier start has finished, and a later cursor would replace their ids.
+            progress = self._saved if self._backlog.is_held else self._backlog.progress
+        if "cursor" in progress and progress != self._saved:
+            self._progress.save(progress)
+            self._saved = progress
+
+    def _work(self, task: Task, stop: Flag) -> None:
+        begun_at = task.begun_at = task.begun_at or time.monotonic()
+        room, is_finished = task.event.room, False
         try:
-            remembers = self._handle(event, read_at, self._over)
-            with self._changed:
-                self._backlog.finish(event, remembers)
-                self._dispatch()
-        finally:
-            with self._changed:
-                self._running -= 1
-                self._changed.notify_all()
+            is_finished = self._attempt(task, stop)
+        except BaseException as error:
+            # Before the room is free, so that the event does not begin again.
+            self._fail(error)
+        with self._changed:
+            if is_finished:
+                self._backlog.finish(task)
+                # The feed does not tell of a deleted room, and may be paused.
+                if time.monotonic() - begun_at > STALE_AFTER:
+                    self._backlog.outdate(lambda event: event.room == room)
+            self._backlog.running.remove(room)
+            self._changed.notify_all()
 
-    def _spawn(self, task: Callable[[], None]) -> None:
+    def _fail(self, error: BaseException) -> None:
+        self._failures.append(error)
+        self._over.set()
+
+    def _spawn(self, task: Callable[[], None]) -> Thread:
         def run() -> None:
             try:
                 self._context.copy().run(task)
             except BaseException as error:
-                self._failures.append(error)
-                self._over.set()
+                self._fail(error)
 
-        Thread(target=run, name="rookery-listener", daemon=True).start()
+        thread = Thread(target=run, name="rookery-listener", daemon=True)
+        thread.start()
+        return thread
 
 
 def _is_for_handler(event: Event) -> bool:

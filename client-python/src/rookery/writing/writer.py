@@ -1,5 +1,6 @@
 """Writes one streamed text, in as many messages as it needs."""
 
+import json
 import math
 from collections.abc import Callable
 from contextlib import closing, suppress
@@ -60,26 +61,39 @@ class Writer:
     def __init__(self, additions: Additions, runner: Runner, stop: Flag, patience: float = math.inf) -> None:
         # Of the first part.
         self.seq: int | None = None
+        # How often a generator has raised.
+        self.failures = 0
         self._additions, self._runner, self._stop, self._patience = additions, runner, stop, patience
         # The texts of the parts that are stored as `continued`.
         self._stored: list[str] = []
         self._held: Draft | None = None
+        # The bytes of JSON that the text of that message may have.
+        self._capacity = 0
 
     def write(self, to: Destination, text: TextStream, stopped: Flag, can_restart: bool = True) -> bool:
         """Returns true when the last message has ended, or false if `can_restart` and the text is needed again from its beginning."""
         with closing(Source(text, self._runner, stopped)) as source:
             if len(to.id.encode()) > MAX_ID_BYTES:
                 raise ValueError(f"the id of a streamed message has at most {MAX_ID_BYTES} bytes")
-            return self._write_parts(to, self._start(to), source, can_restart)
+            try:
+                return self._write_parts(to, self._start(to), source, can_restart)
+            except HandlerFailure:
+                self.failures += 1
+                raise
 
-    def interrupt(self) -> None:
-        """Ends the message that a failure has left unfinished, if there is one."""
+    def interrupt(self, last_words: str = "") -> bool:
+        """Ends the message that a failure has left unfinished, with `last_words` if they fit. Returns false if there is no such message."""
         draft, self._held = self._held, None
-        if draft:
-            draft.patience = INTERRUPT_PATIENCE
-            draft.finish("interrupted")
-            with suppress(Refusal, HandlerFailure, InvalidItem):
-                self._carry(draft)
+        if not draft:
+            return False
+        ending = f"\n\n{last_words}" if draft.text.strip() else last_words
+        if last_words and len(json.dumps(draft.text + ending, ensure_ascii=False).encode()) <= self._capacity:
+            draft.append(ending)
+        draft.patience = INTERRUPT_PATIENCE
+        draft.finish("interrupted")
+        with suppress(Refusal, HandlerFailure, InvalidItem):
+            self._carry(draft)
+        return True
 
     def _start(self, to: Destination) -> Json:
         """Returns the server's response, and the lease."""
@@ -114,6 +128,7 @@ class Writer:
                 is_over = _is_discarded(self._carry(draft))
             else:
                 draft = self._held = self._draft(started, "writer")
+                self._capacity = started["capacity"]
                 if source.is_closed:
                     return not can_restart
                 is_over = self._fill(draft, source, started["capacity"])
