@@ -8,6 +8,7 @@ mod room;
 use std::{
     fmt,
     io::{self, Write},
+    num::NonZeroU32,
 };
 
 use anyhow::{Error, Result};
@@ -19,6 +20,9 @@ use crate::{
     client::Client, credentials::explain_refused_token, encryption::Encryption, rest::Rest,
     streamed::StreamWriter,
 };
+
+const ATTEMPTS: NonZeroU32 = NonZeroU32::new(3).expect("3 is not 0");
+const FAILURE_TEXT: &str = "Sorry, I can't answer right now.";
 
 /// An account that answers messages, with one connection for all its rooms.
 ///
@@ -36,6 +40,9 @@ pub struct Bot {
     writer: StreamWriter,
     encryption: Option<Encryption>,
     includes_bots: bool,
+    includes_history: bool,
+    attempts: NonZeroU32,
+    failure_text: String,
     report: Box<dyn Fn(BotProblem) + Send + Sync>,
 }
 
@@ -71,6 +78,9 @@ impl Bot {
             client,
             encryption,
             includes_bots: false,
+            includes_history: false,
+            attempts: ATTEMPTS,
+            failure_text: FAILURE_TEXT.to_owned(),
             report,
         }
     }
@@ -81,6 +91,24 @@ impl Bot {
         Self { includes_bots: true, ..self }
     }
 
+    /// The first start in a room begins where the bot has joined. Without this, it leaves out messages that are older than 10 minutes.
+    #[must_use]
+    pub fn include_history(self) -> Self {
+        Self { includes_history: true, ..self }
+    }
+
+    /// How often the handler may fail for one message. Default: 3.
+    #[must_use]
+    pub fn attempts(self, attempts: NonZeroU32) -> Self {
+        Self { attempts, ..self }
+    }
+
+    /// The answer after the last attempt. Default: "Sorry, I can't answer right now."
+    #[must_use]
+    pub fn failure_text(self, text: impl Into<String>) -> Self {
+        Self { failure_text: text.into(), ..self }
+    }
+
     /// Passes problems to `report`, instead of printing them on standard error.
     #[must_use]
     pub fn on_problem(self, report: impl Fn(BotProblem) + Send + Sync + 'static) -> Self {
@@ -89,7 +117,8 @@ impl Bot {
 
     /// Calls `handler` for each message of a durable room that this account has not handled, one at a time and in order. Each gets
     /// at most one answer and none is left out, whenever the process is killed, and however many copies of it run. A handler that
-    /// fails is called again until it succeeds or the message is deleted; later messages wait.
+    /// fails is called again, up to [`Self::attempts`] times in all; later messages of the room wait. The first start in a room
+    /// leaves out old messages, unless the bot has [`Self::include_history`].
     ///
     /// It returns only with an error. To stop, drop the future at any time. For several rooms, join one call for each. Beyond
     /// the 50 rooms that a connection has open, messages arrive about a second later.
@@ -115,7 +144,7 @@ pub struct BotProblem {
     pub room: RoomId,
     /// The message that it is about, if it is about one.
     pub seq: Option<Seq>,
-    /// `true`: the answer is refused for good, or entries can't be read any more; the bot goes on behind them. `false`: it tries
+    /// `true`: an answer was given up or refused for good, or entries are left out; the bot continues after them. `false`: it tries
     /// again.
     pub is_skipped: bool,
     /// What has failed.

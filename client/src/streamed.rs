@@ -20,5 +20,5 @@ pub use self::{
 pub(crate) use self::{
     message::{Source, source_of},
     requests::is_transient,
-    writer::OnFailure,
+    writer::{OnFailure, TakenOver},
 };

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use futures_util::Stream;
+use futures_util::{Stream, StreamExt, stream};
 use protocol::{Body, Entry, Kind, Millis, RoomId, UserId, entry::BodyError, threads::ThreadReply};
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use crate::{
     streamed::{Source, StreamItem, source_of},
 };
 
-/// A message or reply of somebody else, as it was sent: without later edits.
+/// A message or reply of another user, with its newest edit.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct BotMessage {
@@ -66,6 +66,25 @@ impl fmt::Debug for AnswerStream {
     }
 }
 
+/// The same text, with a paragraph of `words` before a failure.
+pub(super) fn with_last_words(source: Source<'static>, words: String) -> Source<'static> {
+    let mut separator = "";
+    let extend = move |item| {
+        let last_words = match &item {
+            StreamItem::Text(text) if !text.trim().is_empty() => {
+                separator = "\n\n";
+                None
+            }
+            StreamItem::Failed(_) if !words.is_empty() => {
+                Some(StreamItem::Text(format!("{separator}{words}")))
+            }
+            _ => None,
+        };
+        stream::iter(last_words.into_iter().chain([item]))
+    };
+    source.flat_map(extend).boxed()
+}
+
 impl BotAnswer {
     /// A reply with this text.
     pub fn text(text: &str) -> Self {
@@ -73,7 +92,7 @@ impl BotAnswer {
     }
 
     /// A reply that readers see grow, as with [`StreamWriter::send`](crate::streamed::StreamWriter::send). Begin expensive work
-    /// inside the stream, because only one copy of the bot polls it. After a failed item, the handler is called again. In an
+    /// inside the stream, because only one copy of the bot polls it. After a failed item, the handler is called again, as after its own error. In an
     /// encrypted room, the answer is reported and skipped.
     pub fn stream<T: Into<StreamItem> + 'static>(items: impl Stream<Item = T> + Send + 'static) -> Self {
         let stream = AnswerStream(Arc::new(Mutex::new(Some(source_of(items)))));
@@ -116,6 +135,18 @@ impl BotAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn last_words_precede_a_failure_in_a_paragraph_of_their_own() {
+        for (first, expected) in [("Well,", "Well,\n\nSorry!"), ("", "Sorry!")] {
+            let source = source_of(stream::iter([Ok(first), Err(anyhow::anyhow!("no model"))]));
+            let shown = with_last_words(source, "Sorry".to_owned()).map(|item| match item {
+                StreamItem::Text(text) => text,
+                _ => "!".to_owned(),
+            });
+            assert_eq!(shown.collect::<String>().await, expected);
+        }
+    }
 
     #[test]
     fn only_the_keys_of_messages_from_after_a_restore_have_their_time() {

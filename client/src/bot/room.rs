@@ -1,5 +1,8 @@
 //! A bot in one room: reads behind its position, calls the handler, sends the answer, saves the position.
 
+mod current;
+mod history;
+
 use std::{
     collections::HashMap,
     convert::Infallible,
@@ -15,14 +18,18 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::{Bot, BotAnswer, BotMessage, BotProblem, message::AnswerStream};
+use self::{current::CurrentPage, history::history_end};
+use super::{
+    Bot, BotAnswer, BotMessage, BotProblem,
+    message::{AnswerStream, with_last_words},
+};
 use crate::{
     backoff::ReconnectBackoff,
     builder::random_writer,
     encryption::{Draft, EncryptionError, EntryState, OpenedEntry, lasting_refusal},
     error::WaitError,
     rest::{HttpMethod, Refusal},
-    streamed::{NewStream, OnFailure, TooLong, is_transient},
+    streamed::{NewStream, OnFailure, TakenOver, TooLong, is_transient},
 };
 
 /// The position is saved after so many messages: at most these are handled again after a crash.
@@ -49,6 +56,21 @@ struct Progress {
     dated_keys_from: Option<Millis>,
 }
 
+impl Progress {
+    fn move_to(&mut self, seq: Seq, at: Millis) {
+        (self.position, self.check) = (seq, Some(at));
+    }
+}
+
+/// How an attempt to answer has ended.
+enum Attempt {
+    Ended,
+    /// The handler or its stream has failed, which counts towards the bot's attempts.
+    Failed(Error),
+    /// The text is needed again for another reason.
+    Lost(Error),
+}
+
 #[derive(Deserialize)]
 struct Position {
     after: Seq,
@@ -60,12 +82,15 @@ pub(super) struct RoomBot<'a> {
     bot: &'a Bot,
     room: RoomId,
     me: UserId,
+    /// A first start leaves out the entries from before this time.
+    history_end: Millis,
     progress: Mutex<Progress>,
 }
 
 impl<'a> RoomBot<'a> {
     pub(super) fn new(bot: &'a Bot, room: RoomId) -> Self {
-        Self { bot, room, me: bot.rest.session().user.id, progress: Mutex::default() }
+        let history_end = if bot.includes_history { 0 } else { history_end() };
+        Self { bot, room, me: bot.rest.session().user.id, history_end, progress: Mutex::default() }
     }
 
     pub(super) async fn run(
@@ -93,7 +118,7 @@ impl<'a> RoomBot<'a> {
         handler: &mut impl AsyncFnMut(BotMessage) -> Result<Option<BotAnswer>>,
     ) -> Result<()> {
         let mut entries = self.bot.client.entries(self.room, Some(after));
-        let mut is_bot = HashMap::new();
+        let (mut is_bot, mut page) = (HashMap::new(), None);
         loop {
             match entries.wait_opened().await {
                 Ok(OpenedEntry { entry, state: EntryState::Waiting }) => {
@@ -103,13 +128,14 @@ impl<'a> RoomBot<'a> {
                     self.check_readable(&entry, state).await?;
                     let is_handled = self.is_for_handler(&entry, &mut is_bot).await?;
                     if is_handled {
-                        self.handle(&entry, handler).await?;
+                        self.handle(&entry, &mut page, handler).await?;
                     }
                     self.advance(&entry, is_handled).await?;
                 }
                 Err(missing @ WaitError::Missing { .. }) => self.report_skipped(None, missing.into()),
                 // The server was restored from a backup, which has another position, too.
                 Err(WaitError::Reset { .. }) => {
+                    page = None;
                     entries = self.bot.client.entries(self.room, Some(self.load_position().await?));
                 }
                 Err(error) => return Err(error.into()),
@@ -152,36 +178,45 @@ impl<'a> RoomBot<'a> {
         Ok(!is_bot[&entry.from])
     }
 
-    /// Calls the handler until it succeeds, and sends its answer.
+    /// Calls the handler until it succeeds or has no attempt left, and sends its answer or the failure text.
     async fn handle(
         &self,
-        entry: &Entry,
+        sent: &Entry,
+        page: &mut Option<CurrentPage>,
         handler: &mut impl AsyncFnMut(BotMessage) -> Result<Option<BotAnswer>>,
     ) -> Result<()> {
-        let mut waits = waits();
-        loop {
+        let (mut waits, mut attempts_left) = (waits(), self.bot.attempts.get());
+        while let Some(entry) = self.as_it_is_now(sent, page).await? {
             let message = BotMessage::new(self.me, self.room, entry.clone(), self.progress().dated_keys_from);
-            let failure = match handler(message).await {
-                Ok(Some(answer)) if answer.stream.is_some() => self.stream(entry, &answer).await?,
-                Ok(Some(answer)) => return self.send(entry, &answer).await,
-                Ok(None) => None,
-                Err(error) => Some(error),
+            let is_last = attempts_left == 1;
+            let outcome = match handler(message).await {
+                Ok(Some(answer)) if answer.stream.is_some() => self.stream(&entry, &answer, is_last).await?,
+                Ok(Some(answer)) => return self.send(&entry, &answer).await,
+                Ok(None) => break,
+                Err(error) if is_last => return self.give_up(&entry, error).await,
+                Err(error) => Attempt::Failed(error),
             };
-            let Some(error) = failure else { return Ok(()) };
+            let error = match outcome {
+                Attempt::Ended => break,
+                Attempt::Failed(error) => {
+                    attempts_left -= 1;
+                    error
+                }
+                Attempt::Lost(error) => error,
+            };
             self.report_retrying(Some(entry.seq), error);
             sleep(waits.wait()).await;
-            if self.is_gone(entry).await? {
-                return Ok(());
-            }
+            *page = None;
         }
+        Ok(())
     }
 
-    /// Whether a message has been deleted, removed or lost by a restore since it was read.
-    async fn is_gone(&self, &Entry { seq, at, .. }: &Entry) -> Result<bool> {
-        let path = self.path(&format!("entries?limit=1&after={}", seq.saturating_sub(1)));
-        let page: Value = self.request(HttpMethod::GET, &path, None, Some(seq)).await?;
-        let now = &page["entries"][0];
-        Ok(now["seq"] != seq || now["at"] != at || now["body"].is_null())
+    async fn give_up(&self, entry: &Entry, error: Error) -> Result<()> {
+        self.report_skipped(Some(entry.seq), error);
+        match self.bot.failure_text.as_str() {
+            "" => Ok(()),
+            text => self.send(entry, &BotAnswer::text(text)).await,
+        }
     }
 
     async fn send(&self, entry: &Entry, answer: &BotAnswer) -> Result<()> {
@@ -196,11 +231,11 @@ impl<'a> RoomBot<'a> {
         Ok(())
     }
 
-    /// Writes a streamed answer until it has ended. Returns why the handler has to be called again, if it has to.
-    async fn stream(&self, entry: &Entry, answer: &BotAnswer) -> Result<Option<Error>> {
+    /// Writes a streamed answer until it has ended. In the last attempt, a failure ends it with the failure text.
+    async fn stream(&self, entry: &Entry, answer: &BotAnswer, is_last: bool) -> Result<Attempt> {
         let skip = |error| {
             self.report_skipped(Some(entry.seq), error);
-            Ok(None)
+            Ok(Attempt::Ended)
         };
         // The server would refuse it, but must not be trusted to do so.
         if self.bot.encryption.as_ref().is_some_and(|encryption| encryption.is_known_encrypted(self.room)) {
@@ -214,15 +249,27 @@ impl<'a> RoomBot<'a> {
             .field("reply_to", target)
             .field("question", entry.seq)
             .field("body", json!(body));
-        let error = match self.bot.writer.write(&message, source, OnFailure::Repeat).await {
-            Ok(written) => return Ok(written.err()),
+        let (source, on_failure) = if is_last {
+            (with_last_words(source, self.bot.failure_text.clone()), OnFailure::End)
+        } else {
+            (source, OnFailure::Repeat)
+        };
+        let error = match self.bot.writer.write(&message, source, on_failure).await {
+            Ok(Ok(_)) => return Ok(Attempt::Ended),
+            Ok(Err(error)) if error.is::<TakenOver>() => return Ok(Attempt::Lost(error)),
+            Ok(Err(error)) if is_last => return skip(error),
+            Ok(Err(error)) => return Ok(Attempt::Failed(error)),
             Err(error) => error,
         };
         let is_refused = has_code(&error, ErrorCode::Encrypted) || has_code(&error, ErrorCode::TooLarge);
         if is_refused || error.is::<TooLong>() || is_about_answer(&error, &kind, &body) {
             return skip(error);
         }
-        if is_transient(&error) || has_code(&error, ErrorCode::Muted) { Ok(Some(error)) } else { Err(error) }
+        if is_transient(&error) || has_code(&error, ErrorCode::Muted) {
+            Ok(Attempt::Lost(error))
+        } else {
+            Err(error)
+        }
     }
 
     /// Sends an answer, sealed if the room is encrypted. The server keeps the first one, whatever later ones contain.
@@ -269,6 +316,13 @@ impl<'a> RoomBot<'a> {
         let Position { after, check, dated_keys_from } =
             self.request(HttpMethod::GET, &self.path("position"), None, None).await?;
         *self.progress() = Progress { position: after, saved: after, dated_keys_from, ..Progress::default() };
+        let mut start = (after, check);
+        if check.unwrap_or(0) < self.history_end
+            && let Some((seq, at)) = self.skip_history(after).await?
+        {
+            start = (seq, Some(at));
+        }
+        let (after, check) = start;
         if let Some(at) = check {
             self.bot.client.note_entry(self.room, after, at);
         }
@@ -278,7 +332,7 @@ impl<'a> RoomBot<'a> {
     async fn advance(&self, entry: &Entry, is_handled: bool) -> Result<()> {
         let is_due = {
             let mut progress = self.progress();
-            (progress.position, progress.check) = (entry.seq, Some(entry.at));
+            progress.move_to(entry.seq, entry.at);
             progress.unsaved += usize::from(is_handled);
             progress.unsaved >= SAVE_MESSAGES
         };

@@ -37,6 +37,11 @@ const POLL: Duration = Duration::from_secs(1);
 #[error("the text does not fit into {MAX_PARTS} messages, so its end is missing")]
 pub struct TooLong;
 
+/// The text is needed again, although its stream has not failed.
+#[derive(Debug, thiserror::Error)]
+#[error("another copy has taken the answer over, and has not finished it")]
+pub(crate) struct TakenOver;
+
 /// What a writer does when its stream has failed, or is gone because another writer has replaced it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnFailure {
@@ -128,7 +133,7 @@ impl StreamWriter {
             Some(error) => Ok(Err(error)),
             None if attempt.is_too_long => Err(TooLong.into()),
             None if has_ended => Ok(Ok(attempt.sent)),
-            None => Ok(Err(anyhow!("another copy has taken the answer over, and has not finished it"))),
+            None => Ok(Err(TakenOver.into())),
         }
     }
 

@@ -305,13 +305,14 @@ async fn a_bot_skips_what_is_not_for_it_and_reports_what_fails() {
     let root = desk.say(ada, "root").await;
     desk.post(ada, "reply", Some(root), json!({ "text": "in the thread", "thread": true })).await;
     let mut seqs = BTreeMap::new();
-    for text in ["quiet", "flaky", "poison", "large", "gone", "end"] {
+    for text in ["quiet", "flaky", "poison", "broken", "large", "gone", "typo"] {
         seqs.insert(text, desk.say(ada, text).await);
     }
+    desk.post(ada, "edit", Some(seqs["typo"]), json!({ "text": "end" })).await;
 
     let problems = Arc::new(Mutex::new(Vec::new()));
     let reported = Arc::clone(&problems);
-    let bot = Bot::new(desk.sign_in(&desk.bot).await).unwrap();
+    let bot = Bot::new(desk.sign_in(&desk.bot).await).unwrap().attempts(2_u32.try_into().unwrap());
     let bot = bot.on_problem(move |problem| reported.lock().unwrap().push((problem.seq, problem.is_skipped)));
     let mut heard = Vec::new();
     let handler = async |BotMessage { text, entry, .. }| {
@@ -323,6 +324,7 @@ async fn a_bot_skips_what_is_not_for_it_and_reports_what_fails() {
         Ok(match text.as_str() {
             "quiet" => None,
             "flaky" | "poison" if is_first => bail!("no ticket"),
+            "broken" => bail!("never a ticket"),
             "large" => Some(BotAnswer::text(&"x".repeat(1_000_000))),
             "gone" => Some(BotAnswer::reaction("👍")),
             text => Some(BotAnswer::text(text)),
@@ -330,11 +332,33 @@ async fn a_bot_skips_what_is_not_for_it_and_reports_what_fails() {
     };
     tokio::select! {
         ended = bot.answer(desk.room, handler) => panic!("{ended:?}"),
-        () = desk.answered(seqs["end"]) => {}
+        () = desk.answered(seqs["typo"]) => {}
     }
 
-    assert_eq!(heard, ["root", "in the thread", "quiet", "flaky", "flaky", "poison", "large", "gone", "end"]);
-    let expected = [("flaky", false), ("poison", false), ("large", true), ("gone", true)];
+    assert_eq!(
+        heard,
+        [
+            "root",
+            "in the thread",
+            "quiet",
+            "flaky",
+            "flaky",
+            "poison",
+            "broken",
+            "broken",
+            "large",
+            "gone",
+            "end"
+        ]
+    );
+    let expected = [
+        ("flaky", false),
+        ("poison", false),
+        ("broken", false),
+        ("broken", true),
+        ("large", true),
+        ("gone", true),
+    ];
     assert_eq!(*problems.lock().unwrap(), expected.map(|(text, is_skipped)| (Some(seqs[text]), is_skipped)));
     let log = ada.log(desk.room).await.unwrap();
     let answers = log.iter().filter(|entry| entry.from == desk.bot.id && entry.kind != Kind::Membership);
@@ -343,7 +367,8 @@ async fn a_bot_skips_what_is_not_for_it_and_reports_what_fails() {
         (root, json!({ "text": "root" })),
         (root, json!({ "text": "in the thread", "thread": true })),
         (seqs["flaky"], json!({ "text": "flaky" })),
-        (seqs["end"], json!({ "text": "end" })),
+        (seqs["broken"], json!({ "text": "Sorry, I can't answer right now." })),
+        (seqs["typo"], json!({ "text": "end" })),
     ];
     assert_eq!(answers, expected);
 }
