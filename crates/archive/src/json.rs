@@ -146,7 +146,7 @@ pub(crate) fn read_list(
     let outcome = list.deserialize_seq(EachItem { visit, stopped: &mut stopped }).and_then(|()| list.end());
     stopped?;
     outcome.map_err(|error| {
-        unreadable(name, format!("it is no list in JSON, or is damaged in line {}", error.line()))
+        unreadable(name, format!("it is no list in JSON and UTF-8, or is damaged in line {}", error.line()))
     })
 }
 

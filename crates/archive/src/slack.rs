@@ -134,7 +134,7 @@ impl Slack {
         match Vec::from_iter(rooms.into_iter().flatten())[..] {
             [room] => Ok(room.clone()),
             [] => {
-                Err("a file of messages whose folder belongs to no room: name it as its channel's id".into())
+                Err("a file of messages whose folder belongs to no room: name it as its channel's id, or pack the zip with names in UTF-8".into())
             }
             _ => Err("a file of messages whose folder may belong to several rooms".into()),
         }

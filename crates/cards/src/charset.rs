@@ -12,11 +12,12 @@ pub fn decode<'a>(content_type: Option<&str>, body: &'a [u8]) -> Cow<'a, str> {
     decode_as(declared(content_type), body).0
 }
 
-/// For strict parsers: the body in UTF-8. It is unchanged unless it is valid in another encoding.
+/// For strict parsers: the body in UTF-8 without a byte order mark. An invalid one is unchanged.
 pub fn to_utf8<'a>(content_type: Option<&str>, body: &'a [u8]) -> Cow<'a, [u8]> {
     match decode_as(declared(content_type), body) {
         (Cow::Owned(text), _, false) => Cow::Owned(text.into_bytes()),
-        _ => Cow::Borrowed(body),
+        (Cow::Borrowed(text), _, false) => Cow::Borrowed(text.as_bytes()),
+        (_, _, true) => Cow::Borrowed(body),
     }
 }
 

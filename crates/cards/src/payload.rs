@@ -8,9 +8,19 @@ use crate::{charset, json::Json};
 
 /// The fields of a form that hold the whole payload as JSON.
 const PAYLOAD_FIELDS: [&str; 2] = ["payload", "payload_json"];
-/// The fields of Discord's forms that hold a text or a setting.
-const TEXT_FIELDS: [&str; 9] =
-    ["content", "username", "avatar_url", "thread_name", "thread_id", "applied_tags", "flags", "tts", "wait"];
+/// The fields of Discord's forms that hold a text or a setting, and the one in which browsers name their encoding.
+const TEXT_FIELDS: [&str; 10] = [
+    "content",
+    "username",
+    "avatar_url",
+    "thread_name",
+    "thread_id",
+    "applied_tags",
+    "flags",
+    "tts",
+    "wait",
+    "_charset_",
+];
 /// The fields of Discord's forms that hold JSON.
 const JSON_FIELDS: [&str; 5] = ["embeds", "components", "poll", "attachments", "allowed_mentions"];
 

@@ -81,9 +81,17 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, CredentialError> {
 /// The text of a PEM file. Its sections are ASCII, so invalid bytes are harmless in the comments between them, and are not refused.
 ///
 /// # Errors
-/// When the file can't be read.
+/// When the file can't be read, or has sections in both UTF-8 and UTF-16, of which only some would be found.
 pub fn read_pem(path: &Path) -> Result<String, CredentialError> {
-    Ok(normalised(&UTF_8.decode(&crate::read(path)?).0))
+    let bytes = crate::read(path)?;
+    if [b"-----", b"-\0-\0-"].iter().all(|dashes| bytes.windows(5).any(|part| part == *dashes)) {
+        return Err(CredentialError::new(
+            path,
+            "joins files in UTF-8 and UTF-16: save each as UTF-8, and join them again",
+        ));
+    }
+    // Files without a final line break may have been concatenated.
+    Ok(normalised(&UTF_8.decode(&bytes).0).replace("----------BEGIN", "-----\n-----BEGIN"))
 }
 
 fn missing(path: &Path, text: &str, what: &str) -> CredentialError {
@@ -130,7 +138,12 @@ mod tests {
         let error = read(utf16(&certificate), &key).unwrap_err().to_string();
         assert!(error.ends_with("save it as PEM in UTF-8"), "{error}");
         let chain = format!("\u{feff}{certificate}\u{feff}{}", pair().0);
-        assert_eq!(read(chain, key).unwrap().chain.len(), 2);
+        assert_eq!(read(chain, &key).unwrap().chain.len(), 2);
+        assert_eq!(read(certificate.trim_end().to_owned() + &pair().0, &key).unwrap().chain.len(), 2);
+        let (narrow, wide) = (certificate.as_bytes(), utf16(&windows(&certificate)));
+        for mixed in [[narrow, &wide].concat(), [&wide, narrow].concat()] {
+            assert!(read(mixed, &key).unwrap_err().to_string().contains("joins files in UTF-8 and UTF-16"));
+        }
     }
 
     #[test]

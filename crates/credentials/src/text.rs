@@ -27,13 +27,18 @@ pub struct NotText {
 /// The text without its BOM.
 ///
 /// # Errors
-/// When the bytes are invalid, or the text has a zero character: ASCII in UTF-16 without a BOM would otherwise pass for UTF-8.
+/// When the bytes are invalid, or are UTF-16 without a BOM.
 pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
     let (text, _, is_invalid) = UTF_8.decode(bytes);
-    match text.find(|char| char == '\0' || is_invalid && char == char::REPLACEMENT_CHARACTER) {
+    match text.find(|char| is_half_of_utf16(char) || is_invalid && char == char::REPLACEMENT_CHARACTER) {
         Some(wrong) => Err(NotText { line: text[..wrong].split('\n').count() }),
         None => Ok(text.into_owned()),
     }
+}
+
+/// In UTF-16, one byte of each Latin, Greek, Cyrillic, Hebrew or Arabic letter is one of these, and would pass for UTF-8.
+const fn is_half_of_utf16(char: char) -> bool {
+    char <= '\u{6}'
 }
 
 /// The text of a file, without any BOM, and with LF as the line ending.
@@ -72,13 +77,13 @@ fn next_line(input: impl io::BufRead, decoder: &mut Decoder) -> io::Result<Strin
             // A decoder panics if it is used after the end of its input.
             *decoder = decoder.encoding().new_decoder();
         }
-        if is_invalid || line.ends_with('\0') {
+        if is_invalid || line.ends_with(is_half_of_utf16) {
             return Err(io::Error::new(
                 ErrorKind::InvalidData,
                 "standard input is not text in UTF-8: give it as UTF-8",
             ));
         } else if byte.is_none() || line.ends_with('\n') {
-            return Ok(line);
+            return Ok(line.replace(BOM, ""));
         }
     }
 }
@@ -115,7 +120,10 @@ mod tests {
     fn other_encodings_are_refused_with_the_line_and_the_remedy() {
         let [little, big, _] = saved("a-password\n");
         let cyrillic = WINDOWS_1251.encode("name\nНовини\n").0.into_owned();
-        for (bytes, line) in [(little, 1), (big, 1), (cyrillic, 2), (b"\xff\xfea\0\n\0b".into(), 2)] {
+        let [without_zeros, ..] = saved("пароль");
+        for (bytes, line) in
+            [(little, 1), (big, 1), (without_zeros, 1), (cyrillic, 2), (b"\xff\xfea\0\n\0b".into(), 2)]
+        {
             assert_eq!(decode(&bytes), Err(NotText { line }), "{bytes:?}");
             assert!(lines(&bytes).is_err(), "{bytes:?}");
         }

@@ -111,6 +111,9 @@ async fn run_offline(config: &Config, mut request: AdminRequest, piped: Input) -
     .await
 }
 
+/// Far more than a password may have.
+const LINE_BYTES: u64 = 64 * 1024;
+
 /// Reads a password from the terminal without echo, or the first line of standard input.
 fn ask_password() -> Result<String> {
     if stdin().is_terminal() {
@@ -121,7 +124,7 @@ fn ask_password() -> Result<String> {
         }
         return Ok(password);
     }
-    Ok(credentials::read_line(u64::MAX)?.trim_end_matches(['\n', '\r']).to_owned())
+    Ok(credentials::read_line(LINE_BYTES)?.trim_end_matches(['\n', '\r']).to_owned())
 }
 
 impl AdminService {

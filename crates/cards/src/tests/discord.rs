@@ -51,6 +51,16 @@ fn only_the_content_mentions_everybody() {
 }
 
 #[test]
+fn the_charset_field_of_a_browser_is_no_content() {
+    let post = slack::parse(
+        Some("application/x-www-form-urlencoded"),
+        b"_charset_=UTF-8&content=hi",
+        &People::default(),
+    );
+    assert_eq!(post.unwrap().message.text, "hi");
+}
+
+#[test]
 fn a_file_is_left_out_with_a_note() {
     let form = "--b\r\nContent-Disposition: form-data; name=\"payload_json\"\r\n\r\n{\"content\":\"Hot\"}\r\n\
                 --b\r\nContent-Disposition: form-data; name=\"files[0]\"; filename=\"a.png\"\r\n\r\nPNG\r\n--b--\r\n";
