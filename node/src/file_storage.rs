@@ -44,7 +44,7 @@ pub(crate) async fn start(
     let create = || [node.random.bits().to_be_bytes(), node.random.bits().to_be_bytes()].concat();
     let key = auth.server_key(FILES_KEY, create).await?;
     let key = key.try_into().ok().context("the key \"files\" in the database does not have 32 bytes")?;
-    let processing = processing_options(&config.files);
+    let processing = processing_options(node);
     let settings = file_settings(&config.files, &storage, &processing);
     let access = FileAccess::pending();
     let open = {
@@ -86,7 +86,7 @@ fn create_service(
 ) -> Arc<FileService> {
     if storage.keeps_deleted_files() {
         tracing::warn!(
-            "the bucket has versioning: deleted and erased files stay in it, unless a lifecycle rule removes noncurrent versions"
+            "the bucket has versioning, and refuses to delete versions: allow s3:DeleteObjectVersion, or erased files stay in it"
         );
     }
     let NodeContext { store, clock, random, tasks, .. } = node;
@@ -146,11 +146,13 @@ pub(crate) fn scanner(config: &FilesConfig) -> Option<ScannerAddress> {
     }
 }
 
-fn processing_options(config: &FilesConfig) -> ProcessingOptions {
+fn processing_options(node: &NodeContext) -> ProcessingOptions {
+    let config = &node.config.files;
     ProcessingOptions {
         max_pixels: u64::from(config.max_megapixels) * 1_000_000,
         threads: config.threads,
         scanner: scanner(config),
+        scanner_passes_unscanned: Arc::clone(&node.scanner_check.0),
     }
 }
 

@@ -20,12 +20,12 @@ const RETRY: Duration = Duration::from_secs(30);
 
 /// The result of the last probe that the scanner has answered.
 #[derive(Clone, Default)]
-pub(crate) struct ScannerCheck(Arc<AtomicBool>);
+pub(crate) struct ScannerCheck(pub(crate) Arc<AtomicBool>);
 
 impl ScannerCheck {
     /// Probes the configured scanner, if there is one, until the server stops.
     pub(crate) fn start(node: &NodeContext) -> Self {
-        let check = Self::default();
+        let check = node.scanner_check.clone();
         if let Some(scanner) = file_storage::scanner(&node.config.files) {
             node.spawn_until_stop(check.clone().run(scanner));
         }
@@ -41,8 +41,8 @@ impl ScannerCheck {
             let result = scanner.passes_unscanned().await;
             match result {
                 Ok(true) if !self.passes_unscanned() => tracing::warn!(
-                    "the virus scanner reports large files as clean without scanning all of them: start clamd with the settings in \
-                     deploy/clamd.conf"
+                    "the virus scanner reports large files as clean without scanning all of them, so only pictures can be uploaded: \
+                     start clamd with the settings in deploy/clamd.conf"
                 ),
                 // The scanner may still be loading its signatures. Uploads report an outage.
                 Err(ref error) => tracing::debug!(%error, "can't test the virus scanner"),

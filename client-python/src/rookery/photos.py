@@ -2,9 +2,9 @@
 
 import re
 
-# HEIC, AVIF, TIFF, the raw formats of cameras, and JPEG XL.
+# TIFF, the raw formats of cameras, and JPEG XL.
 UNCLEANED = re.compile(
-    rb".{4}(ftyp(he[iv][cmsx]|mif[12]|msf1|avi[fs]|crx )|JXL )|II[*+U]\0|MM\0[*+]|IIR[OS]|FUJIFILMCCD",
+    rb".{4}(ftypcrx |JXL )|II[*+U]\0|MM\0[*+]|IIR[OS]|FUJIFILMCCD",
     re.DOTALL,
 )
 # JPEG, PNG, GIF and WebP, which the server cleans up to `PICTURE_BYTES`.

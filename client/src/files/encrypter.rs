@@ -5,7 +5,7 @@ use std::io::{self, Cursor, SeekFrom};
 use data_encoding::BASE64;
 use encryption::api::Array;
 use pictures::{
-    MAX_PICTURE_BYTES,
+    MAX_PICTURE_BYTES, heif,
     metadata::{self, PictureKind},
     thumbnails,
 };
@@ -53,6 +53,20 @@ impl Prepared {
                 Ok(tokio::task::spawn_blocking(move || Self::picture(kind, &bytes)).await?)
             }
             Some(_) => Ok(Self::default()),
+            None if let Some(media_type) = heif::media_type(&head) => {
+                let refusal = || {
+                    io::Error::new(
+                        io::ErrorKind::InvalidData,
+                        "the location can't be removed from this photo",
+                    )
+                };
+                if size > heif::MAX_BYTES {
+                    return Err(refusal());
+                }
+                let mut bytes = read_at(source, 0, size as usize).await?;
+                heif::erase_metadata(&mut bytes).map_err(|_| refusal())?;
+                Ok(Self { media_type: Some(media_type), cleaned: Some(bytes), ..Self::default() })
+            }
             None => {
                 Ok(Self { media_type: infer::get(&head).map(|found| found.mime_type()), ..Self::default() })
             }

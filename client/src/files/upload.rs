@@ -137,7 +137,7 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
         Ok(Self { size: encrypter.length(), encrypter: Some(Box::new(encrypter)), ..self })
     }
 
-    /// Whether the file is a photo or video from which neither this client nor the server removes the location, such as a HEIC photo.
+    /// Whether the file is a photo or video from which neither this client nor the server removes the location, such as a TIFF.
     /// Warn the user then. For an encrypted room, call this after [`Self::encrypted`].
     ///
     /// # Errors

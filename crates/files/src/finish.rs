@@ -11,7 +11,7 @@ mod media;
 
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError, atomic::Ordering::Relaxed},
 };
 
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use futures_util::{
     future::{BoxFuture, Shared},
 };
 use pictures::{
-    MAX_PICTURE_BYTES,
+    MAX_PICTURE_BYTES, heif,
     metadata::{self, Cleaned, PictureKind},
     thumbnails::{self, PictureError, Processed},
 };
@@ -126,6 +126,7 @@ impl Inner {
                 self.picture(content, &source, kind).await?
             }
             Kind::Picture(_) => self.file(content, &source, media::Media::new(kind::UNKNOWN)).await?,
+            Kind::Heif(media_type) => self.photo(content, &source, media_type).await?,
             Kind::Mp4 => self.file(content, &source, media::mp4(&source).await?).await?,
             Kind::Media(media_type) => {
                 self.file(content, &source, media::sound(&self.workers, &source, media_type).await?).await?
@@ -171,6 +172,9 @@ impl Inner {
             tracing::debug!("a picture that can't be decoded is stored as an ordinary file");
             return self.file(content, source, media::Media::new(kind::UNKNOWN)).await;
         };
+        if processed.is_none() {
+            self.require_complete_scans()?;
+        }
         let mut finished = FinishedFile {
             content,
             hash: *blake3::hash(&bytes).as_bytes(),
@@ -195,6 +199,47 @@ impl Inner {
         Ok(finished)
     }
 
+    /// Stores a HEIC or AVIF photo without its metadata. It is refused if that can't be removed.
+    async fn photo(
+        &self,
+        content: ContentKey,
+        source: &Source,
+        media_type: &str,
+    ) -> Result<FinishedFile, FileError> {
+        let refusal =
+            |reason| FileError::NotAPicture(format!("its location can't be removed, because {reason}"));
+        if source.length > heif::MAX_BYTES {
+            return Err(refusal("it is larger than 64 MiB"));
+        }
+        let turn = self.workers.turn().await?;
+        let mut bytes = source.read(0..source.length).await?;
+        self.require_complete_scans()?;
+        self.scan(&bytes).await?;
+        let erase = move || heif::erase_metadata(&mut bytes).ok().map(|()| bytes);
+        let bytes = self.workers.run(turn, erase).await.flatten().ok_or_else(|| refusal("it is broken"))?;
+        let (hash, media_type) = (*blake3::hash(&bytes).as_bytes(), media_type.to_owned());
+        self.backend.put(&contents::name(content, Variant::Original), bytes.into()).await?;
+        Ok(FinishedFile {
+            content,
+            hash,
+            size: source.length,
+            media_type,
+            dimensions: None,
+            picture: None,
+            duration_ms: None,
+        })
+    }
+
+    /// Holds a file back while the scanner is known to call files clean that it has not read. Only pictures that were decoded pass.
+    fn require_complete_scans(&self) -> Result<(), FileError> {
+        if self.options.scanner_passes_unscanned.load(Relaxed) {
+            return Err(FileError::Unavailable(
+                "the virus scanner does not read files completely".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
     /// Copies a file of any length, while the scanner reads it too.
     async fn file(
         &self,
@@ -202,6 +247,7 @@ impl Inner {
         source: &Source,
         media: media::Media,
     ) -> Result<FinishedFile, FileError> {
+        self.require_complete_scans()?;
         let mut scan = match &self.options.scanner {
             Some(address) => Some(Scan::begin(address, source.length).await?),
             None => None,

@@ -32,6 +32,8 @@ const MARKUP: &[&str] =
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Picture(PictureKind),
+    /// HEIC or AVIF, with its media type.
+    Heif(&'static str),
     /// MP4 and its relatives: video or sound.
     Mp4,
     /// Sound or video that is stored as it is.
@@ -74,6 +76,9 @@ pub fn detected_type(media_type: &str) -> Option<&str> {
 
 /// What a file is that begins so.
 pub(crate) fn detect(head: &[u8]) -> Kind {
+    if let Some(media_type) = pictures::heif::media_type(head) {
+        return Kind::Heif(media_type);
+    }
     let Some(found) = infer::get(head) else { return Kind::Other(text(head)) };
     match found.mime_type() {
         "image/jpeg" => Kind::Picture(PictureKind::Jpeg),

@@ -43,11 +43,18 @@ pub struct ProcessingOptions {
     pub threads: usize,
     /// The virus scanner that every file must pass.
     pub scanner: Option<ScannerAddress>,
+    /// Whether it has failed the [test](ScannerAddress::passes_unscanned). Files wait meanwhile.
+    pub scanner_passes_unscanned: std::sync::Arc<std::sync::atomic::AtomicBool>,
 }
 
 impl Default for ProcessingOptions {
     fn default() -> Self {
-        Self { max_pixels: 50_000_000, threads: 1, scanner: None }
+        Self {
+            max_pixels: 50_000_000,
+            threads: 1,
+            scanner: None,
+            scanner_passes_unscanned: Default::default(),
+        }
     }
 }
 

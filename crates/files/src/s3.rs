@@ -4,17 +4,27 @@ mod client;
 mod draft;
 mod memory;
 
-use std::{net::IpAddr, ops::Range, sync::Arc, time::Duration, time::SystemTime};
+use std::{
+    net::IpAddr,
+    ops::Range,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::{Duration, SystemTime},
+};
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream, stream::BoxStream};
-use http::{Uri, uri::Scheme};
+use http::{Method, Request, StatusCode, Uri, uri::Scheme};
 use object_store::{
     BackoffConfig, GetOptions, GetRange, ObjectStore, ObjectStoreExt, PutPayload, RetryConfig,
-    aws::{AmazonS3, AmazonS3Builder},
+    aws::{AmazonS3, AmazonS3Builder, AwsAuthorizer},
+    client::{HttpRequestBody, HttpService},
     multipart::MultipartStore,
     path::Path,
+    signer::Signer,
 };
 use tokio::time::sleep;
 
@@ -32,6 +42,8 @@ use crate::{
 const MAX_FILE_BYTES: u64 = 10_000 * PART_BYTES as u64;
 /// Records of multipart uploads that are not complete.
 const TEMPORARY: &str = "temporary";
+/// Versions of one object that are deleted. It has several only if a request was repeated.
+const MAX_VERSIONS: usize = 100;
 /// How often a request is repeated, within [`RETRY_TIMEOUT`].
 const RETRIES: usize = 10;
 /// After this time, the caller is told that the bucket is unavailable.
@@ -53,6 +65,9 @@ pub(crate) struct Bucket {
     client: Arc<BucketClient>,
     prefix: Path,
     memory: PartMemory,
+    region: String,
+    /// `None` if deleted objects may stay as earlier versions. Otherwise whether the service has refused to delete a version.
+    refuses_versions: Option<Arc<AtomicBool>>,
 }
 
 impl Bucket {
@@ -84,7 +99,48 @@ impl Bucket {
             .with_http_connector(client.clone())
             .build()
             .map_err(|error| FileError::Settings(error.to_string()))?;
-        Ok(Self { store: Arc::new(store), client: Arc::new(client), prefix, memory: PartMemory::new() })
+        Ok(Self {
+            store: Arc::new(store),
+            client: Arc::new(client),
+            prefix,
+            memory: PartMemory::new(),
+            region: options.region.clone(),
+            refuses_versions: None,
+        })
+    }
+
+    /// Deletes all versions of an object, if the bucket keeps versions.
+    pub(crate) fn deleting_versions(self) -> Self {
+        Self { refuses_versions: Some(Arc::default()), ..self }
+    }
+
+    /// Deletes the versions from the newest on. Returns `false` if the service refuses that.
+    async fn delete_versions(&self, path: &Path) -> Result<bool, FileError> {
+        let unavailable = |error: &dyn std::fmt::Display| FileError::Unavailable(error.to_string());
+        for _ in 0..MAX_VERSIONS {
+            let version = match self.store.head(path).await {
+                Ok(object) => object.version.unwrap_or_else(|| "null".to_owned()),
+                Err(object_store::Error::NotFound { .. }) => return Ok(true),
+                Err(error) => return Err(failed(error)),
+            };
+            // The library has no request for a version, but knows the object's URL, and signs requests.
+            let mut url = self.store.signed_url(Method::DELETE, path, RETRY_TIMEOUT).await.map_err(failed)?;
+            url.query_pairs_mut().clear().append_pair("versionId", &version);
+            let request = Request::delete(url.as_str()).body(HttpRequestBody::empty());
+            let mut request = request.map_err(|error| unavailable(&error))?;
+            let credential = self.store.credentials().get_credential().await.map_err(failed)?;
+            AwsAuthorizer::new(&credential, "s3", &self.region)
+                .try_authorize(&mut request, None)
+                .map_err(failed)?;
+            match self.client.call(request).await.map_err(|error| unavailable(&error))?.status() {
+                status if status.is_success() || status == StatusCode::NOT_FOUND => {}
+                StatusCode::FORBIDDEN | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED => {
+                    return Ok(false);
+                }
+                status => return Err(unavailable(&format_args!("the deletion of a version got {status}"))),
+            }
+        }
+        Ok(false)
     }
 
     fn path(&self, name: &str) -> Path {
@@ -100,6 +156,7 @@ impl Bucket {
 impl ObjectStorage for Bucket {
     fn keeps_deleted_files(&self) -> bool {
         self.client.has_seen_versioning()
+            && self.refuses_versions.as_ref().is_none_or(|refuses| refuses.load(Relaxed))
     }
 
     async fn part(&self) -> Result<Box<dyn PartDraft>, FileError> {
@@ -191,6 +248,12 @@ impl ObjectStorage for Bucket {
     }
 
     async fn delete(&self, name: &str) -> Result<(), FileError> {
+        if let Some(refuses) = self.refuses_versions.as_ref().filter(|_| self.client.has_seen_versioning()) {
+            if self.delete_versions(&self.path(name)).await? {
+                return Ok(());
+            }
+            refuses.store(true, Relaxed);
+        }
         match self.store.delete(&self.path(name)).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(failed(error)),

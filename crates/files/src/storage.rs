@@ -71,7 +71,10 @@ impl FileStorage {
     /// # Errors
     /// [`FileError::Settings`] if the settings can't work; otherwise the storage can't be used now.
     pub async fn open(storage: StorageOptions, processing: ProcessingOptions) -> Result<Self, FileError> {
-        let Objects(backend) = Objects::open(storage).await?;
+        let backend: Backend = match storage {
+            StorageOptions::S3(options) => Arc::new(Bucket::open(&options)?.deleting_versions()),
+            folder @ StorageOptions::Folder(_) => Objects::open(folder).await?.0,
+        };
         backend.check().await.map_err(FileError::missing_is_temporary)?;
         let tasks = TaskTracker::new();
         let finisher = Finisher::new(backend.clone(), processing, tasks.clone())?;

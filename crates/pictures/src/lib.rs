@@ -1,10 +1,11 @@
 //! What happens to a picture before others get it. The server does this for most rooms, and clients do it for encrypted ones.
 //!
-//! * [`metadata`]: removes what a picture says besides what it shows;
+//! * [`metadata`]: removes what a picture says besides what it shows; [`heif`]: the same for HEIC and AVIF;
 //! * `thumbnails`, with the feature of that name: smaller and blurred copies.
 //!
 //! Pure: bytes in, bytes out. `crates/files/tests/pictures.rs` has the tests.
 
+pub mod heif;
 pub mod metadata;
 #[cfg(feature = "thumbnails")]
 pub mod thumbnails;

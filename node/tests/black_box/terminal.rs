@@ -186,9 +186,9 @@ async fn a_script_sends_a_file_and_saves_it_again() {
     let without = terminal.done(&["send", &room, "nothing"], "");
     assert_eq!(terminal.run(&["download", &room, &without], "").0, 4);
     assert_eq!(terminal.run(&["send", &room, "--file", to], "").0, 1, "a folder is no file");
-    let photo = terminal.server.write_file("home.heic", "\0\0\0\x0cftypheic");
+    let photo = terminal.server.write_file("home.tiff", "II*\0");
     let (code, _, warning) = terminal.run(&["send", &room, "--file", photo.to_str().unwrap()], "");
-    assert!(code == 0 && warning.contains("home.heic may show where it was taken"), "{warning}");
+    assert!(code == 0 && warning.contains("home.tiff may show where it was taken"), "{warning}");
     terminal.server.assert_quiet(&[ada]);
 }
 

@@ -71,7 +71,7 @@ impl BucketClient {
         Ok(Self { http, has_seen_versioning: Arc::default() })
     }
 
-    /// Whether the bucket has answered a deletion by hiding the object instead of removing it.
+    /// Whether the bucket keeps versions of objects, so that a plain deletion only hides them.
     pub(super) fn has_seen_versioning(&self) -> bool {
         self.has_seen_versioning.load(Ordering::Relaxed)
     }
@@ -95,7 +95,7 @@ impl HttpService for BucketClient {
         let response = timeout(RESPONSE_TIMEOUT, self.http.request(request)).await;
         let response = response.map_err(|elapsed| HttpError::new(HttpErrorKind::Timeout, elapsed))?;
         let (head, body) = response.map_err(failed)?.into_parts();
-        if is_deletion && has_kept_a_version(&head.headers) {
+        if is_deletion && has_kept_a_version(&head.headers) || has_version(&head.headers) {
             self.has_seen_versioning.store(true, Ordering::Relaxed);
         }
         let body = TimeoutBody::new(READ_TIMEOUT, body);
@@ -106,6 +106,11 @@ impl HttpService for BucketClient {
         };
         Ok(HttpResponse::from_parts(head, body))
     }
+}
+
+/// The responses to writes and reads name the version of their object.
+fn has_version(headers: &http::HeaderMap) -> bool {
+    headers.get("x-amz-version-id").is_some_and(|version| version != "null" && !version.is_empty())
 }
 
 /// While versioning is suspended, a delete marker has the version `null`, and replaces the object.
