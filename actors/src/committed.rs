@@ -8,8 +8,17 @@ use std::{
 
 use protocol::{Entry, Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
 use serde::{Deserialize, Serialize};
-use store::rules::programs::{backends::BackendId, staff::assigned_by};
+use store::{
+    rules::programs::{backends::BackendId, staff::assigned_by},
+    traits::members::RoomRecord,
+};
 use tokio::sync::Notify;
+
+/// Listing the people of a larger room would slow down each commit. Its staff are notified as in any room, and its users by a broadcast.
+pub const CONVERSATION_MEMBERS: usize = 200;
+
+/// Gets a room, and a deletion or a change of its members that it has just committed. It must not block.
+pub type ChangeObserver = Box<dyn Fn(&RoomRecord, &Entry) + Send + Sync>;
 
 /// Messages and replies that a room has committed.
 #[derive(Debug)]

@@ -100,6 +100,17 @@ impl RecentEntries {
         }
     }
 
+    /// Forgets the entries that retention has removed, and the content of their edits and reactions.
+    pub(crate) fn expire_below(&mut self, first: Seq) {
+        self.drop_below(first);
+        let is_amendment = |entry: &Entry| matches!(entry.kind, Kind::Edit | Kind::Reaction);
+        for entry in self.entries.iter_mut().filter(|entry| is_amendment(entry) && entry.target < Some(first))
+        {
+            self.bytes -= size(entry);
+            erase(entry);
+        }
+    }
+
     /// The entry with this number, if it is held.
     pub(crate) fn get(&self, seq: Seq) -> Option<&Entry> {
         self.index_of(seq).map(|index| &self.entries[index])

@@ -69,7 +69,7 @@ use crate::{
     backend_cache::BackendCache,
     changed_rooms::ChangedRooms,
     children::Children,
-    committed::CommittedQueue,
+    committed::{ChangeObserver, CommittedQueue},
     environment::Environment,
     message_hooks::{HookCaller, Verdict},
     messages::{
@@ -214,6 +214,8 @@ pub(crate) struct RoomContext {
     pub(crate) since: Instant,
     /// Takes what rooms have committed. Set if somebody is notified of it.
     pub(crate) committed: OnceLock<Arc<CommittedQueue>>,
+    /// Writes the activity log.
+    pub(crate) change_observer: OnceLock<ChangeObserver>,
     pub(crate) backends: Arc<BackendCache>,
     pub(crate) hook_caller: OnceLock<Box<dyn HookCaller>>,
     /// Learns which rooms change.

@@ -414,6 +414,16 @@ impl Rooms {
         peers.home(key) == Some(peers.me())
     }
 
+    /// This node; `None` outside a cluster.
+    pub fn this_node(&self) -> Option<crate::peers::PeerId> {
+        self.context.remote.peers().map(|peers| peers.me())
+    }
+
+    /// Has `observer` called for the deletions and the changes of members that the rooms of this node commit. Only the first call counts.
+    pub fn observe_changes(&self, observer: crate::committed::ChangeObserver) {
+        _ = self.context.change_observer.set(observer);
+    }
+
     /// The other nodes that are alive; none outside a cluster.
     pub fn other_nodes(&self) -> Arc<[crate::peers::PeerId]> {
         self.context.remote.others()

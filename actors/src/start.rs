@@ -196,6 +196,7 @@ async fn start_rooms(
         supervisor: supervisor.get_cell(),
         since: Instant::now(),
         committed: OnceLock::new(),
+        change_observer: OnceLock::new(),
         backends,
         hook_caller: OnceLock::new(),
         changed_rooms: Arc::default(),

@@ -43,7 +43,7 @@ use self::{
 use crate::{
     Counters, SocketSettings,
     limits::{AddressLimiter, AddressPermit},
-    request::{ClientAddress, ConnectionAbort, SOCKET_PATH, without_last_slash},
+    request::{ClientAddress, ConnectionAbort, SOCKET_PATH, UndeclaredProxy, without_last_slash},
     session::{self, GatewayContext, UpgradedSocket},
     stream::Transport,
     tls::Certificates,
@@ -241,6 +241,9 @@ impl Listener {
             }));
         }
         request.extensions_mut().insert(ClientAddress(address));
+        if host::shows_undeclared_proxy(request.headers(), settings) {
+            request.extensions_mut().insert(UndeclaredProxy);
+        }
         request.extensions_mut().insert(ConnectionAbort(connection.abort.clone()));
         let is_overridden = method_override::apply(&mut request);
         let (method, begun) = (request.method().clone(), Instant::now());

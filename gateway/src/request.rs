@@ -16,6 +16,10 @@ pub(crate) const METHOD_OVERRIDE: HeaderName = HeaderName::from_static("x-http-m
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClientAddress(pub IpAddr);
 
+/// An extension of a request that has come through a proxy or a tunnel, although the settings name none.
+#[derive(Debug, Clone, Copy)]
+pub struct UndeclaredProxy;
+
 /// Ends the connection that a request has come through: an extension of each request. For responses that a client does not read.
 #[derive(Debug, Clone)]
 pub struct ConnectionAbort(pub CancellationToken);

@@ -137,10 +137,6 @@ fn load_and_warn(file: Option<&Path>) -> Result<Config> {
 
 fn check(file: &Path, skip_missing_files: bool) -> Result<()> {
     let config = preflight::load(Some(file), MissingFiles::of(file, skip_missing_files))?;
-    // A server reports these when it starts its log.
-    for word in preflight::log_filter(&config)?.unknown_words {
-        say(&format!("warning: {word:?} in log.level is neither a level nor a module: the level is info"))?;
-    }
     config.warnings.iter().try_for_each(|warning| say(&format!("warning: {warning}")))?;
     say(&format!("{} is a valid configuration", file.display()))
 }
@@ -159,7 +155,7 @@ fn start(file: Option<&Path>) -> Result<()> {
         // One line, because the log limits the lines from one place.
         tracing::warn!(
             problems = config.warnings.join("; "),
-            "parts of the configuration have no effect, or may not mean what was intended"
+            "parts of the configuration may not mean what was intended"
         );
     }
     let served = runtime.block_on(serve::serve(config, tracer.clone(), &repeats));

@@ -136,7 +136,7 @@ choice!(FileStoreKind: "" = Automatic, "folder" = Folder, "s3" = S3, "off" = Off
 choice!(ServerRole: "rooms" = Rooms, "gateway" = Gateway);
 choice!(Synchronous: "full" = Full, "normal" = Normal);
 choice!(OtlpProtocol: "grpc" = Grpc, "http" = Http);
-choice!(Registration: "open" = Open, "invited" = Invited, "closed" = Closed);
+choice!(Registration: "" = Unset, "open" = Open, "invited" = Invited, "closed" = Closed);
 choice!(BotCreators: "everybody" = Everybody, "administrators" = Administrators);
 choice!(MailEncryption: "starttls" = StartTls, "tls" = Tls, "none" = None);
 choice!(LogFormat: "auto" = Auto, "human" = Human, "json" = Json);
@@ -170,7 +170,7 @@ pub(crate) struct Config {
     /// What the file and the environment say, without secrets, by key.
     #[serde(skip)]
     pub(crate) chosen: BTreeMap<String, String>,
-    /// What is set, but has no effect, may be misread or was not checked.
+    /// What may be meant otherwise than it is used, or was not checked.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
     /// Removes secrets from messages that quote values.
@@ -297,22 +297,20 @@ impl Config {
         refuse_unknown("", &known.cache, &chosen.cache)?;
         let told = misreadings::flatten(&chosen.cache);
         let known = misreadings::flatten(&known.cache);
-        if let Some(error) = misreadings::unreadable_switch(&known, &told) {
-            bail!(error);
-        }
-        let mut corrections = misreadings::wrong_types(&known, &told);
-        corrections.extend(paths::corrections(&told));
+        misreadings::check_types(&known, &told)?;
+        misreadings::check_paths(&told)?;
+        let corrections = paths::corrections(&told);
         let mut merged = config::Config::builder().add_source(defaults).add_source(chosen);
         for wrong in &corrections {
             merged = merged.set_override(&wrong.key, wrong.used.clone())?;
         }
         let merged = merged.build()?;
-        let of_variables = misreadings::of_variables(variables, &misreadings::flatten(&merged.cache));
+        misreadings::check_variables(variables, &misreadings::flatten(&merged.cache))?;
         let mut config: Self = merged.try_deserialize()?;
-        config.warnings.extend(corrections.into_iter().map(|wrong| wrong.warning).chain(of_variables));
-        config.warnings.extend(misreadings::of_paths(&told).into_iter().chain(config.sso.warnings()));
+        config.warnings.extend(corrections.into_iter().map(|wrong| wrong.warning));
+        config.warnings.extend(misreadings::quoted_variables(variables).chain(config.sso.warnings()));
         config.chosen = told.into_iter().map(without_secret).collect();
-        config.normalize();
+        config.normalize()?;
         let unused = otel::apply(&mut config.telemetry, &config.chosen, variables);
         if !unused.is_empty() {
             config

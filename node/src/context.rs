@@ -29,6 +29,7 @@ pub(crate) struct NodeContext {
     pub(crate) clock: Arc<SteadyClock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) tracer: Tracer,
+    pub(crate) scanner_check: crate::scanner_check::ScannerCheck,
     /// The server waits for these before it stops its actors.
     pub(crate) tasks: TaskTracker,
     /// Cancelled when the server begins to stop. Cancelling it stops the server.
@@ -46,6 +47,7 @@ impl NodeContext {
             clock: Arc::new(SteadyClock::start()),
             random: Arc::new(SystemRandom),
             tracer,
+            scanner_check: Default::default(),
             tasks: TaskTracker::new(),
             leaving: CancellationToken::new(),
             stop: CancellationToken::new(),

@@ -1,7 +1,7 @@
 //! Sends mails to users through the configured mail server, one after the other.
 //!
-//! A mail that the mail server can't take now is tried again later; others pass it meanwhile. What waits is only in memory:
-//! after a crash, people ask for another mail. Digests use a connection of their own, so they delay no other mail.
+//! A mail that the mail server can't take now is tried again later; others pass it meanwhile. Invitations are also stored.
+//! Other mails wait only in memory: after a crash, people ask for another one. Digests use a connection of their own, so they delay no other mail.
 
 mod backlog;
 mod message;
@@ -126,7 +126,10 @@ impl MailClient {
                 self.send_next(&mut backlog, &mut mails, &stop).await;
             }
             receive(&mut backlog, &mut mails);
-            for mail in backlog.into_mails() {
+            let (stored, others): (Vec<_>, Vec<_>) =
+                backlog.into_mails().partition(|mail| mail.receipt.is_expected());
+            stored.into_iter().for_each(|_| self.counters.waiting.leave());
+            for mail in others {
                 if self.send(&mail).await != Err(MailFailure::Temporary) {
                     self.counters.waiting.leave();
                 }
@@ -159,8 +162,12 @@ impl MailClient {
         };
         if self.send(&next.mail).await != Err(MailFailure::Temporary) {
             self.counters.waiting.leave();
-        } else if !backlog.retry(next, Instant::now()) {
+            return;
+        }
+        let receipt = next.mail.receipt.clone();
+        if !backlog.retry(next, Instant::now()) {
             self.counters.give_up(1, "the mail server is not available");
+            receipt.report(false);
         }
     }
 
@@ -184,8 +191,9 @@ impl MailClient {
         match sent {
             Ok(()) => self.counters.sent.add(1),
             Err(MailFailure::Final) => self.counters.failed.add(1),
-            Err(MailFailure::Temporary) => {}
+            Err(MailFailure::Temporary) => return sent,
         }
+        mail.receipt.report(sent.is_ok());
         sent
     }
 

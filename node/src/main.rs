@@ -31,6 +31,7 @@ mod cluster_view;
 mod config;
 mod console;
 mod context;
+mod crashes;
 mod disk_space;
 mod environment;
 mod file_storage;

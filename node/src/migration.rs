@@ -33,7 +33,7 @@ pub(crate) struct MigrationChoices {
     /// Choose the first home data centre while servers run. Safe only if all of them use that one already.
     #[arg(long, requires = "home_data_centre")]
     pub(crate) while_running: bool,
-    /// Create the keyspace although the database can lose acknowledged messages.
+    /// Create or update the keyspace although the database can lose acknowledged messages.
     #[arg(long)]
     pub(crate) accept_risks: bool,
     /// Confirm that the server of an old keyspace has stopped, if it ran without a cluster and with another data folder.

@@ -55,7 +55,10 @@ pub(crate) fn load(file: Option<&Path>, missing: MissingFiles) -> Result<Config>
 
 /// Returns the warnings.
 fn check(config: &Config, missing: MissingFiles) -> Result<Vec<String>> {
-    log_filter(config)?;
+    let level = &config.log.level;
+    LogFilter::parse(level).with_context(|| {
+        format!("log.level is {level:?}: expected a level, or a list such as \"info,scylla=warn\"")
+    })?;
     let mut preflight = Preflight { config, missing, warnings: Vec::new() };
     preflight.ports()?;
     preflight.queues()?;
@@ -65,14 +68,6 @@ fn check(config: &Config, missing: MissingFiles) -> Result<Vec<String>> {
     preflight.cluster()?;
     preflight.services()?;
     Ok(preflight.warnings)
-}
-
-/// The parsed `log.level`.
-pub(crate) fn log_filter(config: &Config) -> Result<LogFilter> {
-    let level = &config.log.level;
-    LogFilter::parse(level).with_context(|| {
-        format!("log.level is {level:?}: expected a level, or a list such as \"info,scylla=warn\"")
-    })
 }
 
 struct Preflight<'a> {

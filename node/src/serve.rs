@@ -33,6 +33,7 @@ use crate::{
     cluster_view::ClusterView,
     config::Config,
     context::NodeContext,
+    crashes::Crashes,
     file_storage,
     finalisation::Finalisation,
     health, identity_providers, mail, message_search,
@@ -226,6 +227,8 @@ impl Server {
             link_tls,
             self.operations.auth.clone(),
         ));
+        let notifier = self.notifications.notifier.clone();
+        Crashes::start(node, self.actors.rooms.clone(), cluster.clone(), notifier).await;
         if let Some(cluster) = &cluster {
             self.advisor.open(cluster);
             node.spawn_until_stop(cluster_recovery::run(node.clone(), cluster.clone()));
@@ -487,7 +490,7 @@ async fn log_repeats(repeats: LogThrottle) {
     }
 }
 
-/// Says who may create an account: many operators don't want the default.
+/// Says who may create an account.
 fn log_registration(registration: Registration) {
     let (value, meaning) = match registration {
         Registration::Open => ("open", "everybody who reaches this server can create an account"),

@@ -234,14 +234,14 @@ pub(crate) fn policy(config: &Config) -> Policy {
         public_url: public_url(&config.listen),
         passwords: config.auth.passwords,
         provider_grace: u64::from(config.auth.provider_grace_s) * 1_000,
-        registration: (config.chosen.contains_key("auth.registration") || !config.auth.passwords).then_some(
-            match config.auth.registration {
-                _ if !config.auth.passwords => Registration::Closed,
-                config::Registration::Open => Registration::Open,
-                config::Registration::Invited => Registration::Invited,
-                config::Registration::Closed => Registration::Closed,
-            },
-        ),
+        registration: match config.auth.registration {
+            _ if !config.auth.passwords => Some(Registration::Closed),
+            config::Registration::Unset => None,
+            config::Registration::Open => Some(Registration::Open),
+            config::Registration::Invited => Some(Registration::Invited),
+            config::Registration::Closed => Some(Registration::Closed),
+        },
+        is_reachable_by_others: config.listen.is_reachable_by_others(),
         deleted_room_days: config.retention.deleted_room_days,
         administrators: config.admin.accounts.clone(),
         bot_creators: config.chosen.contains_key("bots.creators").then_some(match config.bots.creators {

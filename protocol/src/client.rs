@@ -74,19 +74,19 @@ pub struct Identify {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", deserialize_with = "positions")]
     pub resume: BTreeMap<RoomId, Resume>,
     /// Asks a server of version 0.4.0 for [`crate::server::Changed`]. Later servers ignore this field, and always send that frame.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub changes: bool,
     /// Asks for [`crate::server::Latest`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub latest: bool,
     /// Asks for [`crate::server::Totals`] instead of the first heads, if the user is in many rooms.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub totals: bool,
     /// With `latest`: asks for only as much of large rooms as a room list needs, and less often.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub previews: bool,
     /// Asks for the frames about [unfinished messages](crate::streamed).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::is_true")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub streamed: bool,
 }
 

@@ -73,11 +73,6 @@ pub fn any_text<'de, D: Deserializer<'de>, T: From<String>>(deserializer: D) -> 
     }
 }
 
-/// For `deserialize_with` of a flag that only `true` sets. A value of another type is no error.
-pub(crate) fn is_true<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
-    Ok(Plain::deserialize(deserializer)?.0 == true)
-}
-
 /// The outermost object.
 struct Root<T>(PhantomData<T>);
 

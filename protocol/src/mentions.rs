@@ -31,6 +31,16 @@ pub struct Mentions {
 }
 
 impl Mentions {
+    /// Whether a message has a field `mentions` that can't be read, and so would mention nobody.
+    pub fn are_malformed(kind: &Kind, body: &Body) -> bool {
+        #[derive(Deserialize)]
+        struct Mentioning {
+            #[serde(rename = "mentions")]
+            _mentions: Option<Mentions>,
+        }
+        kind.is_message() && body.as_json().contains("\"mentions\"") && body.fields::<Mentioning>().is_err()
+    }
+
     /// The mentions of an entry; `None` if it mentions nobody. A field of another form mentions nobody.
     pub fn of(kind: &Kind, body: &Body) -> Option<Self> {
         #[derive(Deserialize)]

@@ -39,6 +39,18 @@ impl ThreadReply {
         thread.then_some(Self { root: target?, also_in_room })
     }
 
+    /// Whether a reply has a field `thread` or `also_in_room` that is no boolean, and so would be in no thread.
+    pub fn is_malformed(kind: &Kind, body: &Body) -> bool {
+        #[derive(Deserialize)]
+        struct Flags {
+            #[serde(rename = "thread")]
+            _thread: Option<bool>,
+            #[serde(rename = "also_in_room")]
+            _also_in_room: Option<bool>,
+        }
+        *kind == Kind::Reply && body.as_json().contains("\"thread\"") && body.fields::<Flags>().is_err()
+    }
+
     /// Whether an entry is a message that the room shows.
     pub fn is_room_message(kind: &Kind, target: Option<Seq>, body: Option<&Body>) -> bool {
         let in_thread = body.and_then(|body| Self::of(kind, target, body));

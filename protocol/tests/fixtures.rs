@@ -93,13 +93,13 @@ fn the_rates_are_the_last_field_of_a_welcome() {
 }
 
 #[test]
-fn only_true_sets_a_flag_of_an_identify_and_no_other_value_is_an_error() {
+fn a_flag_of_an_identify_is_a_boolean_or_null() {
     for value in [json!(true), json!(false), json!(null), json!("yes"), json!(1), json!({})] {
         let frame = json!({ "type": "identify", "latest": value, "drafts": value, "receipts": value });
         let expected = Identify { latest: value == true, ..Identify::default() };
         assert_eq!(
-            Encoding::Json.decode_client(frame.to_string().as_bytes()),
-            Ok(ClientFrame::Identify(expected))
+            Encoding::Json.decode_client(frame.to_string().as_bytes()).ok(),
+            (value.is_boolean() || value.is_null()).then_some(ClientFrame::Identify(expected))
         );
     }
 }

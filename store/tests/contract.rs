@@ -136,6 +136,7 @@ macro_rules! suite {
                 an_emptied_bucket_keeps_its_header,
                 a_room_with_empty_buckets_is_claimed_and_goes_on,
                 whole_buckets_go_by_age_or_number,
+                messages_expire_one_by_one_and_the_room_is_claimed_again,
                 without_a_trusted_clock_only_the_number_of_entries_counts,
                 entries_from_the_future_are_as_old_as_the_next_one,
                 a_room_may_have_a_policy_of_its_own,

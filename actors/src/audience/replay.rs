@@ -50,8 +50,14 @@ impl ReplayBuffer {
         }
     }
 
+    /// Drops what retention has removed.
+    pub(crate) fn expire_below(&mut self, first: Seq) {
+        self.last_answer = None;
+        self.entries.expire_below(first);
+    }
+
     /// Drops everything below `first`.
-    pub(crate) fn drop_below(&mut self, first: Seq) {
+    fn drop_below(&mut self, first: Seq) {
         self.last_answer = None;
         self.entries.drop_below(first);
     }

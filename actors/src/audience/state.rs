@@ -194,7 +194,7 @@ impl AudienceState {
 
     /// Drops entries below this one. Sessions that need them read the log, which says what is gone.
     pub(crate) fn drop_below(&mut self, below: Seq) {
-        self.replay.drop_below(below);
+        self.replay.expire_below(below);
     }
 
     /// Removes what this user has written from memory and from what is not flushed yet.

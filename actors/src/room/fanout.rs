@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
-use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, unread::marks_read};
+use protocol::{Entry, Kind, Millis, Seq, UserId, entry::Durability, server::Ack, unread::marks_read};
 use ractor::ActorRef;
 use store::{
     rules::{
@@ -236,6 +236,7 @@ impl RoomActor {
         self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
+        self.pass_on_changes(state, &delivery.entries);
         let counters = &self.context.audiences.counters;
         counters.entries.add(delivery.entries.len() as u64);
         counters.messages.add(delivery.entries.iter().filter(|entry| entry.kind.is_message()).count() as u64);
@@ -270,6 +271,12 @@ impl RoomActor {
             self.summaries()
                 .set_overview(self.id, are_tables_complete.then(|| state.overview(member_seq)).flatten());
         }
+    }
+
+    fn pass_on_changes(&self, state: &RoomState, entries: &[Entry]) {
+        let Some((observer, record)) = self.context.change_observer.get().zip(state.record()) else { return };
+        let changes = entries.iter().filter(|entry| matches!(entry.kind, Kind::Deletion | Kind::Membership));
+        changes.filter(|entry| !entry.is_imported()).for_each(|entry| observer(record, entry));
     }
 
     /// Passes committed messages to whoever notifies users who are not connected. Never waits.
@@ -424,18 +431,25 @@ impl RoomActor {
         if let Phase::Serving { state, .. } = &actor.phase
             && result.as_ref().is_ok_and(|rows| rows.erased + rows.already > 0)
         {
-            self.summaries().forget(self.id);
-            let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
-            let head = RoomCounts::new(state.head(), state.counts());
-            self.context.unread.head_changed(self.id, HeadUpdate { deletions, ..HeadUpdate::new(head) });
+            self.count_again(state);
         }
         to.send(result);
+    }
+
+    /// Messages are gone without a new entry.
+    fn count_again(&self, state: &RoomState) {
+        self.summaries().forget(self.id);
+        let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
+        let head = RoomCounts::new(state.head(), state.counts());
+        self.context.unread.head_changed(self.id, HeadUpdate { deletions, ..HeadUpdate::new(head) });
     }
 
     /// Tells everybody who receives the room that older entries are gone.
     pub(super) fn drop_below(&self, actor: &mut RoomActorState, below: Seq) {
         self.note_change();
-        self.summaries().forget(self.id);
+        if let Phase::Serving { state, .. } = &actor.phase {
+            self.count_again(state);
+        }
         if let Some(link) = &actor.audience {
             link.drop_below(below);
         }

@@ -12,7 +12,6 @@ use store::{
             deleted,
             reader::{self, RoomMembers},
         },
-        removal::retention,
     },
     traits::members::DerivedUpdates,
 };
@@ -339,7 +338,7 @@ impl Claim {
         if let Some(from) = self.from {
             let taken = tokio::join!(
                 owner::take_over(store, from, environment.random.bits()),
-                RoomTables::read(store, id, from.last_seq, from.member_seq)
+                RoomTables::read(store, id, from.member_seq)
             );
             // On any failure the full claim below finds out what is wrong.
             if let (Ok(recovered), Ok(rest)) = taken {
@@ -348,7 +347,7 @@ impl Claim {
         }
         let recovered = self.claim(environment, id).await?;
         let ownership = &recovered.ownership;
-        let rest = RoomTables::read(store, id, ownership.head(), ownership.member_seq()).await;
+        let rest = RoomTables::read(store, id, ownership.member_seq()).await;
         self.complete(store, recovered, rest.map_err(unavailable)?).await
     }
 
@@ -411,13 +410,13 @@ struct RoomTables {
 }
 
 impl RoomTables {
-    /// Reads the tables as of these entries.
-    async fn read(store: &dyn Store, id: RoomId, head: Seq, member_seq: Seq) -> Result<Self, StoreError> {
-        let (roster, first_kept) = tokio::try_join!(
+    /// Reads the tables as of this entry.
+    async fn read(store: &dyn Store, id: RoomId, member_seq: Seq) -> Result<Self, StoreError> {
+        let (roster, kept) = tokio::try_join!(
             reader::room_members_for_owner(store, id, member_seq),
-            retention::first_kept(store, id, head)
+            store.retention_state(id)
         )?;
-        Ok(Self { roster, first_kept })
+        Ok(Self { roster, first_kept: kept.first() })
     }
 }
 

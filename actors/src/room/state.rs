@@ -285,6 +285,10 @@ impl RoomState {
         Incarnation(self.incarnation_offset + own)
     }
 
+    pub(crate) const fn record(&self) -> Option<&RoomRecord> {
+        self.record.as_ref()
+    }
+
     pub(crate) fn durability(&self) -> Durability {
         self.record.as_ref().map_or(Durability::Durable, |record| record.durability)
     }

@@ -228,7 +228,7 @@ async fn erase_part(
     upto: Seq,
 ) -> Result<ErasedPart, EraseError> {
     let names = if is_group(id) { group_names::erase(store, id, upto, None).await? } else { None };
-    store::rules::read_marks::unread::erased::record(store, id, user, after, upto).await?;
+    store::rules::read_marks::unread::erased::record(store, id, Some(user), after, upto).await?;
     let rows = erasure::run(store, id, epoch, user, after, upto).await?;
     Ok(ErasedPart { rows, names: names.map(Box::new) })
 }

@@ -58,9 +58,10 @@ impl Users {
         }
     }
 
-    /// A node is gone. If it `has_failed`, it may have signed somebody out before it could tell.
+    /// A node is gone. If it `has_failed`, it may have signed somebody out before it could tell. It may also just be paused, and sign
+    /// somebody out before its link is up again, so that link stays lost.
     pub(crate) fn peer_gone(&self, peer: PeerId, has_failed: bool) {
-        self.sign_in_checks.set_link(peer, true);
+        self.sign_in_checks.set_link(peer, !has_failed);
         if has_failed {
             self.check_sign_ins();
         }

@@ -100,8 +100,11 @@ impl Notes {
     fn add(&self, kind: fn(String) -> Reason, text: &str, place: &dyn Display) {
         let cut = |text: &str| String::from_iter(text.chars().take(MAX_CHARS));
         let (mut all, mut reason) = (self.0.borrow_mut(), kind(cut(text)));
-        if all.len() >= MAX_REASONS && !all.contains_key(&reason) && text.starts_with(INVALID) {
-            reason = kind(INVALID.to_owned());
+        if all.len() >= MAX_REASONS
+            && !all.contains_key(&reason)
+            && let Some(beginning) = [INVALID, EXPORT_LEFT_OUT].into_iter().find(|one| text.starts_with(one))
+        {
+            reason = kind(beginning.to_owned());
         }
         let (count, places) = all.entry(reason).or_default();
         *count += 1;
@@ -111,5 +114,7 @@ impl Notes {
     }
 }
 
+/// The beginning of reasons that quote the report of the export.
+pub(crate) const EXPORT_LEFT_OUT: &str = "the export itself has left something out";
 /// The beginning of reasons that quote a parser.
 pub(crate) const INVALID: &str = "an invalid record";

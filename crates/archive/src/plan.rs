@@ -69,8 +69,8 @@ pub struct Decision {
     pub new_email: String,
     /// The account or room for `existing`.
     pub existing: String,
-    /// The cells `name` and `email`, which are read only to notice that they were edited by mistake.
-    pub originals: [String; 2],
+    /// The cells `name`, `email` and `in_source`, which are read only to notice that they were edited by mistake.
+    pub originals: [String; 3],
 }
 
 /// A row to write. Its subject and its decision are read back.
@@ -154,7 +154,7 @@ pub fn read(bytes: &[u8]) -> Result<Decisions, ArchiveError> {
 }
 
 /// The places of the columns that are read.
-struct Header([usize; 5], [Option<usize>; 2]);
+struct Header([usize; 5], [Option<usize>; 3]);
 
 impl Header {
     fn of(record: &StringRecord) -> Option<Self> {
@@ -164,7 +164,7 @@ impl Header {
         let place = |column| names.iter().position(|name| name == column);
         let needed =
             [place("id")?, place("becomes")?, place("new_name")?, place("new_email")?, place("existing")?];
-        Some(Self(needed, ["name", "email"].map(place)))
+        Some(Self(needed, ["name", "email", "in_source"].map(place)))
     }
 
     fn decisions(&self, records: impl Iterator<Item = StringRecord>) -> Result<Decisions, ArchiveError> {

@@ -14,7 +14,7 @@ use crate::{
     format::{Emoji, FILES_FOLDER, Header, Id, Message, Record, Room, User, UserGroup, VERSION},
     json::{Fields, first_value, read_lines, read_list},
     mattermost::{Mattermost, UserIds},
-    notes::{INVALID, Notes, Skipped},
+    notes::{EXPORT_LEFT_OUT, INVALID, Notes, Skipped},
     post_id::PostId,
     slack::{MESSAGE_MIB, RECORD_MIB, ROOM_FILES, Slack, UPLOADS_FOLDER, USER_FILES},
     staging::{Position, Staging},
@@ -223,11 +223,15 @@ impl Archive {
 
     /// Reports the files that were not read as records, and that no record refers to.
     fn note_remaining_files(&self, files: &mut Container, tick: Tick<'_>) -> Result<(), ArchiveError> {
-        if self.format == Format::Rookery
-            && files.account_for(LEFT_OUT_FILE)
-            && first_value(files, LEFT_OUT_FILE)? != json!([])
-        {
-            self.notes.note("the export itself has left something out, which this file lists", LEFT_OUT_FILE);
+        if self.format == Format::Rookery && files.account_for(LEFT_OUT_FILE) {
+            for line in first_value(files, LEFT_OUT_FILE)?.as_array().into_iter().flatten() {
+                let Some(reason) = line["left_out"].as_str() else { continue };
+                let places = line["where"].as_array().map_or(&[Value::Null][..], Vec::as_slice);
+                for place in places {
+                    self.notes
+                        .note(&format!("{EXPORT_LEFT_OUT}: {reason}"), place.as_str().unwrap_or_default());
+                }
+            }
         }
         let mut account_for = |path: &str| {
             // Mattermost's paths are relative to this folder, or to the archive.
@@ -290,7 +294,7 @@ fn recognise(files: &mut Container) -> Result<(Format, Header, String), ArchiveE
         return Ok((format, header, name.to_owned()));
     }
     refused(
-        "this is no known export: it has neither Slack's users.json, nor a file of JSON Lines that begins with Mattermost's `version` \
+        "this is no known export: it has neither Slack's users.json, nor a file of JSON Lines in UTF-8 that begins with Mattermost's `version` \
          or Rookery's `archive`",
     )
 }

@@ -172,7 +172,7 @@ fn a_wrong_or_damaged_archive_is_refused_with_the_reason() {
         (with("C:\\outside.txt", ""), "leaves the archive"),
         (
             with("general/2026-03-30.json", "[\n{\"ts\":"),
-            "2026-03-30.json: it is no list in JSON, or is damaged in line 2",
+            "2026-03-30.json: it is no list in JSON and UTF-8, or is damaged in line 2",
         ),
         (with("other.jsonl", HEADER), "separate exports"),
         (HEADER.replace('1', "2").into(), "has the version 2"),
@@ -383,7 +383,7 @@ fn each_file_that_does_not_arrive_is_named() {
         &[json!({ "type": "room", "id": 1 }), message(1, "./files/a"), message(2, "files/b")],
     );
     let others = ["files/a", "files/b", "files/c.jsonl", "left-out.json"];
-    assert_eq!(named(with(own, &others)), others[1..]);
+    assert_eq!(named(with(own, &others)), others[1..3]);
 }
 
 /// An export with these messages, in the order of their rooms. `general` and `later` are public; `G1` and `G2` are private.

@@ -22,7 +22,7 @@ use store::{
     Store, StoreError,
     rules::programs::{
         backends::{Backend, BackendId, DataObject, RoomDetails},
-        integrations::RecordId,
+        integrations::{Receiver, RecordId},
     },
     traits::{documents::Records, files::FileRecord},
 };
@@ -79,6 +79,9 @@ impl MessageHooks {
 
     async fn ask(&self, backend: &Backend, room: RoomId, entry: &NewEntry) -> Result<Verdict, StoreError> {
         let Some(hook) = &backend.message_hook else { return Ok(Verdict::Accept) };
+        if hook.receiver.is_paused() {
+            return Ok(self.after_failure(backend, Receiver::PAUSE_REASON, hook.accepts_on_failure).await);
+        }
         let original = fingerprint(backend, entry);
         let id = format!("{room}_{original}");
         let Some(body) = self.request_body(backend, room, entry, &id).await? else {
@@ -112,8 +115,12 @@ impl MessageHooks {
             Err(Failure::Undecided(error)) => (error, hook.accepts_on_failure),
             Err(Failure::BadReplacement(error)) => (format!("its replacement is invalid: {error}"), false),
         };
-        self.record_failure(backend, &error).await;
-        Ok(if is_accepted { Verdict::Accept } else { rejection("the message could not be checked") })
+        Ok(self.after_failure(backend, &error, is_accepted).await)
+    }
+
+    async fn after_failure(&self, backend: &Backend, error: &str, is_accepted: bool) -> Verdict {
+        self.record_failure(backend, error).await;
+        if is_accepted { Verdict::Accept } else { rejection("the message could not be checked") }
     }
 
     async fn request_body(

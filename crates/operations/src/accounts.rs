@@ -21,6 +21,7 @@ pub mod profile_details;
 pub mod registration;
 pub mod server_invites;
 mod states;
+mod stored_mails;
 mod suspension;
 
 use actors::{session::Refusal, users::SignOutScope};

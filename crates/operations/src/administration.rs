@@ -25,7 +25,7 @@ pub(crate) mod storage;
 pub(crate) mod usage;
 
 pub use evidence::{Evidence, MAX_VERSIONS};
-pub use hand_over::HandOver;
+pub use hand_over::{HandOver, KeptSecrets};
 pub use integrations::{Integration, IntegrationKind};
 pub use people::{AccountDetails, AccountSummary, PeopleFilter};
 pub use reset_links::ResetLink;

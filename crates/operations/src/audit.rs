@@ -1,5 +1,7 @@
 //! The activity log: who did what, when, and from which IP address.
 
+mod room_changes;
+
 use protocol::ErrorCode;
 use store::traits::audit::AuditRecord;
 
@@ -83,10 +85,14 @@ actions! {
     RoomOwnerSet = "room.owner_set", "A room was given to a new owner.";
     RoomArchived = "room.archived", "A room was archived.";
     RoomUnarchived = "room.unarchived", "An archived room was made writable again.";
+    RoomExported = "room.exported", "The operator printed the entries of a room.";
     RoomRetentionSet = "room.retention_set", "The retention of a room was set.";
     RoomsRetained = "rooms.retained", "Retention was applied on command.";
     RoomsPurged = "rooms.purged", "Deleted rooms were purged on command.";
     MemberAdded = "member.added", "An administrator of the server added a user to a room.";
+    MemberInvited = "member.invited", "A user was invited to a private room.";
+    MemberJoined = "member.joined", "A user joined a private room.";
+    MemberLeft = "member.left", "A user left a private room.";
     MemberRole = "member.role", "A member got another role.";
     MemberKicked = "member.kicked", "A member was removed.";
     MemberBanned = "member.banned", "A user was banned.";
@@ -94,6 +100,8 @@ actions! {
     MemberMuted = "member.muted", "A member was muted.";
     MemberUnmuted = "member.unmuted", "A mute was lifted.";
     MessageReported = "message.reported", "A message was reported.";
+    MessageDeleted = "message.deleted", "The message of another user was deleted.";
+    ReportClosed = "report.closed", "The reports of a message were closed for the administrators of its room.";
     ReportDismissed = "report.dismissed", "The reports of a message were closed for the administrators of the server.";
     ReportMessageDeleted = "report.message_deleted", "An administrator of the server deleted a reported message.";
     InviteCreated = "invite.created", "An invitation link was created.";
@@ -124,6 +132,7 @@ actions! {
     IntegrationExempted = "integration.exempted", "A bot, webhook or command may keep working while its owner is suspended.";
     IntegrationExemptionRemoved = "integration.exemption_removed", "Such an exemption was removed.";
     MailTested = "mail.tested", "A test mail was sent.";
+    MailFailed = "mail.failed", "The mail with an invitation was refused or given up.";
     StorageMeasured = "storage.measured", "The files of all users were counted.";
     FilesCleaned = "files.cleaned", "Files that the database does not name were deleted.";
     NodeDrained = "node.drained", "A server was told to stop.";

@@ -5,11 +5,10 @@
 //!
 //! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
 //! * `messages`, with `attachments`; `lists`: all users and rooms; `events`: what the feed says besides entries;
-//! * `push`: devices, and credentials for notifying them; `ignored_fields`: the unknown fields of its requests.
+//! * `push`: devices, and credentials for notifying them.
 
 mod attachments;
 mod events;
-mod ignored_fields;
 mod keys;
 mod lists;
 mod members;
@@ -26,11 +25,12 @@ use std::{net::IpAddr, ops::Deref, sync::Arc};
 pub use attachments::Attachments;
 pub use keys::{KeyWish, NewKey};
 pub use messages::{MessageChange, NewMessage};
+use protocol::ErrorCode;
 pub use rooms::{BackendRoom, RoomChange, UnreadRoom};
-use store::rules::programs::backends::{Backend, DataObject};
+use store::rules::programs::backends::{Backend, DataObject, KeyId};
 pub use users::{BackendUser, UserChange};
 
-use crate::{principal::Principal, validate::Validator};
+use crate::{error::Error, principal::Principal, validate::Validator};
 
 /// Most bytes of `data` and of `trusted` of a user or room, as JSON.
 const DATA_BYTES: usize = 4 * 1024;
@@ -40,6 +40,8 @@ const DATA_BYTES: usize = 4 * 1024;
 pub struct BackendCaller {
     /// The backend.
     pub backend: Arc<Backend>,
+    /// The key that it has used.
+    pub key: KeyId,
     /// Its IP address.
     pub address: IpAddr,
 }
@@ -57,6 +59,12 @@ impl Deref for BackendCaller {
     fn deref(&self) -> &Backend {
         &self.backend
     }
+}
+
+/// Others would read what a user writes into `data`, although the message hook has not seen it.
+fn refuse_unchecked_data(backend: &Backend) -> Result<(), Error> {
+    let reason = "only the backend can write `data` while it has a message hook";
+    backend.message_hook.as_ref().map_or(Ok(()), |_| Err(Error::new(ErrorCode::Forbidden, reason)))
 }
 
 impl Validator {

@@ -2,7 +2,7 @@
 
 use std::{
     ops::Deref,
-    sync::{Arc, OnceLock, Weak},
+    sync::{Arc, OnceLock, Weak, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -43,6 +43,8 @@ pub struct Policy {
     pub public_url: String,
     /// Who may create an account; `None` leaves that to the administrators.
     pub registration: Option<Registration>,
+    /// Whether other machines can reach the server. Then it admits only invited people until somebody chooses otherwise.
+    pub is_reachable_by_others: bool,
     /// Whether users can sign in without an identity provider: with a password or a passkey.
     pub passwords: bool,
     /// How long a user whom no identity provider confirms stays active.
@@ -62,6 +64,7 @@ impl Default for Policy {
         Self {
             public_url: "http://127.0.0.1:8080".into(),
             registration: None,
+            is_reachable_by_others: false,
             passwords: true,
             provider_grace: 7 * 24 * 60 * 60_000,
             administrators: Vec::new(),
@@ -101,6 +104,8 @@ pub struct OperationParts {
 /// All operations. A server has one. Every method fails when the store does; its documentation names the other errors.
 pub struct Operations {
     parts: OperationParts,
+    /// For work that outlasts its request.
+    pub(crate) this: Weak<Self>,
     pub(crate) keys: KeyService,
     pub(crate) key_limits: KeyLimits,
     /// Background work.
@@ -109,6 +114,8 @@ pub struct Operations {
     /// `None` if browsers offer no passkeys at the public URL.
     pub(crate) relying_party: Option<RelyingParty>,
     pub(crate) administration_cache: AdministrationCache,
+    /// [`Policy::is_reachable_by_others`], or a request has come through a proxy that the configuration does not name.
+    pub(crate) is_reachable_by_others: AtomicBool,
     pub(crate) provider_observations: ProviderObservations,
     /// The uptime at the last search for the users of removed providers, and those whom it could not rule out.
     pub(crate) possibly_without_provider: Mutex<Option<(Duration, Arc<[UserId]>)>>,
@@ -163,8 +170,10 @@ impl Operations {
         let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
         let jobs = JobQueue::new(store.clone(), clock.clone(), random.clone());
         let key_limits = KeyLimits::new(clock);
-        Arc::new(Self {
+        let operations = Arc::new_cyclic(|this| Self {
+            this: this.clone(),
             relying_party: RelyingParty::at(&parts.policy.public_url),
+            is_reachable_by_others: parts.policy.is_reachable_by_others.into(),
             parts,
             keys,
             key_limits,
@@ -178,7 +187,9 @@ impl Operations {
             server_invites: Mutex::default(),
             counting: Mutex::default(),
             downloads: Arc::new(Semaphore::new(DOWNLOADS)),
-        })
+        });
+        operations.audit_room_changes();
+        operations
     }
 
     /// The stored records of one type.

@@ -5,9 +5,15 @@ use std::sync::Arc;
 use crate::{context::Operations, error::Error, jobs::Job};
 
 impl Operations {
-    /// Carries out jobs until the future is dropped. In a cluster, call it after the server has joined.
+    /// Carries out jobs, and sends the mails that other servers have left, until the future is dropped. In a cluster, call it after the server has joined.
     pub async fn run_jobs(self: Arc<Self>) {
-        self.jobs.run(&self.rooms, |job| Box::pin(self.perform(job))).await;
+        if let Err(error) = tokio::try_join!(self.notice_new_age_limit(), self.bind_sso_requirement()) {
+            tracing::warn!(%error, "can't compare the configuration with that of the last start");
+        }
+        tokio::join!(
+            self.jobs.run(&self.rooms, |job| Box::pin(self.perform(job))),
+            Box::pin(self.resume_stored_mails())
+        );
     }
 
     async fn perform(&self, job: Job) -> Result<(), Error> {
@@ -22,7 +28,10 @@ impl Operations {
             Job::CleanUpAllRooms => self.clean_up_all_rooms().await,
             Job::PurgeRoom { room } => self.schedule_purge(room).await,
             Job::PurgeDueRooms => self.purge_due_rooms().await,
-            Job::ApplyRetention => self.apply_scheduled_retention().await,
+            Job::ApplyRetention | Job::ExpireAllMessages { .. } => self.apply_scheduled_retention().await,
+            Job::ExpireMessages { room, until, .. } => self.retain_room(room, until).await.map(drop),
+            Job::AnnounceExpiry { room } => self.announce_expiry(room).await,
+            Job::ScheduleExpiry => self.schedule_expiry().await,
             Job::JoinFirstRooms { user, invite, wants_defaults } => {
                 self.admit_to_first_rooms(user, invite, wants_defaults).await
             }

@@ -103,7 +103,7 @@ impl JobQueue {
         self.insert_new(job, delay).await.map(drop)
     }
 
-    /// Stores a job that is due at a time which a user has chosen.
+    /// Stores a job that is due at its [`Job::chosen_time`].
     pub(crate) async fn enqueue_at(&self, job: Job, at: Millis) -> Result<JobHandle, StoreError> {
         let StoredJob { id, shared_key, .. } = self.insert_new(job, self.until(at)).await?;
         Ok(JobHandle { id, shared_key })
@@ -259,9 +259,7 @@ impl JobQueue {
 
     fn set_timer(&self, stored: StoredJob) {
         let wait = self.until(stored.due_at);
-        if let Job::SendScheduled { at, .. } = stored.job
-            && at > self.clock.now()
-        {
+        if stored.job.chosen_time().is_some_and(|at| at > self.clock.now()) {
             // Timers are limited, and a scan finds a later job in time.
             if wait <= HORIZON {
                 self.set_timer_after(stored, wait);

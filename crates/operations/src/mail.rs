@@ -6,12 +6,16 @@
 mod address;
 pub(crate) mod recipients;
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    collections::HashSet,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use protocol::ErrorCode;
+use store::rules::programs::integrations::RecordId;
 use telemetry::metrics::{Counter, Gauge, LastEvent};
 use tokio::sync::mpsc;
 
@@ -25,7 +29,7 @@ const QUEUE: usize = 1_000;
 const RESERVED: usize = 1_000;
 
 /// A mail in plain text.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default)]
 pub struct Mail {
     /// The recipient's address.
     pub to: String,
@@ -37,6 +41,32 @@ pub struct Mail {
     pub unsubscribe: Option<String>,
     /// Whether its recipient has just asked for it, so that it goes before other mails.
     pub is_awaited: bool,
+    /// For a stored mail, which has to learn its outcome.
+    pub receipt: Receipt,
+}
+
+/// Takes the outcome of a mail, once.
+#[derive(Clone, Default)]
+pub struct Receipt(Arc<Mutex<Option<Report>>>);
+
+type Report = Box<dyn FnOnce(bool) + Send>;
+
+impl Receipt {
+    pub(crate) fn new(report: impl FnOnce(bool) + Send + 'static) -> Self {
+        Self(Arc::new(Mutex::new(Some(Box::new(report)))))
+    }
+
+    /// Whether the mail is stored, so that the next server sends it if this one stops.
+    pub fn is_expected(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_some()
+    }
+
+    /// Reports that the mail server has accepted the mail, or that the mail is given up.
+    pub fn report(&self, is_sent: bool) {
+        if let Some(report) = self.0.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            report(is_sent);
+        }
+    }
 }
 
 /// Why a mail was not sent.
@@ -88,23 +118,31 @@ pub struct Mailer {
     queue: mpsc::Sender<Mail>,
     counters: Arc<MailCounters>,
     takes_utf8: Arc<AtomicBool>,
+    held: Arc<Mutex<HashSet<RecordId>>>,
 }
 
 impl Mailer {
     /// A queue, and its other end for the task that sends the mails.
     pub fn new() -> (Self, mpsc::Receiver<Mail>) {
         let (queue, mails) = mpsc::channel(QUEUE + RESERVED);
-        (Self { queue, counters: Arc::default(), takes_utf8: Arc::default() }, mails)
+        (Self { queue, counters: Arc::default(), takes_utf8: Arc::default(), held: Arc::default() }, mails)
     }
 
     /// Queues a mail, or drops it if too many are waiting.
     pub(crate) fn send(&self, mail: Mail) {
         self.counters.waiting.enter();
         let places = if mail.is_awaited { QUEUE + RESERVED } else { QUEUE };
+        let receipt = mail.receipt.clone();
         // The task that sends the mails takes them out of the channel while they still wait.
         if self.counters.waiting.get() > places as u64 || self.queue.try_send(mail).is_err() {
             self.counters.give_up(1, "too many mails are waiting");
+            receipt.report(false);
         }
+    }
+
+    /// The stored mails that are in the queue.
+    pub(crate) fn held(&self) -> MutexGuard<'_, HashSet<RecordId>> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How many more mails the queue accepts now.
@@ -290,7 +328,7 @@ pub(crate) fn digest(to: &str, server: &str, rooms: &[String], end: &str) -> Mai
          {server}/#/end-digest/{end}\n"
     );
     let unsubscribe = Some(format!("{server}/v1/digest-end/{end}"));
-    Mail { to: to.to_owned(), subject: "Unread messages".into(), text, unsubscribe, is_awaited: false }
+    Mail { to: to.to_owned(), subject: "Unread messages".into(), text, unsubscribe, ..Mail::default() }
 }
 
 #[cfg(test)]

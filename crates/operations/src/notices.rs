@@ -184,7 +184,7 @@ impl Notice {
                     (false, _) => "",
                     (true, true) => {
                         " The tokens of the bots are revoked, and outgoing webhooks and commands are switched off. Create new \
-                         ones where they are still needed, and renew the URLs of incoming webhooks."
+                         ones where they are still needed, and check that the senders of incoming webhooks have their current URLs."
                     }
                     (true, false) => {
                         " The previous owner can still read with the old tokens, outgoing webhooks and commands. Replace \

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use protocol::{Millis, UserId};
 use store::{
     rules::{
-        calendar::Weekday,
+        calendar::{Weekday, Zone},
         notifications::quiet_times::{QuietDays, QuietTimes},
     },
-    traits::documents::Record,
+    traits::{documents::Record, notifications::UserNotifications},
 };
 
 use crate::{Error, Operations, validate::Validator};
@@ -47,5 +47,28 @@ impl Operations {
         self.records().change(QuietTimes::none(user).key(), apply).await?;
         self.users.preferences_changed(user);
         Ok(())
+    }
+
+    /// Replaces what a user has chosen for all rooms. Quiet hours without a `zone` follow the zone of the user's profile, if that has their
+    /// offset now.
+    pub async fn set_notifications(
+        &self,
+        user: UserId,
+        chosen: UserNotifications,
+        zone: Option<Zone>,
+    ) -> Result<(), Error> {
+        let has_offset = |zone: &Zone| zone.utc_offset(self.clock.now()) == Some(chosen.quiet.utc_offset);
+        let hours_zone = match zone {
+            None if chosen.quiet.from != chosen.quiet.until => {
+                self.profile_details(user).await?.zone.filter(has_offset)
+            }
+            zone => zone,
+        };
+        let apply = |stored: Option<QuietTimes>| {
+            let mut times = stored.unwrap_or(QuietTimes::none(user));
+            (std::mem::replace(&mut times.hours_zone, hours_zone.clone()) != hours_zone).then_some(times)
+        };
+        self.records().change(QuietTimes::none(user).key(), apply).await?;
+        Ok(self.store.set_user_notifications(user, chosen).await?)
     }
 }

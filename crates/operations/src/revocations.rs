@@ -172,6 +172,7 @@ impl Comparison<'_> {
         self.update("backends", 0, |_, later: Backend| later).await?;
         self.update("webhooks", 0, |hook, later: FeedWebhook| FeedWebhook {
             receiver: later.receiver,
+            set_by: later.set_by,
             ..hook
         })
         .await?;
@@ -203,6 +204,8 @@ impl Comparison<'_> {
         let take_over = |document: &mut Administration| {
             document.administrators.clone_from(&administrators);
             (document.settings, document.setup_link) = (settings.clone(), later.setup_link);
+            document.is_registration_chosen = later.is_registration_chosen;
+            document.is_sso_binding = later.is_sso_binding;
             Ok(())
         };
         self.restored.change_administration(take_over).await?;

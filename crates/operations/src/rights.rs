@@ -3,7 +3,7 @@
 //! Every decision reads the settings from the store, so a change holds on all servers at once. Only what clients display comes from a
 //! copy in memory, because each page load needs it.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use protocol::{ErrorCode, UserId};
 use serde::Serialize;
@@ -132,11 +132,27 @@ impl Operations {
     pub(crate) fn settings_in(&self, document: &Administration) -> Settings {
         let stored = document.settings.clone();
         Settings {
-            registration: self.policy.registration.unwrap_or(stored.registration),
+            registration: self.policy.registration.unwrap_or_else(|| self.registration_in(document)),
             bot_creators: self.policy.bot_creators.unwrap_or(stored.bot_creators),
-            sso_required_since: stored.sso_required_since.filter(|_| !self.providers.is_empty()),
+            sso_required_since: stored
+                .sso_required_since
+                .filter(|_| document.is_sso_binding || !self.providers.is_empty()),
             ..stored
         }
+    }
+
+    /// Who may register, unless the configuration decides.
+    pub(crate) fn registration_in(&self, document: &Administration) -> Registration {
+        let needs_choice = self.is_reachable_by_others.load(Relaxed) && !document.is_registration_chosen;
+        match document.settings.registration {
+            Registration::Open if needs_choice => Registration::Invited,
+            stored => stored,
+        }
+    }
+
+    /// Notes that a request has come through a proxy or a tunnel, so that strangers can reach this server.
+    pub fn note_proxied_request(&self) {
+        self.is_reachable_by_others.store(true, Relaxed);
     }
 
     pub(crate) fn permissions_in(&self, document: &Administration, user: UserId) -> Permissions {

@@ -70,6 +70,11 @@ const TESTED_ELSEWHERE: [&str; 4] =
 /// Whether a line can be read as this type, and is then written the same.
 fn is_unchanged<R: Record>(line: &str) -> bool {
     serde_json::from_str(line.splitn(4, ' ').last().unwrap()).is_ok_and(|record: R| {
+        // Backends of 0.4.0 have a list of the unknown fields of their requests, which is dropped.
+        let dropped = line
+            .split_once(r#","ignored_fields":["#)
+            .and_then(|(start, rest)| Some((start, rest.split_once(']')?.1)));
+        let line = dropped.map_or_else(|| line.to_owned(), |(start, end)| format!("{start}{end}"));
         let ((parent, id), content) = (record.key(), serde_json::to_string(&record).unwrap());
         format!("{} {parent:032x} {id:032x} {content}", R::KIND.name()) == line
     })

@@ -21,7 +21,7 @@ use protocol::UserId;
 use store::{
     Store, StoreError,
     rules::{
-        notifications::fcm::FcmCredentials,
+        notifications::{devices::AppOptions, fcm::FcmCredentials},
         programs::{
             backends::{Backend, BackendId},
             integrations::RecordId,
@@ -113,13 +113,13 @@ impl Fcm {
         }
     }
 
-    /// Sends a notification to the app with this registration token. If FCM rejects the access token, the next call of
+    /// Sends a notification to the app with this registration token or installation id. If FCM rejects the access token, the next call of
     /// [`Self::access`] gets a new one. `may_renew` says that the caller then tries again.
     pub(crate) async fn send(
         &self,
         turn: Turn<'_>,
         access: &Access,
-        token: &str,
+        (address, app): (&str, AppOptions),
         payload: &Payload,
         may_renew: bool,
     ) -> Result<(), PushError> {
@@ -129,7 +129,7 @@ impl Fcm {
             .header(header::AUTHORIZATION, &access.authorization)
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::USER_AGENT, USER_AGENT)
-            .body(Bytes::from(message::request(token, payload, self.clock.now()).to_string()))
+            .body(Bytes::from(message::request(address, app, payload, self.clock.now()).to_string()))
             .map_err(|_| PushError::InvalidUrl)?;
         let failure = match turn.send(request).await {
             Ok(response) if response.status().is_success() => return Ok(()),

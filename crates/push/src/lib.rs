@@ -15,7 +15,7 @@
 //!                                                                                           └▶ FCM ─▶ app
 //! ```
 //!
-//! A full queue delays notifications, and a server that stops passes them on. Only a crash loses those that wait.
+//! A full queue delays notifications, and a server that stops passes them on. After a crash, they are derived from the logs again.
 
 pub mod counters;
 mod encryption;

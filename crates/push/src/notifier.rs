@@ -2,7 +2,8 @@
 //!
 //! In reading order: [`Notifier`]; [`intake`]: reads what rooms have committed; [`candidates`]: whom a message concerns; [`broadcasts`]:
 //! works through the members for `@room`; [`store::rules::notifications::notify`]: who wants to know; [`delivery`]: what is sent;
-//! [`targets`]: to which browsers and apps; [`retries`]: outlasts the outage of a push service; [`unsent`]: keeps the work of a server that stops.
+//! [`targets`]: to which browsers and apps; [`retries`]: outlasts the outage of a push service; [`unsent`]: keeps the work of a server that stops;
+//! [`unfinished`]: says what a crash would lose.
 //!
 //! A message concerns the other person of a direct room, the people whom it mentions, and those who want to know of all messages of
 //! the room. An agent who is assigned is notified of the newest waiting message. Each of them gets a task that first waits for some seconds, because they may be reading it just then. Further messages
@@ -15,6 +16,7 @@ mod intake;
 mod retries;
 mod targets;
 mod turns;
+mod unfinished;
 mod unsent;
 
 use std::{
@@ -33,7 +35,9 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use self::{broadcasts::Broadcasts, candidates::Candidate, intake::Intake, retries::Retries};
+use self::{
+    broadcasts::Broadcasts, candidates::Candidate, intake::Intake, retries::Retries, unfinished::Unfinished,
+};
 use crate::{
     counters::{PushCounters, PushOutcome},
     fcm::Fcm,
@@ -45,7 +49,7 @@ const PLACES: u128 = 1_024;
 /// Lookups in the database that run at the same time.
 const CONCURRENT_LOOKUPS: usize = 16;
 /// The pause between two attempts of a lookup grows to this multiple of [`NotifierSettings::retry`].
-const MAX_RETRY_FACTOR: u32 = 12;
+const MAX_RETRY_FACTOR: u32 = 6;
 
 /// How long notifications wait, and how many.
 #[derive(Debug, Clone, Copy)]
@@ -55,9 +59,9 @@ pub struct NotifierSettings {
     /// Before it is dropped, if the receiver is connected. Longer than others see somebody as online who has just left. Default
     /// 10 s.
     pub connected_delay: Duration,
-    /// Before the second attempt when a push service or the database is not available. Default 5 s.
+    /// Before the second attempt when a push service or the database is not available. Default 10 s, the least that FCM asks for.
     pub retry: Duration,
-    /// Attempts at a push service that is not available, at least two. Default 12, which takes half an hour.
+    /// Attempts at a push service that is not available, at least two. Default 12, which takes about 45 minutes.
     pub attempts: u32,
     /// Notifications that are being sent to one user, so that a slow browser's can't take the place of all others. Further ones are
     /// given up. Default 100.
@@ -74,7 +78,7 @@ impl Default for NotifierSettings {
         Self {
             delay: Duration::from_secs(3),
             connected_delay: Duration::from_secs(10),
-            retry: Duration::from_secs(5),
+            retry: Duration::from_secs(10),
             attempts: 12,
             per_user: 100,
             under_way: 50_000,
@@ -115,6 +119,7 @@ pub struct Notifier {
     queue: Arc<CommittedQueue>,
     broadcasts: Broadcasts,
     retries: Retries,
+    unfinished: Arc<Unfinished>,
     /// What people will be notified of, unless they read it.
     waiting: Mutex<HashMap<(UserId, RoomId), Candidate>>,
     under_way: Arc<Semaphore>,
@@ -149,6 +154,7 @@ impl Notifier {
             queue: actors.rooms.committed_messages(settings.queue_bytes),
             broadcasts: Broadcasts::default(),
             retries: Retries::default(),
+            unfinished: Arc::default(),
             waiting: Mutex::default(),
             under_way: Arc::new(Semaphore::new(settings.under_way)),
             per_user: (0..PLACES).map(|_| Semaphore::new(settings.per_user)).collect(),
@@ -185,12 +191,12 @@ impl Notifier {
 
     /// Lets a candidate wait, together with earlier ones of the same room. The delays count from `since`.
     fn add(self: &Arc<Self>, new: Candidate, since: Instant, place: OwnedSemaphorePermit) {
-        let key = (new.user, new.room);
+        let (key, oldest) = ((new.user, new.room), new.oldest());
         if self.put_waiting(new) {
-            let notifier = Arc::clone(self);
+            let (notifier, unfinished) = (Arc::clone(self), self.unfinished.hold(oldest));
             self.tasks.spawn(async move {
                 notifier.notify(key, since).await;
-                drop(place);
+                drop((place, unfinished));
             });
         }
     }

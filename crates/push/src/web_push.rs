@@ -117,7 +117,7 @@ impl WebPush {
         endpoint: &str,
         receiver: &Receiver<'_>,
         payload: &Payload,
-        topic: &str,
+        topic: Option<&str>,
         clock: &dyn Clock,
     ) -> Result<(), PushError> {
         let endpoint: Uri = endpoint.parse().map_err(|_| PushError::InvalidUrl)?;
@@ -128,14 +128,15 @@ impl WebPush {
             Urgency::Normal => "normal",
             Urgency::High => "high",
         };
-        let request = Request::post(endpoint)
+        let request =
+            topic.into_iter().fold(Request::post(endpoint), |request, topic| request.header("topic", topic));
+        let request = request
             .extension(Repeatable)
             .header(header::AUTHORIZATION, authorization)
             .header(header::CONTENT_ENCODING, "aes128gcm")
             .header(header::CONTENT_TYPE, "application/octet-stream")
             .header(header::USER_AGENT, USER_AGENT)
             .header("ttl", TTL.as_secs())
-            .header("topic", topic)
             .header("urgency", urgency)
             .body(Bytes::from(body))
             .map_err(|_| PushError::InvalidUrl)?;

@@ -22,7 +22,6 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
-    rules::removal::retention::first_kept,
     traits::{
         log::{BUCKET_ROWS, Row},
         members::RoomRecord,
@@ -391,7 +390,7 @@ impl Indexer {
                 _ => {}
             }
         }
-        let first = first_kept(&*self.store, room, upto).await?;
+        let first = self.store.retention_state(room).await?.first();
         documents.retain(|seq, _| *seq >= first);
         let (documents, deleted) = (documents.into_values().collect(), deleted.into_iter().collect());
         Ok(Some(RoomUpdate { room, upto, documents, deleted, first }))
@@ -399,7 +398,7 @@ impl Indexer {
 
     /// The same without new rows: old ones may be gone.
     async fn removed_by_retention(&self, room: RoomId, upto: Seq) -> Result<Option<RoomUpdate>, StoreError> {
-        let first = first_kept(&*self.store, room, upto).await?;
+        let first = self.store.retention_state(room).await?.first();
         let update = RoomUpdate { room, upto, documents: Vec::new(), deleted: Vec::new(), first };
         Ok((first > 1).then_some(update))
     }

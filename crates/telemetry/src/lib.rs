@@ -34,7 +34,7 @@ mod tracer;
 
 pub use collector::{Collector, CollectorError, Protocol};
 pub use context::{TraceContext, TraceScope};
-pub use log_filter::LogFilter;
+pub use log_filter::{LogFilter, LogFilterError};
 pub use log_throttle::{LogThrottle, LoggedProblem, ProblemCounter};
 pub use logs::{LogFormat, start as start_logs};
 pub use opentelemetry::{Value, trace::SpanKind};

@@ -29,28 +29,38 @@ const CRATES: &[&str] = &[
 #[derive(Debug)]
 pub struct LogFilter {
     pub(crate) directives: EnvFilter,
-    /// Words that are neither a level nor a module. If there are any, the level is `info`.
-    pub unknown_words: Vec<String>,
+}
+
+/// Why a text is no filter.
+#[derive(Debug, thiserror::Error)]
+pub enum LogFilterError {
+    /// A part is a single word that means nothing.
+    #[error("{0:?} is neither a level nor a module")]
+    UnknownWord(String),
+    /// A part of the form `module=level` is malformed.
+    #[error(transparent)]
+    Malformed(#[from] ParseError),
 }
 
 impl LogFilter {
     /// Parses a filter. `warning` means `warn`, and an empty filter means `info`.
     ///
     /// # Errors
-    /// When a part of the form `module=level` is malformed.
-    pub fn parse(text: &str) -> Result<Self, ParseError> {
+    /// When a part would have no effect.
+    pub fn parse(text: &str) -> Result<Self, LogFilterError> {
         let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(with_standard_level);
-        let (mut known, unknown_words): (Vec<String>, Vec<String>) =
-            parts.partition(|part| is_level(part) || names_module(part));
-        if known.is_empty() || !unknown_words.is_empty() {
-            known.retain(|part| !is_level(part));
+        let mut known: Vec<String> = parts.collect();
+        if let Some(word) = known.iter().find(|part| !is_level(part) && !names_module(part)) {
+            return Err(LogFilterError::UnknownWord(word.clone()));
+        }
+        if known.is_empty() {
             known.push("info".to_owned());
         }
         // Messages of the actor library below warnings are for its own developers, and its spans would appear in every line.
         let level = known.iter().rev().find_map(|part| part.parse().ok()).unwrap_or(LevelFilter::OFF);
         let actors = level.min(LevelFilter::WARN);
         let directives = format!("ractor={actors},ractor_cluster={actors},{}", known.join(","));
-        Ok(Self { directives: EnvFilter::builder().parse(directives)?, unknown_words })
+        Ok(Self { directives: EnvFilter::builder().parse(directives)? })
     }
 }
 
@@ -78,10 +88,9 @@ mod tests {
     }
 
     /// Asserts that the text means the same as a filter in the syntax of `tracing`; gives its unknown words.
-    fn means(text: &str, expected: &str) -> Vec<String> {
+    fn assert_means(text: &str, expected: &str) {
         let filter = LogFilter::parse(text).unwrap();
         assert_eq!(parts(&filter.directives).1, parts(&EnvFilter::new(expected)).1, "{text}");
-        filter.unknown_words
     }
 
     #[test]
@@ -89,7 +98,7 @@ mod tests {
         for same in
             ["off", "DEBUG", "3", "info,scylla=warn", "rookery_gateway", "warn,chitchat", "a::b", "a=info"]
         {
-            assert!(means(same, same).is_empty(), "{same}");
+            assert_means(same, same);
         }
         for (text, expected) in [
             ("warning", "warn"),
@@ -97,7 +106,7 @@ mod tests {
             ("info, scylla=Warning,", "info,scylla=warn"),
             ("", "info"),
         ] {
-            assert!(means(text, expected).is_empty(), "{text}");
+            assert_means(text, expected);
         }
     }
 
@@ -117,10 +126,10 @@ mod tests {
     }
 
     #[test]
-    fn other_words_are_reported_and_mean_info() {
+    fn other_words_are_refused() {
         for word in ["verbose", "fatal", "notice", "inof", "log_level", "very loud"] {
-            assert_eq!(means(word, "info"), [word]);
+            assert!(LogFilter::parse(word).unwrap_err().to_string().contains(word));
         }
-        assert_eq!(means("error,quiet,scylla=warn", "info,scylla=warn"), ["quiet"]);
+        assert!(LogFilter::parse("error,quiet,scylla=warn").is_err());
     }
 }

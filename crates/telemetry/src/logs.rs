@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal};
 use tracing::{Event, Subscriber};
 use tracing_subscriber::{
     Layer as _,
-    filter::{FilterExt as _, ParseError},
+    filter::FilterExt as _,
     fmt::{
         self, FmtContext, FormatEvent, FormatFields, MakeWriter,
         format::{DefaultFields, Format, Json, JsonFields, Writer},
@@ -15,7 +15,7 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
-use crate::{LogFilter, LogThrottle, TraceContext, Tracer, output};
+use crate::{LogFilter, LogFilterError, LogThrottle, TraceContext, Tracer, output};
 
 /// The format of log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +34,8 @@ pub enum LogFormat {
 ///
 /// # Errors
 /// When the filter can't be parsed.
-pub fn start(filter: &str, format: LogFormat, tracer: &Tracer) -> Result<LogThrottle, ParseError> {
-    let LogFilter { directives: filter, unknown_words } = LogFilter::parse(filter)?;
+pub fn start(filter: &str, format: LogFormat, tracer: &Tracer) -> Result<LogThrottle, LogFilterError> {
+    let filter = LogFilter::parse(filter)?.directives;
     let on_terminal = io::stderr().is_terminal();
     let human = format == LogFormat::Human || format == LogFormat::Auto && on_terminal;
     let lines = fmt::layer().with_writer(output::stderr).with_ansi(on_terminal);
@@ -54,10 +54,6 @@ pub fn start(filter: &str, format: LogFormat, tracer: &Tracer) -> Result<LogThro
         // The process may be about to end.
         output::flush();
     }));
-    if !unknown_words.is_empty() {
-        let words = unknown_words.join(",");
-        tracing::warn!(words, "log.level is not error, warn, info, debug, trace or a module: using info");
-    }
     Ok(repeats)
 }
 

@@ -18,9 +18,14 @@ use serde_json::{Map, Value};
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
-use crate::{context::Rest, ignored_fields::IgnoredFields, problem::Problem};
+use crate::{
+    context::Rest,
+    problem::Problem,
+    unknown_fields::{Operation, with_unknown},
+};
 
-/// A JSON body, which needs the content type `application/json`. It is read by the rules of [`input`].
+/// A JSON body, which needs the content type `application/json`. It is read by the rules of [`input`], and has no
+/// [unknown fields](crate::unknown_fields).
 pub(crate) struct Json<T>(pub(crate) T);
 
 impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
@@ -88,24 +93,20 @@ pub(crate) fn not_json() -> Problem {
 struct JsonReader {
     /// `None` unless it is that of JSON.
     content_type: Option<header::HeaderValue>,
-    /// Only for the requests of backends.
-    ignored: Option<IgnoredFields>,
+    operation: Operation,
 }
 
 impl JsonReader {
     fn of(request: &Request) -> Self {
         let headers = request.headers();
         let content_type = headers.get(header::CONTENT_TYPE).filter(|_| is_json_declared(headers)).cloned();
-        Self { content_type, ignored: request.extensions().get().cloned() }
+        Self { content_type, operation: Operation::of(request) }
     }
 
     fn parse<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, Problem> {
         let content_type = self.content_type.ok_or_else(not_json)?;
         let bytes = cards::charset::to_utf8(content_type.to_str().ok(), bytes);
-        if let Some(ignored) = self.ignored {
-            ignored.find::<T>(&bytes);
-        }
-        input::from_json(&bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
+        self.operation.parse(&bytes)
     }
 }
 
@@ -118,7 +119,11 @@ pub(crate) fn unless_empty<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     {
         return Ok(None);
     }
-    input::object(Value::Object(fields)).map(Some).map_err(D::Error::custom)
+    let (value, unknown) = with_unknown(Value::Object(fields)).map_err(D::Error::custom)?;
+    match unknown.first() {
+        Some(path) => Err(D::Error::custom(format_args!("unknown field `{:.64}`", path.join(".")))),
+        None => Ok(Some(value)),
+    }
 }
 
 pub(crate) fn unreadable(rejection: BytesRejection) -> Problem {

@@ -10,7 +10,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use gateway::admission::Place;
+use gateway::{admission::Place, request::UndeclaredProxy};
 use http::{HeaderMap, HeaderValue, Method, header};
 use operations::{
     auth::{Credential, Identity, api_keys::is_api_key, refusals::refusal_text},
@@ -30,10 +30,10 @@ pub(crate) use self::{
 use crate::{
     context::Rest,
     extract::{address, bearer},
-    ignored_fields::IgnoredFields,
     problem::Problem,
     routes,
     routes::{Permission, Route},
+    unknown_fields,
 };
 
 /// Authenticates the caller, unless the route is open to everybody, and enforces the route's permission.
@@ -47,6 +47,9 @@ pub(crate) async fn authenticate(
         tracing::error!(path = matched.as_str(), "this route has no access rule: its requests are refused");
         return Err(Problem::new(ErrorCode::Internal, "the server has no access rule for this route"));
     };
+    if request.extensions().get::<UndeclaredProxy>().is_some() {
+        rest.note_proxied_request();
+    }
     // Held until the handler has responded.
     let _place = match route.access.permission {
         Permission::Anyone | Permission::Proof => None,
@@ -65,28 +68,7 @@ pub(crate) async fn authenticate(
         }
     };
     let request = permissions::enforce(&rest, route.access, request).await?;
-    match request.extensions().get::<BackendCaller>().cloned() {
-        Some(caller) => serve_backend(&rest, &caller, route, request, next).await,
-        None => Ok(next.run(request).await),
-    }
-}
-
-/// Tells the backend and the administrators of the fields that the handler has ignored.
-async fn serve_backend(
-    rest: &Rest,
-    caller: &BackendCaller,
-    route: &Route,
-    mut request: Request,
-    next: Next,
-) -> Result<Response, Problem> {
-    let ignored = IgnoredFields::default();
-    request.extensions_mut().insert(ignored.clone());
-    let response = next.run(request).await;
-    if ignored.names().is_empty() {
-        return Ok(response);
-    }
-    rest.note_ignored_fields(caller, &format!("{} {}", route.method, route.path), ignored.names()).await;
-    ignored.add_to(response).await
+    Ok(next.run(unknown_fields::refuse_unread_body(route, request).await?).await)
 }
 
 async fn admit_user(
@@ -144,7 +126,7 @@ async fn admit_backend(
             format!("this key lacks the scope `{}`", scope.name()),
         ));
     }
-    Ok(BackendCaller { backend: backend.into(), address })
+    Ok(BackendCaller { backend: backend.into(), key: key.id, address })
 }
 
 fn not_identified(code: ErrorCode) -> Problem {

@@ -54,7 +54,6 @@ mod file_descriptor;
 mod files;
 mod guard;
 pub mod health;
-mod ignored_fields;
 mod integrations;
 mod message_schema;
 mod messages;
@@ -71,6 +70,7 @@ mod sign_in;
 mod streams;
 mod team;
 mod timeline_schema;
+mod unknown_fields;
 mod views;
 mod web;
 

@@ -79,7 +79,7 @@ struct SecondFactorProblem {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub(crate) struct FieldProblem {
     /// Its name in the request.
-    pub(crate) field: &'static str,
+    pub(crate) field: Cow<'static, str>,
     /// What is wrong with it, for people. The text may change.
     pub(crate) message: Cow<'static, str>,
 }
@@ -110,7 +110,7 @@ impl Problem {
 
     /// One field is invalid.
     pub(crate) fn field(field: &'static str, message: impl Into<Cow<'static, str>>) -> Self {
-        Self::fields(vec![FieldProblem { field, message: message.into() }])
+        Self::fields(vec![FieldProblem { field: field.into(), message: message.into() }])
     }
 
     pub(crate) fn with_fields(mut self, fields: Vec<FieldProblem>) -> Self {
@@ -154,8 +154,9 @@ impl From<operations::Error> for Problem {
         match error {
             operations::Error::Refused(refusal) => refusal.into(),
             operations::Error::Fields { refusal, fields } => {
-                let fields =
-                    fields.into_iter().map(|FieldError { field, message }| FieldProblem { field, message });
+                let fields = fields
+                    .into_iter()
+                    .map(|FieldError { field, message }| FieldProblem { field: field.into(), message });
                 Self::from(refusal).with_fields(fields.collect())
             }
             operations::Error::NextStep(step) => {

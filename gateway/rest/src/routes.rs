@@ -182,6 +182,8 @@ pub struct Route {
     pub path: String,
     /// Who may use it.
     pub access: Access,
+    /// Whether it takes a body.
+    pub(crate) has_body: bool,
 }
 
 impl Route {
@@ -281,8 +283,14 @@ impl<S: Clone + Send + Sync + 'static> RouteSet<S> {
                 (Method::PATCH, &item.patch),
                 (Method::DELETE, &item.delete),
             ];
-            let methods = operations.into_iter().filter(|(_, operation)| operation.is_some());
-            self.routes.extend(methods.map(|(method, _)| Route { method, path: path.clone(), access }));
+            self.routes.extend(operations.into_iter().filter_map(|(method, operation)| {
+                Some(Route {
+                    method,
+                    path: path.clone(),
+                    access,
+                    has_body: operation.as_ref()?.request_body.is_some(),
+                })
+            }));
         }
         Self { router: self.router.routes(handler), ..self }
     }

@@ -37,6 +37,21 @@ pub(super) fn is_accepted(peer: IpAddr, port: u16, headers: &HeaderMap, settings
         || settings.hosts.iter().any(|known| known.eq_ignore_ascii_case(&name))
 }
 
+/// Whether a request has come through a proxy although the settings name none: it says so, or names a public host.
+pub(super) fn shows_undeclared_proxy(headers: &HeaderMap, settings: &SocketSettings) -> bool {
+    let is_local = |name: String| {
+        let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
+        name == "localhost"
+            || name.ends_with(".localhost")
+            || address.is_ok_and(|address| address.is_loopback() || address.is_unspecified())
+            || settings.hosts.iter().any(|known| known.eq_ignore_ascii_case(&name))
+    };
+    let is_forwarded =
+        ["forwarded", "x-forwarded-for", "x-real-ip"].iter().any(|name| headers.contains_key(*name));
+    settings.trusted_proxies.is_empty()
+        && (is_forwarded || named(headers).is_some_and(|host| !is_local(name_of(&host))))
+}
+
 /// Whether the request names the host of files, which may be opened there as pages of their own: so it has nothing else that such a
 /// page could use.
 pub(super) fn is_for_files(headers: &HeaderMap, settings: &SocketSettings) -> bool {

@@ -309,6 +309,7 @@ pass_on! { RoomLog:
     fn erase(room: RoomId, rows: &[Row]) -> bool;
     fn replace_body(room: RoomId, row: &Row, body: &protocol::Body) -> bool;
     fn retention_state(room: RoomId) -> RetentionState;
+    fn set_expired(room: RoomId, upto: Seq) -> ();
     fn set_oldest_bucket(room: RoomId, oldest: u64) -> ();
     fn empty_bucket(room: RoomId, bucket: u64, now: Millis) -> ();
 }

@@ -33,11 +33,8 @@ impl AdminService {
         key: &str,
         output: &OutputSender,
     ) -> Result<()> {
-        self.revoke_key(Operator, backend, key_id(key)?).await?;
-        if self.has_backend_hooks(Operator, backend).await? {
-            let warning = format!(
-                "the backend's webhook or message hook stays: if the key has leaked, run `rookery admin delete-hooks {backend}`"
-            );
+        if self.revoke_key(Operator, backend, key_id(key)?).await? {
+            let warning = "the webhook or message hook that this key may have set is paused: let the backend set it again";
             send_item(output, json!({ "warning": warning })).await?;
         }
         Ok(())

@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use integrations::receivers::host_of;
 use operations::{
     Principal::Operator,
-    administration::{HandOver, Integration, IntegrationKind},
+    administration::{HandOver, Integration, IntegrationKind, KeptSecrets},
     deletion::erasure::is_being_erased,
 };
 use protocol::{RoomId, UserId};
@@ -21,19 +21,17 @@ impl AdminService {
         arguments: HandOverArguments,
         output: &OutputSender,
     ) -> Result<()> {
-        let HandOverArguments { user, to, replace_secrets, renew_urls } = arguments;
+        let HandOverArguments { user, to, keep_secrets, replace_secrets, renew_urls } = arguments;
         let (from, recipient) = (self.find(&user).await?.user, self.find(&to).await?.user);
-        let HandOver { rooms, bots, webhooks, skipped } =
-            self.hand_over(Operator, from, recipient, replace_secrets).await?;
+        let kept =
+            KeptSecrets { readers: keep_secrets && !replace_secrets, urls: keep_secrets && !renew_urls };
+        let HandOver { rooms, bots, webhooks, skipped, renewed } =
+            self.hand_over(Operator, from, recipient, kept).await?;
         let skipped: Vec<RoomId> = skipped.iter().map(|room| room.room).collect();
-        if renew_urls {
-            let held = self.integrations_held_by(Operator, from).await?;
-            // A line for each, so that a later failure loses no URL.
-            for hook in held.into_iter().filter(|one| one.kind == IntegrationKind::IncomingWebhook) {
-                let mut line = described(&hook);
-                line["url"] = self.renew_webhook_url(Operator, hook.id).await?.into();
-                send_item(output, line).await?;
-            }
+        for (hook, url) in renewed {
+            let mut line = described(&hook);
+            line["url"] = url.into();
+            send_item(output, line).await?;
         }
         let working = self.working_integrations(from).await?;
         warn_of(&working, &user, &to, output).await?;
@@ -108,11 +106,7 @@ async fn warn_of(working: &[Integration], user: &str, recipient: &str, output: &
         let room = integration.room.map(|room| format!(" in room {room}")).unwrap_or_default();
         tell(output, format!("  {secret} {:?}{room}", name_of(integration))).await?;
     }
-    let is_incoming = |one: &Integration| one.kind == IntegrationKind::IncomingWebhook;
-    let replace = if working.iter().all(is_incoming) { "" } else { " --replace-secrets" };
-    let renew = if working.iter().any(is_incoming) { " --renew-urls" } else { "" };
-    tell(output, format!("To end that, run `rookery admin hand-over {user} {recipient}{replace}{renew}`."))
-        .await
+    tell(output, format!("To end that, run `rookery admin hand-over {user} {recipient}`.")).await
 }
 
 async fn tell(output: &OutputSender, text: String) -> Result<()> {

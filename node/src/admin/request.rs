@@ -152,7 +152,7 @@ pub(crate) enum AdminRequest {
     },
     /// List the API keys of all backends.
     ListKeys,
-    /// Revoke an API key, and the tokens that it has signed.
+    /// Revoke an API key and the tokens that it has signed, and pause the hooks that it has set.
     RevokeKey {
         /// Name of the backend.
         backend: String,
@@ -629,12 +629,18 @@ pub(crate) struct HandOverArguments {
     pub(super) user: String,
     /// Name or id of the recipient.
     pub(super) to: String,
-    /// Revoke the tokens of the bots, and switch outgoing webhooks and commands off, so that the user can't read on with them. That
-    /// includes those of earlier hand-overs.
+    /// Keep all tokens, webhooks, commands and URLs working, although the user knows their secrets. Otherwise, both of the following
+    /// options apply.
+    #[arg(long)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) keep_secrets: bool,
+    /// Also with --keep-secrets: revoke the tokens of the bots, and switch outgoing webhooks and commands off, so that the user can't read
+    /// on with them. That includes those of earlier hand-overs.
     #[arg(long)]
     #[serde(default)]
     pub(super) replace_secrets: bool,
-    /// Give the incoming webhooks whose URLs the user has received new ones, and print them. Their senders need the new URLs.
+    /// Also with --keep-secrets: give the incoming webhooks whose URLs the user has received new ones, and print them. Their senders need
+    /// the new URLs.
     #[arg(long)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) renew_urls: bool,

@@ -297,7 +297,8 @@ impl AdminService {
         if head == 0 && self.store.room(room).await?.is_none() {
             bail!("there is no room {room}");
         }
-        let mut after = 0;
+        self.try_audit(Operator.action(Action::RoomExported, room)).await?;
+        let mut after = self.store.retention_state(room).await?.first() - 1;
         while after < head {
             let rows = self.store.rows_after(room, after, head, PAGE).await?;
             let Some(last) = rows.last() else { return Ok(()) };

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::{
     ProxyHeader,
-    checks::{address, at_least, host_name, page_origin, public_url},
+    checks::{address, at_least, host_name, is_near, page_origin, public_url},
 };
 
 #[derive(Debug, Clone, Deserialize)]
@@ -53,6 +53,13 @@ impl ListenConfig {
     /// Whether this server terminates TLS itself.
     pub(crate) fn has_tls(&self) -> bool {
         !self.certificate.as_os_str().is_empty()
+    }
+
+    /// Whether the configuration lets other machines reach this server, directly or through a proxy.
+    pub(crate) fn is_reachable_by_others(&self) -> bool {
+        let is_local_url =
+            self.public_url.is_empty() || self.public_url.parse().is_ok_and(|url| is_near(&url));
+        !(self.address().ip().is_loopback() && self.trusted_proxies.is_empty() && is_local_url)
     }
 
     pub(super) fn check(&self) -> Result<()> {

@@ -1,13 +1,12 @@
-//! Finds values and variables that a server accepts, but that probably don't mean what their author intended.
-//!
-//! They get a warning instead of an error: a server that has started with them has to start after an update, too.
+//! Refuses values and variables that would have no effect, or another one than their author intended.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
+use anyhow::{Result, bail};
 use config::{Value, ValueKind};
 
 use super::{
-    HIDDEN, is_secret,
+    HIDDEN, is_secret, paths,
     variables::{OWN, Variables, is_own},
 };
 
@@ -26,101 +25,83 @@ pub(super) fn flatten(table: &Value) -> Values {
     table.iter().flat_map(below).collect()
 }
 
-/// A value that is probably not meant as it is written.
-pub(super) struct Correction {
-    pub(super) key: String,
-    /// What the server uses.
-    pub(super) used: Value,
-    pub(super) warning: String,
-}
-
-/// The chosen values that can only be read by converting them.
-pub(super) fn wrong_types(defaults: &Values, chosen: &Values) -> Vec<Correction> {
-    let check = |(key, value): (&String, &Value)| {
-        let (expected, used) = convert(key, defaults.get(key)?, value)?;
-        let warning = format!(
-            "{key} is {}, but expects {expected}: the value in use is {}",
-            shown(key, value),
-            shown(key, &used)
-        );
-        Some(Correction { key: key.clone(), used, warning })
-    };
-    chosen.iter().filter_map(check).collect()
-}
-
-/// The error for a text that is neither true nor false. The library would quote it in lower case, in which redaction misses a secret.
-pub(super) fn unreadable_switch(defaults: &Values, chosen: &Values) -> Option<String> {
-    chosen.iter().find_map(|(key, value)| match (&defaults.get(key)?.kind, &value.kind) {
-        (ValueKind::Boolean(_), ValueKind::String(text)) if value.clone().into_bool().is_err() => {
+/// Refuses the values that the library would convert, such as `0.4` days to 0.
+pub(super) fn check_types(defaults: &Values, chosen: &Values) -> Result<()> {
+    for (key, value) in chosen {
+        if let Some(expected) = defaults.get(key).and_then(|default| expected_instead(default, value)) {
             let origin = value.origin().map(|origin| format!(" in {origin}")).unwrap_or_default();
-            Some(format!("{key} is {text:?}{origin}: expected a boolean, true or false"))
+            bail!("{key} is {}{origin}: expected {expected}", shown(key, value));
         }
-        _ => None,
-    })
+    }
+    Ok(())
 }
 
-/// What a key expects, and the value in use. `None` if the value is of the right type, or is refused later.
-fn convert(key: &str, default: &Value, value: &Value) -> Option<(&'static str, Value)> {
+/// What a key with this default expects. `None` if the value is of the right type, or is refused later.
+fn expected_instead(default: &Value, value: &Value) -> Option<&'static str> {
     let is_switch = match &value.kind {
         ValueKind::Boolean(_) => true,
         ValueKind::String(text) => text.parse::<f64>().is_err() && value.clone().into_bool().is_ok(),
         _ => false,
     };
+    const SWITCH: Option<&str> = Some("a boolean, true or false");
     match (&default.kind, &value.kind) {
-        // Read as 1, it would delete all but one day or one message.
-        (ValueKind::I64(_), _)
-            if key.starts_with("retention.") && is_switch && value.clone().into_bool().ok()? =>
-        {
-            Some(("a whole number", default.clone()))
-        }
         // Also without a fraction: `1.000` may mean a thousand.
         (ValueKind::I64(_), kind) if is_switch || matches!(kind, ValueKind::Float(_)) => {
-            Some(("a whole number", value.clone().into_uint().ok()?.into()))
+            Some("a whole number")
         }
-        (ValueKind::Float(_), _) if is_switch => Some(("a number", value.clone().into_float().ok()?.into())),
-        (ValueKind::Boolean(_), ValueKind::I64(..0 | 2..) | ValueKind::Float(_)) => {
-            Some(("true or false", value.clone().into_bool().ok()?.into()))
-        }
+        (ValueKind::Float(_), _) if is_switch => Some("a number"),
+        (ValueKind::Boolean(_), ValueKind::I64(..0 | 2..) | ValueKind::Float(_)) => SWITCH,
+        // The library would quote it in lower case, in which redaction misses a secret.
+        (ValueKind::Boolean(_), ValueKind::String(_)) if value.clone().into_bool().is_err() => SWITCH,
         (ValueKind::String(_), ValueKind::Boolean(_) | ValueKind::Float(_)) => {
-            Some(("a text in quotation marks", value.to_string().into()))
+            Some("a text in quotation marks")
         }
         _ => None,
     }
 }
 
-/// Warnings about paths that a shell would have expanded, and about an empty data folder.
-pub(super) fn of_paths(chosen: &Values) -> Vec<String> {
-    let check = |(key, value): (&String, &Value)| match &value.kind {
-        ValueKind::String(text) if text.starts_with("~/") && !is_secret(key) => {
-            Some(format!("{key} is {text:?}: `~` is the name of a folder here, and not the home folder"))
+/// Refuses an empty data folder, and paths that a shell would have expanded, unless they exist as they are written.
+pub(super) fn check_paths(chosen: &Values) -> Result<()> {
+    for (key, value) in chosen.iter().filter(|(key, _)| paths::is_path(key)) {
+        let ValueKind::String(text) = &value.kind else { continue };
+        if text.starts_with("~/") && !Path::new(text).exists() {
+            bail!("{key} is {text:?}, but `~` is not the home folder here: expected the full path");
         }
-        ValueKind::String(text) if text.is_empty() && key == "store.folder" => {
-            Some(format!("{key} is empty, so the data is stored in the current folder"))
+        if text.is_empty() && key == "store.folder" {
+            bail!("{key} is empty: expected a folder, or \".\" for the current one");
         }
-        _ => None,
-    };
-    chosen.iter().filter_map(check).collect()
+    }
+    Ok(())
 }
 
-/// Warnings about variables whose name is almost that of a key, or whose value has quotation marks that no shell has removed.
-pub(super) fn of_variables(variables: &Variables, in_use: &Values) -> Vec<String> {
-    let check = |(name, text): (&String, &String)| {
-        let meant = in_use.iter().find(|(key, _)| words(name) == words(&format!("{OWN}{key}")));
-        match meant {
-            Some((key, _)) if is_own(name) => is_quoted(text)
-                .then(|| format!("the quotation marks in {name} are part of the value of {key}")),
-            Some((key, value)) => Some(format!(
-                "{name} has no effect, so {key} is {}: the variable's name is {OWN}{}",
-                shown(key, value),
-                key.replace('.', "__").to_uppercase()
-            )),
-            None if words(name).starts_with("ROOKERY") && name.contains("__") => {
-                Some(format!("{name} has no effect: the names of variables are {OWN}SECTION__KEY"))
+/// Refuses variables whose name is almost that of a key, unless the key has that value anyway, or has its own variable.
+pub(super) fn check_variables(variables: &Variables, in_use: &Values) -> Result<()> {
+    for (name, text) in variables.iter().filter(|(name, text)| !is_own(name) && !is_service_link(text)) {
+        match in_use.iter().find(|(key, _)| words(name) == words(&format!("{OWN}{key}"))) {
+            Some((key, value)) => {
+                let meant = format!("{OWN}{}", key.replace('.', "__").to_uppercase());
+                if value.to_string() != *text && !variables.contains_key(&meant) {
+                    bail!("the environment variable {name} would have no effect: that of {key} is {meant}");
+                }
             }
-            None => None,
+            None if words(name).starts_with("ROOKERY") && name.contains("__") => {
+                bail!("the environment variable {name} would have no effect: expected {OWN}SECTION__KEY")
+            }
+            None => {}
         }
-    };
-    variables.iter().filter_map(check).collect()
+    }
+    Ok(())
+}
+
+/// Kubernetes sets such a value in `ROOKERY_MAIL_PORT` if there is a service `rookery-mail`.
+fn is_service_link(text: &str) -> bool {
+    text.starts_with("tcp://") || text.starts_with("udp://")
+}
+
+/// Warnings about quotation marks that no shell has removed. They may belong to the value, as to a password.
+pub(super) fn quoted_variables(variables: &Variables) -> impl Iterator<Item = String> {
+    let quoted = variables.iter().filter(|(name, text)| is_own(name) && is_quoted(text));
+    quoted.map(|(name, _)| format!("the quotation marks in {name} are part of its value"))
 }
 
 /// A name without its separators.

@@ -4,7 +4,15 @@ use std::path::Path;
 
 use config::{Value, ValueKind};
 
-use super::misreadings::{Correction, Values};
+use super::misreadings::Values;
+
+/// A path with white space around it.
+pub(super) struct Correction {
+    pub(super) key: String,
+    /// What the server uses.
+    pub(super) used: Value,
+    pub(super) warning: String,
+}
 
 /// Whether a key holds a path, or a list of paths.
 pub(super) fn is_path(key: &str) -> bool {

@@ -33,6 +33,9 @@ impl ScyllaConfig {
     /// The replication factor: a number, or a number for each data centre.
     pub(crate) fn replication(&self) -> Result<Replication> {
         let text = &self.replication;
+        if text.is_empty() {
+            return Ok(Replication::Automatic);
+        }
         let number = |text: &str| text.trim().parse::<u32>().ok().filter(|copies| (1..=9).contains(copies));
         if let Some(copies) = number(text) {
             return Ok(Replication::Simple(copies));

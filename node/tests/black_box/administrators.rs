@@ -58,13 +58,13 @@ async fn the_operator_is_told_what_a_leaver_can_still_use_and_that_an_erased_nam
         assert!(output.status.success(), "{output:?}");
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
     };
-    for command in [&["hand-over", "leaver", "ann"][..], &["disable", "leaver"]] {
+    for command in [&["hand-over", "leaver", "ann", "--keep-secrets"][..], &["disable", "leaver"]] {
         let [result, warning] = streams(command);
         assert_eq!(
             serde_json::from_str::<Value>(&result).unwrap()["working_secrets"].as_array().unwrap().len(),
             2
         );
-        for part in ["\"desk\"", "\"Alerts\"", "--replace-secrets --renew-urls"] {
+        for part in ["\"desk\"", "\"Alerts\"", "`rookery admin hand-over leaver"] {
             assert!(warning.contains(part), "{warning}");
         }
     }
@@ -74,7 +74,7 @@ async fn the_operator_is_told_what_a_leaver_can_still_use_and_that_an_erased_nam
         ann.call(HttpMethod::PUT, &switch, Some(json!({ "switched_off": true }))).await.unwrap().status,
         204
     );
-    let lines = server.admin(&["hand-over", "leaver", "ann", "--replace-secrets", "--renew-urls"], "");
+    let lines = server.admin(&["hand-over", "leaver", "ann"], "");
     assert_eq!((&lines[0]["id"], &lines[1]["working_secrets"]), (&hook["id"], &json!([])));
     assert!(lines[0]["url"].is_string() && lines[0]["url"] != hook["url"]);
     assert_eq!(streams(&["disable", "leaver"]), ["", ""]);
@@ -194,7 +194,7 @@ async fn the_operator_manages_api_keys_and_guests() {
     // Without rooms, nothing is sent there.
     done(&shop, "PUT /v1/backend/webhook", json!({ "url": "https://shop.example/events" })).await;
     let warning = server.admin(&["revoke-key", "shop", old_id], "").remove(0);
-    assert!(warning["warning"].as_str().unwrap().contains("delete-hooks shop"), "{warning}");
+    assert!(warning["warning"].as_str().unwrap().contains("is paused"), "{warning}");
     server.admin(&["delete-hooks", "shop"], "");
     let spare = server.admin(&["create-key", "shop"], "").remove(0);
     assert!(server.admin(&["revoke-key", "shop", spare["id"].as_str().unwrap()], "").is_empty());

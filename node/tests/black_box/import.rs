@@ -321,8 +321,17 @@ async fn a_killed_import_continues_and_what_retention_has_removed_stays_away() {
     let forecast = strict.import(&[server.folder().join("own.jsonl").to_str().unwrap(), "--dry-run"]);
     assert_eq!(
         (&forecast["beyond_retention"], &forecast["retention_removes"]),
-        (&json!(4_400), &json!(4_093))
+        (&json!(4_400), &json!(4_400))
     );
+
+    // The entry with which Bob has joined is gone.
+    let (bob, plans) = (server.claim("bob").await, server.room_named("plans"));
+    assert!(may_read(&bob, plans).await);
+    let without_bob =
+        json!({ "type": "room", "id": "plans", "members": [{ "user": "ann", "role": "owner" }] });
+    server.write_archive(&[without_bob, message(4_500, "ann", json!({}))]);
+    server.import(OWN);
+    assert!(!may_read(&bob, plans).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -219,6 +219,7 @@ async fn a_server_speaks_tls_with_the_certificate_it_is_given() {
         ("LISTEN__ADDRESS", "0.0.0.0:0"),
         ("LISTEN__CERTIFICATE", certificate.to_str().unwrap()),
         ("LISTEN__KEY", key.to_str().unwrap()),
+        ("AUTH__REGISTRATION", "open"),
     ]);
     let address = Address::at_tls(server.url(), &certificate).unwrap();
     let alice = Rest::new(address.clone()).register("alice", PASSWORD).await.unwrap();

@@ -1,10 +1,12 @@
-//! Mails to users, through a mail server that takes none at the first try.
+//! Mails to users, through mail servers that refuse some.
+
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use client::rest::HttpMethod;
 use rookery_test_support::mail::{GREETING, MailSink, Session};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::support::{PASSWORD, Server, free_port, until};
+use crate::support::{PASSWORD, POLL, Server, administrators::done, free_port, until, within};
 
 /// Session 0 is the check at the start. The first mail comes in sessions 1 and 2, the second in 3 and 4.
 fn session(number: usize) -> Session<'static> {
@@ -13,6 +15,18 @@ fn session(number: usize) -> Session<'static> {
         3 => Session::replying(GREETING, "554 no service\r\n"),
         _ => Session::default(),
     }
+}
+
+fn start(sink: &MailSink) -> Server {
+    let address = format!("127.0.0.1:{}", free_port());
+    Server::start(&[
+        ("LISTEN__ADDRESS", &address),
+        ("LISTEN__PUBLIC_URL", &format!("http://{address}")),
+        ("MAIL__SERVER", "127.0.0.1"),
+        ("MAIL__PORT", &sink.port().to_string()),
+        ("MAIL__ENCRYPTION", "none"),
+        ("MAIL__SENDER", "Test Chat <chat@example.com>"),
+    ])
 }
 
 /// The secret of the link in the mail with this index.
@@ -28,16 +42,8 @@ async fn secret(sink: &MailSink, index: usize, url: &str, page: &str) -> String 
 #[tokio::test]
 async fn people_confirm_their_address_and_choose_a_new_password_by_mail() {
     let sink = MailSink::start_with(session).unwrap();
-    let address = format!("127.0.0.1:{}", free_port());
-    let url = format!("http://{address}");
-    let server = Server::start(&[
-        ("LISTEN__ADDRESS", &address),
-        ("LISTEN__PUBLIC_URL", &url),
-        ("MAIL__SERVER", "127.0.0.1"),
-        ("MAIL__PORT", &sink.port().to_string()),
-        ("MAIL__ENCRYPTION", "none"),
-        ("MAIL__SENDER", "Test Chat <chat@example.com>"),
-    ]);
+    let server = start(&sink);
+    let url = server.url().to_owned();
     let ask =
         async |method, path: &str, body| server.rest().call(method, path, Some(body)).await.unwrap().status;
     let account = json!({ "name": "ann", "password": PASSWORD, "email": "ann@example.org" });
@@ -58,4 +64,36 @@ async fn people_confirm_their_address_and_choose_a_new_password_by_mail() {
         "{log}"
     );
     assert!(!log.contains(&token) && !log.contains("ann@example.org"), "{log}");
+}
+
+#[tokio::test]
+async fn an_invitation_is_mailed_after_a_crash() {
+    static IS_UP: AtomicBool = AtomicBool::new(false);
+    let sink = MailSink::start_with(|_| match IS_UP.load(SeqCst) {
+        true => Session::default(),
+        false => Session::replying("MAIL", "451 later\r\n"),
+    });
+    let sink = sink.unwrap();
+    let mut server = start(&sink);
+    let boss = server.administrator("boss").await;
+    let invite = done(&boss, "POST /v1/invites", json!({ "email": "ann@example.org" })).await;
+    server.kill();
+    IS_UP.store(true, SeqCst);
+    server.run();
+    assert!(invite["url"].as_str().unwrap().ends_with(&secret(&sink, 0, server.url(), "invite").await));
+}
+
+#[tokio::test]
+async fn an_invitation_that_the_mail_server_refuses_is_shown_as_failed() {
+    let sink = MailSink::start_with(|_| Session::replying("RCPT", "550 no such user\r\n")).unwrap();
+    let server = start(&sink);
+    let boss = server.administrator("boss").await;
+    done(&boss, "POST /v1/invites", json!({ "email": "ann@example.org" })).await;
+    within("the failure", async {
+        while server.admin(&["audit", "--action", "mail.failed"], "").is_empty() {
+            tokio::time::sleep(POLL).await;
+        }
+    })
+    .await;
+    assert_eq!(done(&boss, "GET /v1/admin/invites", Value::Null).await["items"][0]["mail_failed"], true);
 }

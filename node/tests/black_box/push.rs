@@ -16,7 +16,7 @@ async fn public_key(rest: &client::Rest) -> Value {
 }
 
 #[tokio::test]
-async fn a_message_reaches_the_configured_push_service_also_after_a_restart() {
+async fn a_message_reaches_the_configured_push_service_also_after_a_restart_and_a_crash() {
     let requests = Arc::new(Mutex::new(Vec::<(String, HeaderMap)>::new()));
     let log = Arc::clone(&requests);
     let service = HttpsServer::start(move |request| {
@@ -46,6 +46,9 @@ async fn a_message_reaches_the_configured_push_service_also_after_a_restart() {
     let entries = format!("/v1/rooms/{}/entries", room["id"].as_str().unwrap());
     let message = json!({ "kind": "message", "body": { "text": "Hello" } });
     assert_eq!(ann.call(HttpMethod::POST, &entries, Some(message)).await.unwrap().status, 201);
+    // The notification waits for some seconds.
+    server.kill();
+    server.run();
     until("the notification", || !requests.lock().unwrap().is_empty()).await;
     let (path, headers) = requests.lock().unwrap()[0].clone();
     let authorization = headers["authorization"].to_str().unwrap();

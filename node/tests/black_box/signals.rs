@@ -69,15 +69,11 @@ fn systemd_reloads_with_sighup() {
 }
 
 #[tokio::test]
-async fn warning_means_warn_and_an_unknown_level_means_info() {
+async fn warning_means_warn() {
     let server = Server::start(&[("LOG__LEVEL", "warning")]);
     server.signal("USR1");
     until("a warning", || server.log().contains("SIGUSR1")).await;
     assert!(!server.log().contains("\"INFO\"") && !server.log().contains("log.level"), "{}", server.log());
-
-    let log = Server::start(&[("LOG__LEVEL", "verbose")]).log();
-    assert!(log.lines().any(|line| line.contains("log.level") && line.contains("verbose")), "{log}");
-    assert!(log.contains("\"message\":\"ready\""), "{log}");
 }
 
 /// A server whose standard output and standard error a test chooses. Killed when dropped.

@@ -19,6 +19,10 @@ const EXCEPTIONS: &[&str] = &[
     "document server_heartbeat",
     // It exists only between a stop and the next start, which `cluster/notifications.rs` tests.
     "document unsent_notifications",
+    // It exists only while a server runs, and after a crash, which `black_box/push.rs` tests.
+    "document server_run",
+    // It exists only until its mail is sent, which `black_box/mail.rs` tests.
+    "document stored_mail",
     // It has rows only during a migration and while a cluster runs.
     "Cql table schema_lock",
 ];

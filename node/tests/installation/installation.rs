@@ -126,6 +126,7 @@ impl Installation {
             ("LISTEN__STOP_DELAY_S", "0"),
             ("LISTEN__TRUSTED_PROXIES", "127.0.0.1"),
             ("AUTH__ACCESS_TOKEN_MINUTES", "60"),
+            ("AUTH__REGISTRATION", "open"),
             ("ROOMS__OFFLINE_AFTER_MS", "100"),
             ("STORE__SYNCHRONOUS", "normal"),
         ];

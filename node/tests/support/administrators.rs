@@ -17,14 +17,20 @@ impl Server {
     }
 }
 
-/// Sends a request such as `PUT /v1/admin/…`. A body gets the caller's password.
-pub(crate) async fn ask(by: &Rest, request: &str, mut body: Value) -> Answer {
+/// Sends a request such as `PUT /v1/admin/…`. A body gets the caller's password if the route takes one.
+pub(crate) async fn ask(by: &Rest, request: &str, body: Value) -> Answer {
     let (method, path) = request.split_once(' ').unwrap();
     let method: HttpMethod = method.parse().unwrap();
-    if body.is_object() {
-        body["password"] = PASSWORD.into();
+    let send = async |body| by.call(method.clone(), path, body).await.unwrap();
+    if !body.is_object() {
+        return send(None).await;
     }
-    by.call(method, path, body.is_object().then_some(body)).await.unwrap()
+    let mut confirmed = body.clone();
+    confirmed["password"] = PASSWORD.into();
+    match send(Some(confirmed)).await {
+        refused if refused.body["detail"] == "unknown fields: password" => send(Some(body)).await,
+        answer => answer,
+    }
 }
 
 /// The same for a request that has to succeed.

@@ -18,6 +18,12 @@ impl Zone {
         Some(Self(TimeZone::get(name).ok()?.iana_name()?.to_owned()))
     }
 
+    /// The time there minus UTC at this moment, in minutes.
+    pub fn utc_offset(&self, at: Millis) -> Option<i16> {
+        let moment = Timestamp::from_millisecond(at.try_into().ok()?).ok()?;
+        i16::try_from(TimeZone::get(&self.0).ok()?.to_offset(moment).seconds() / 60).ok()
+    }
+
     /// The day of the week that it is there at this time.
     pub fn weekday(&self, at: Millis) -> Option<Weekday> {
         Some(Weekday::of(self.local(at)?.date()))

@@ -85,6 +85,9 @@ impl Redaction {
         match (record.action.as_str(), subject) {
             ("session.created" | "session.device_approved", _) if is_actor => redacted.detail.clear(),
             ("account.renamed", Some(_)) => redacted.detail.clear(),
+            ("invite.created" | "mail.failed", _) if subject.or(find(&record.detail)).is_some() => {
+                redacted.detail.clear()
+            }
             ("session.refused", Some(user)) => redacted.subject = user.to_string(),
             _ => {}
         }

@@ -128,8 +128,10 @@ kinds! {
     PushDeviceOwner = "push_device_owner", Nobody, Expiring;
 
     ServerHeartbeat = "server_heartbeat", Nobody, Expiring;
+    ServerRun = "server_run", Server, Permanent;
     Job = "job", Server, Permanent;
     UnsentNotifications = "unsent_notifications", Server, Expiring;
+    StoredMail = "stored_mail", Server, Expiring;
     PendingPurge = "pending_purge", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;

@@ -61,18 +61,25 @@ impl BucketHeader {
     }
 }
 
-/// The progress of retention in a room. Both numbers only increase.
+/// The progress of retention in a room. All numbers only increase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct RetentionState {
     /// The oldest bucket that can be read.
     pub oldest: u64,
     /// Buckets below this one are empty. The ones between it and `oldest` are still to be emptied.
     pub emptied: u64,
+    /// The entries up to this one have [expired](crate::rules::removal::expiry). Their rows may still be there, without content.
+    pub expired: Seq,
 }
 
 impl RetentionState {
-    /// The first sequence number that can be read.
-    pub const fn first(&self) -> Seq {
+    /// The first sequence number that users can read.
+    pub fn first(&self) -> Seq {
+        self.first_row().max(self.expired + 1)
+    }
+
+    /// The first row that a store returns. A claim needs the expired ones, too.
+    pub(crate) const fn first_row(&self) -> Seq {
         self.oldest * BUCKET_ROWS + 1
     }
 
@@ -84,7 +91,7 @@ impl RetentionState {
         if bucket < self.oldest && bucket == self.emptied {
             return Ok(());
         }
-        let Self { oldest, emptied } = self;
+        let Self { oldest, emptied, .. } = self;
         Err(StoreError::Invalid(format!(
             "bucket {bucket} can't be emptied: {emptied} is the next one, and {oldest} the oldest to keep"
         )))

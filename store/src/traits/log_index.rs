@@ -167,9 +167,14 @@ pub(crate) async fn last_message(
     head: Seq,
 ) -> Result<Option<Seq>, StoreError> {
     let rows = store.committed_rows_before(room, head + 1, NEWEST_ROWS).await?;
-    let mut found = last_message_in(&rows);
-    if found.is_none() && rows.first().is_some_and(|row| row.seq >= first.max(2)) {
-        let oldest = bucket_of(first.max(store.retention_state(room).await?.first()));
+    let (mut first, mut found) = (first, last_message_in(&rows));
+    let is_older = found.is_none() && rows.first().is_some_and(|row| row.seq >= first.max(2));
+    let may_have_expired = rows.iter().any(|row| Some(row.seq) == found && row.body.is_none());
+    if is_older || may_have_expired {
+        first = first.max(store.retention_state(room).await?.first());
+    }
+    if is_older {
+        let oldest = bucket_of(first);
         let known = known_buckets(store, room, oldest, head).await?;
         for bucket in (oldest..=bucket_of(head)).rev() {
             let known = known.get(&bucket).copied().unwrap_or(BucketIndex::empty(bucket));

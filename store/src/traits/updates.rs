@@ -66,6 +66,8 @@ pub enum Conversion {
     ErasedNotices,
     /// Lists imported accounts by their e-mail addresses.
     ImportedAddresses,
+    /// Decides when messages begin to expire one by one.
+    Expiry,
 }
 
 impl Conversion {
@@ -81,6 +83,7 @@ impl Conversion {
         Self::ReportedPlainFiles,
         Self::ErasedNotices,
         Self::ImportedAddresses,
+        Self::Expiry,
     ];
 
     /// The release whose finalisation it waits for.
@@ -94,6 +97,7 @@ impl Conversion {
             | Self::ReportedFiles
             | Self::AccountStates => Release::V0_3,
             Self::ReportedPlainFiles | Self::ErasedNotices | Self::ImportedAddresses => Release::V0_4,
+            Self::Expiry => Release::V0_5,
         }
     }
 
@@ -110,6 +114,7 @@ impl Conversion {
             Self::ReportedPlainFiles => "reported_plain_files",
             Self::ErasedNotices => "erased_notices",
             Self::ImportedAddresses => "imported_addresses",
+            Self::Expiry => "expiry",
         }
     }
 }

@@ -129,7 +129,7 @@ pub(crate) async fn erased_messages_behind_the_mark_are_not_unread(store: Arc<dy
     rows.iter_mut().for_each(|row| row.from = if row.seq % 2 == 0 { BOB } else { ALICE });
     drop(committed(ownership.append(&*store, batch(rows, &mut Random(1))).await));
     for (after, upto) in [(0, 3), (3, 8), (0, 8)] {
-        erased::record(&*store, ROOM, BOB, after, upto).await.unwrap();
+        erased::record(&*store, ROOM, Some(BOB), after, upto).await.unwrap();
         erasure::run(&*store, ROOM, epoch, BOB, after, upto).await.unwrap();
     }
     assert_eq!(

@@ -252,6 +252,10 @@ impl RoomLog for Faulty {
         self.read(self.inner.retention_state(room)).await
     }
 
+    async fn set_expired(&self, room: RoomId, upto: Seq) -> Result<(), StoreError> {
+        self.read(self.inner.set_expired(room, upto)).await
+    }
+
     async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {
         self.read(self.inner.set_oldest_bucket(room, oldest)).await
     }

@@ -33,7 +33,6 @@ pub(super) async fn the_users_of_backends_are_listed_and_counted(store: Arc<dyn 
         unread_after_s: 1,
         message_hook: None,
         read_receipts: false,
-        ignored_fields: Vec::new(),
         push: Default::default(),
     };
     for name in ["a", "b", "c"] {

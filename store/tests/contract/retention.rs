@@ -12,10 +12,13 @@ use rookery_store::{
     rules::{
         owner::AppendBatch,
         reading::{history, reader::ReadAs},
-        removal::retention::{
-            RemovedEntries, RetentionPolicy,
-            RunTime::{Trusted, Untrusted},
-            run,
+        removal::{
+            expiry::{self, Expired},
+            retention::{
+                RemovedEntries, RetentionPolicy,
+                RunTime::{Trusted, Untrusted},
+                run,
+            },
         },
     },
     traits::{
@@ -73,7 +76,7 @@ pub(crate) async fn rows_below_the_oldest_are_not_read(store: Arc<dyn Store>) {
     store.set_oldest_bucket(ROOM, 0).await.unwrap();
     assert_eq!(
         store.retention_state(ROOM).await.unwrap(),
-        RetentionState { oldest: 1, emptied: 0 },
+        RetentionState { oldest: 1, emptied: 0, expired: 0 },
         "never moves back"
     );
     let seqs =
@@ -97,7 +100,10 @@ pub(crate) async fn an_emptied_bucket_keeps_its_header(store: Arc<dyn Store>) {
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     assert!(matches!(out_of_turn(1).await, Err(StoreError::Invalid(_))), "it is kept");
     store.empty_bucket(ROOM, 0, 9_000).await.unwrap();
-    assert_eq!(store.retention_state(ROOM).await.unwrap(), RetentionState { oldest: 1, emptied: 1 });
+    assert_eq!(
+        store.retention_state(ROOM).await.unwrap(),
+        RetentionState { oldest: 1, emptied: 1, expired: 0 }
+    );
     assert!(matches!(out_of_turn(0).await, Err(StoreError::Invalid(_))), "it is empty");
     assert!(header.is_some() && store.bucket_header(ROOM, 0).await.unwrap() == header);
     assert_eq!(all_rows(&*store, ROOM).await.len() as u64, BUCKET_ROWS + 10);
@@ -190,7 +196,10 @@ pub(crate) async fn a_run_that_was_cut_short_is_resumed(store: Arc<dyn Store>) {
         "whatever the policy is"
     );
     assert_eq!(run(&*store, ROOM, EVERYTHING, Trusted(0), 9).await, Ok(removed(3 * BUCKET_ROWS + 1, 1)));
-    assert_eq!(store.retention_state(ROOM).await.unwrap(), RetentionState { oldest: 3, emptied: 3 });
+    assert_eq!(
+        store.retention_state(ROOM).await.unwrap(),
+        RetentionState { oldest: 3, emptied: 3, expired: 0 }
+    );
     let rows = all_rows(&*store, ROOM).await;
     assert_eq!((rows[0].seq, rows.len()), (3 * BUCKET_ROWS + 1, 10), "what is above is all there");
 }
@@ -258,4 +267,18 @@ pub(crate) async fn nothing_goes_that_the_writers_marks_do_not_reflect(store: Ar
     assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(1, 0)));
     append(BUCKET_ROWS + 1, 1, BUCKET_ROWS).await;
     assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
+}
+
+pub(crate) async fn messages_expire_one_by_one_and_the_room_is_claimed_again(store: Arc<dyn Store>) {
+    // The entry N has the time 1,000 + N. Some stores read a full bucket in another way.
+    filled(&*store, BUCKET_ROWS).await;
+    let expire = async |upto: Seq| expiry::run(&*store, ROOM, days(1), DAY_MS + 1_001 + upto).await.unwrap();
+    assert_eq!(expire(5).await, Expired { entries: 5, next: Some(DAY_MS + 1_006) });
+    assert_eq!(expire(5).await.entries, 0);
+    store.set_expired(ROOM, 3).await.unwrap();
+    assert_eq!(store.retention_state(ROOM).await.unwrap().first(), 6, "never moves back");
+    let with_text = async || all_rows(&*store, ROOM).await.iter().filter(|row| row.body.is_some()).count();
+    assert_eq!(with_text().await as u64, BUCKET_ROWS - 5);
+    assert_eq!(first_row(&*store).await, 1, "a claim needs the rows");
+    assert_eq!(claimed(&*store, ROOM, &mut Random(7)).await.ownership.head(), BUCKET_ROWS);
 }

@@ -395,7 +395,10 @@ pub(crate) async fn assert_read(store: &dyn Store) {
         assert_eq!(store.bucket_header(room, bucket).await, Ok(Some(header)), "bucket {bucket} of {room}");
     }
     assert_eq!(store.heads(&[SQUARE, ARCHIVE, DIRECT]).await.unwrap(), [10, BUCKET_ROWS + 3, 0]);
-    assert_eq!(store.retention_state(ARCHIVE).await, Ok(RetentionState { oldest: 1, emptied: 1 }));
+    assert_eq!(
+        store.retention_state(ARCHIVE).await,
+        Ok(RetentionState { oldest: 1, emptied: 1, expired: 0 })
+    );
     assert_eq!(store.retention_policy(ARCHIVE).await, Ok(Some(POLICY)));
     assert_eq!(store.retention_policy(DIRECT).await, Ok(None));
     assert_eq!(store.writer_marks(SQUARE, None, 10).await.unwrap(), marks());

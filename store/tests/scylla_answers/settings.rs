@@ -68,17 +68,28 @@ async fn a_commit_log_in_group_mode_is_unsafe() {
 }
 
 #[tokio::test]
-async fn a_keyspace_with_tablets_on_a_version_with_known_faults_is_served_with_a_warning() {
+async fn a_version_with_known_faults_stops_a_new_keyspace_and_an_update_but_no_restart() {
     let keyspace = Keyspace::take().await;
     let name = &keyspace.options().keyspace;
     let database = Scylla::emulate(ScyllaSettings {
-        version: "2025.4.3".to_owned(),
+        version: "2026.1.11".to_owned(),
         keyspaces_with_tablets: vec![name.clone()],
         ..ScyllaSettings::default()
     });
     let told = warnings(&options_for(&database, name)).await.unwrap();
-    assert!(matches!(&told[..], [one] if one.contains("upgrade to 2026.1.10")), "{told:?}");
+    assert!(matches!(&told[..], [one] if one.contains("Update it to 2026.1.18")), "{told:?}");
     ScyllaStore::open(&options_for(&database, name)).await.unwrap();
+
+    let as_before_the_update =
+        format!("UPDATE {name}.schema_version SET version = 15 WHERE slot = 1 IF EXISTS");
+    session(keyspace.options()).await.query_unpaged(as_before_the_update, ()).await.unwrap();
+    for name in [name, "new_keyspace"] {
+        let refusal = warnings(&options_for(&database, name)).await.unwrap_err().to_string();
+        assert!(refusal.contains("version 2026.1.11") && refusal.contains("--accept-risks"), "{refusal}");
+    }
+    let mut accepted = options_for(&database, name);
+    accepted.migration.accept_risks = true;
+    assert_eq!(warnings(&accepted).await.unwrap(), told);
 }
 
 #[tokio::test]

@@ -56,7 +56,7 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
     options.migration.accept_risks = true;
     migrate(&options, 2, &mut |_| {}).await.unwrap();
     options.migration.accept_risks = false;
-    migrate(&options, 3, &mut |_| {}).await.expect("an existing keyspace needs no consent");
+    migrate(&options, 3, &mut |_| {}).await.expect("a migration without changes needs no consent");
     let store = ScyllaStore::open(&options).await.unwrap();
     assert_eq!(present(&store), risks);
 

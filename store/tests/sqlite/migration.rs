@@ -51,6 +51,7 @@ pub(crate) fn age(folder: &Path) {
          ALTER TABLE account DROP COLUMN state;
          ALTER TABLE account DROP COLUMN protected;
          ALTER TABLE room DROP COLUMN archived;
+         ALTER TABLE room_kept DROP COLUMN expired;
          ALTER TABLE room DROP COLUMN permissions;
          DROP INDEX writer_mark_by_expiry;
          ALTER TABLE writer_mark DROP COLUMN expires_at;

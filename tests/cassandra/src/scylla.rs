@@ -35,7 +35,7 @@ pub struct ScyllaSettings {
 impl Default for ScyllaSettings {
     fn default() -> Self {
         Self {
-            version: "2026.1.11".to_owned(),
+            version: "2026.1.18".to_owned(),
             commitlog_sync: "batch".to_owned(),
             max_unpaged_bytes: 100 << 20,
             keyspaces_with_tablets: Vec::new(),

@@ -110,6 +110,7 @@ impl Server {
         let mut set = |key: &str, value: String| _ = variables.insert(key.to_owned(), value);
         set("LISTEN__ADDRESS", listen.to_string());
         set("LISTEN__STOP_DELAY_S", "1".to_owned());
+        set("AUTH__REGISTRATION", "open".to_owned());
         if common.network == Network::Namespaces {
             set("LISTEN__BEHIND_PROXY", "true".to_owned());
             set("LISTEN__TRUSTED_PROXIES", common.network.harness().to_string());

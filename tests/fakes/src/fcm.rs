@@ -158,7 +158,14 @@ impl FcmState {
         if let Err(field) = check_message(&message) {
             return fcm_error(400, "INVALID_ARGUMENT", Some(field));
         }
-        match message["token"].as_str().unwrap_or_default().split('-').next().unwrap() {
+        match message["token"]
+            .as_str()
+            .xor(message["fid"].as_str())
+            .unwrap_or_default()
+            .split('-')
+            .next()
+            .unwrap()
+        {
             "" | "malformed" => fcm_error(400, "INVALID_ARGUMENT", Some("message.token")),
             "uninstalled" => fcm_error(404, "UNREGISTERED", None),
             "foreign" => fcm_error(403, "SENDER_ID_MISMATCH", None),

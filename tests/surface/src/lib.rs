@@ -71,9 +71,9 @@ fn broken(released: &Lines, surface: &Lines, changelog: &str) -> Vec<String> {
     let section = changelog.split("\n## ").nth(1).unwrap_or_default();
     let named = Vec::from_iter(section.split('`').skip(1).step_by(2));
     // The name of something that still exists may stand in the changelog for another reason.
-    let is_gone = |name: &str| !surface.iter().any(|line| begins_with(line, name));
+    let is_gone = |name: &str| !surface.iter().any(|line| is_about(line, name));
     let is_named =
-        |line: &str| named.iter().any(|name| line == *name || begins_with(line, name) && is_gone(name));
+        |line: &str| named.iter().any(|name| line == *name || is_about(line, name) && is_gone(name));
     let missing =
         released.difference(surface).filter(|line| !line.contains(NEEDS)).map(|line| ("missing", line));
     let demands = surface
@@ -83,9 +83,11 @@ fn broken(released: &Lines, surface: &Lines, changelog: &str) -> Vec<String> {
     changes.filter(|(_, line)| !is_named(line)).map(|(change, line)| format!("{change}: {line}")).collect()
 }
 
-/// Whether the line is about this name, or about a part of it.
-fn begins_with(line: &str, name: &str) -> bool {
-    line.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '.', ':', '[', '{']))
+/// Whether the line is about this name or about a part of it, or about a field with this name.
+fn is_about(line: &str, name: &str) -> bool {
+    const ENDS: [char; 5] = [' ', '.', ':', '[', '{'];
+    line.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with(ENDS))
+        || line.split(ENDS).any(|word| word == name)
 }
 
 #[cfg(test)]

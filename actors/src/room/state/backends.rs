@@ -11,13 +11,11 @@ use super::{
     io::{RoomOutput, TargetEntry},
 };
 use crate::{
+    committed::CONVERSATION_MEMBERS,
     message_hooks::Verdict,
     messages::{HookState, SendRequest},
     session::Refusal,
 };
-
-/// Listing the people of a larger room would slow down each commit. Its staff are notified as in any room, and its users by a broadcast.
-const CONVERSATION_MEMBERS: usize = 200;
 
 type FieldNames = BTreeMap<String, IgnoredAny>;
 

@@ -262,6 +262,8 @@ pub(crate) struct TargetEntry {
     pub(crate) is_user_content: bool,
     /// Whether it is a message or reply: nothing else can be edited.
     pub(crate) is_message: bool,
+    /// Whether it is a reply in a thread, which begins no thread of its own.
+    pub(crate) is_in_thread: bool,
     /// Whether it is deleted already: then nothing can be added to it.
     pub(crate) is_masked: bool,
     /// Whether its body has the field `trusted`.

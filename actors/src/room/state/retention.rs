@@ -70,7 +70,7 @@ impl RoomState {
     fn forget_below(&mut self, first: Seq, out: &mut Vec<RoomOutput>) {
         if first > self.first_kept {
             self.first_kept = first;
-            self.recent_entries.drop_below(first);
+            self.recent_entries.expire_below(first);
             out.push(RoomOutput::DropBelow { below: first });
         }
     }

@@ -209,6 +209,12 @@ impl RoomState {
             self.check_posting(record, entry)?;
         }
         self.check_mentions(record, entry, &member)?;
+        if ThreadReply::is_malformed(&entry.kind, &entry.body) {
+            return Err(Refusal::new(
+                ErrorCode::Invalid,
+                "`thread` and `also_in_room` must be true or false",
+            ));
+        }
         if has_too_many_files(&entry.kind, &entry.body) {
             return Err(Refusal::new(ErrorCode::Invalid, format!("a message has at most {MAX_FILES} files")));
         }
@@ -220,10 +226,18 @@ impl RoomState {
         if target < first || target > self.head {
             return Err(Refusal::new(ErrorCode::NotFound, "the target does not exist"));
         }
-        if !matches!(entry.kind, Kind::Deletion | Kind::Edit | Kind::Reaction) {
+        let is_in_thread = ThreadReply::of(&entry.kind, entry.target, &entry.body).is_some();
+        if !is_in_thread && !matches!(entry.kind, Kind::Deletion | Kind::Edit | Kind::Reaction) {
             return Ok(SendCheck::Allowed);
         }
         match self.target(entry.writer, target) {
+            Some(Some(found)) if is_in_thread => match found.is_message && !found.is_in_thread {
+                true => Ok(SendCheck::Allowed),
+                false => Err(Refusal::new(
+                    ErrorCode::Invalid,
+                    "the target of a reply in a thread must be the message that began the thread",
+                )),
+            },
             Some(Some(found)) => {
                 self.check_target(&entry.kind, target, found, &member)?;
                 self.check_trusted_target(send, found)?;
@@ -254,7 +268,15 @@ impl RoomState {
         entry: &NewEntry,
         member: &MemberRecord,
     ) -> Result<(), Refusal> {
-        let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else { return Ok(()) };
+        let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else {
+            return match Mentions::are_malformed(&entry.kind, &entry.body) {
+                true => Err(Refusal::new(
+                    ErrorCode::Invalid,
+                    "`mentions` must be an object with the ids of `users`, or with `room`",
+                )),
+                false => Ok(()),
+            };
+        };
         if mentioned.users.len() > mentions::MAX_USERS {
             return Err(Refusal::new(
                 ErrorCode::Invalid,
@@ -468,6 +490,8 @@ impl TargetEntry {
             author,
             is_user_content: kind.is_sendable() && *kind != Kind::Deletion,
             is_message: matches!(kind, Kind::Message | Kind::Reply),
+            // The number of the root makes no difference here.
+            is_in_thread: body.is_some_and(|body| ThreadReply::of(kind, Some(1), body).is_some()),
             is_masked,
             has_trusted: body.is_some_and(backends::has_trusted),
         }

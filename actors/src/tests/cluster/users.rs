@@ -182,6 +182,20 @@ async fn a_sign_out_that_a_lost_link_could_not_deliver_takes_effect_when_the_lin
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_sign_out_at_a_paused_node_that_counted_as_gone_takes_effect_when_it_is_back() {
+    let cluster = Cluster::of(2, ActorSettings::default()).await;
+    cluster.place(&[peer(2)]);
+    cluster.net.cut(peer(1), peer(2), Cut::Down);
+    cluster.at(2).inbound.peer_gone(peer(1));
+    tokio::time::sleep(std::time::Duration::from_secs(60)).await;
+    // Its sign-in is not stored, as if the other node had ended it.
+    let (goes, sees_end) = session(ANN, 1);
+    cluster.at(2).users.connect(goes).await.unwrap();
+    cluster.net.heal(peer(1), peer(2));
+    until(|| sees_end.noticed(|notice| *notice == Notice::End(CloseCode::SignedOut))).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_lost_link_loses_neither_a_status_nor_that_a_session_has_closed() {
     let cluster = Cluster::of(3, ActorSettings::default()).await;
     cluster.place(&[peer(1)]);

@@ -58,7 +58,7 @@ async fn a_full_bucket_is_removed_after_the_next_one_began_and_clients_get_a_gap
         "the newest bucket stays"
     );
     node.send_until(BUCKET_ROWS + 1, BUCKET_ROWS + 5).await;
-    node.until_kept(RetentionState { oldest: 1, emptied: 1 }).await;
+    node.until_kept(RetentionState { oldest: 1, emptied: 1, expired: 0 }).await;
     let first = BUCKET_ROWS + 1;
     let retained = node.actors.rooms.retain(ROOM).await.unwrap();
     assert_eq!((retained.first, retained.removed), (first, 0), "there is nothing more to do");
@@ -90,7 +90,7 @@ async fn a_retention_run_continues_after_the_actor_has_failed() {
     node.store.set_oldest_bucket(ROOM, 1).await.unwrap();
     node.fail().await;
     node.send_until(BUCKET_ROWS + 6, BUCKET_ROWS + 6).await;
-    node.until_kept(RetentionState { oldest: 1, emptied: 1 }).await;
+    node.until_kept(RetentionState { oldest: 1, emptied: 1, expired: 0 }).await;
     let page = node.actors.rooms.page(ANN, ROOM, Some(HistoryFrom::After(0)), 10).await.unwrap();
     assert_eq!((page.first, page.entries.len()), (BUCKET_ROWS + 1, 6), "nothing above it is lost");
 }

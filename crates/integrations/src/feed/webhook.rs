@@ -80,7 +80,9 @@ impl FeedWorker {
         if !rooms.is_home(self.backend.system_user().as_u128()) {
             return Ok(Next::WaitForEvents);
         }
-        let Some(hook) = self.hooks().get(self.key()).await? else { return Ok(Next::WaitForWebhook) };
+        let Some(hook) = self.hooks().get(self.key()).await?.filter(|hook| !hook.receiver.is_paused()) else {
+            return Ok(Next::WaitForWebhook);
+        };
         let may_read = |backend: &Backend| {
             backend.valid_keys(clock.now()).any(|key| key.scopes.contains(&KeyScope::Read))
         };

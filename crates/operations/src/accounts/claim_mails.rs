@@ -5,7 +5,7 @@ use protocol::{ErrorCode, UserId};
 use serde::Serialize;
 use store::traits::accounts::UserRecord;
 
-use super::claims::WaitingAccount;
+use super::{claims::WaitingAccount, stored_mails::MailedLink};
 use crate::{context::Operations, error::Error, mail, principal::Principal, validate::Validator};
 
 /// Most users that one request names.
@@ -93,7 +93,8 @@ impl Operations {
             }
             result => result?.0,
         };
-        mailer.send(mail::claim_account(email, self.settings().await?.name.as_deref(), &account.name, &link));
+        let mail = mail::claim_account(email, self.settings().await?.name.as_deref(), &account.name, &link);
+        self.send_stored(MailedLink::ImportedAccount(account.user), mail).await?;
         Ok(ClaimMailOutcome::Mailed)
     }
 }

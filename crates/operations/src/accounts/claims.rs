@@ -96,8 +96,16 @@ impl Operations {
         WaitingAccount { account, link_expires_at, mailed_at: link_expires_at.and(claim.mailed_at) }
     }
 
+    /// The mail of this time has not arrived, so the account waits for one again, unless a later one was sent.
+    pub(crate) async fn forget_claim_mail(&self, user: UserId, at: Millis) -> Result<(), Error> {
+        let forget = |stored: Option<UnclaimedAccount>| {
+            Some(UnclaimedAccount { mailed_at: None, ..stored.filter(|one| one.mailed_at <= Some(at))? })
+        };
+        Ok(self.records().change(key_of(user), forget).await.map(drop)?)
+    }
+
     /// Whether an account has a valid link that was mailed.
-    pub(super) async fn has_mailed_claim_link(&self, account: UserRecord) -> Result<bool, Error> {
+    pub(crate) async fn has_mailed_claim_link(&self, account: UserRecord) -> Result<bool, Error> {
         Ok(self
             .claim_of(account.user)
             .await?

@@ -126,7 +126,10 @@ impl Operations {
             }
         }
         let is_alike = |details: &InviteDetails| {
-            working.contains(&details.invite) && details.rooms == wish.rooms && details.guest == wish.guest
+            working.contains(&details.invite)
+                && !details.mail_failed
+                && details.rooms == wish.rooms
+                && details.guest == wish.guest
         };
         let all = self.records::<InviteDetails>().list_all(0).await?;
         Ok(all

@@ -11,6 +11,7 @@ use store::traits::{
     members::{InviteRecord, MAX_INVITES},
 };
 
+use super::stored_mails::MailedLink;
 use crate::{
     accounts::invitations::{link, new_invite},
     audit::Action,
@@ -67,6 +68,9 @@ pub struct InviteDetails {
     /// Whether its users become guests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guest: bool,
+    /// Whether its mail was refused or given up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub mail_failed: bool,
 }
 
 impl Record for InviteDetails {
@@ -121,14 +125,23 @@ impl Operations {
         let (invite, secret) =
             new_invite(&*self.random, SERVER_INVITES, by.author(), now..now + lifetime, max_uses);
         self.store.create_invite(&invite).await?;
-        let details = InviteDetails { invite: invite.invite, rooms, email, used_by: Vec::new(), guest };
+        let details = InviteDetails {
+            invite: invite.invite,
+            rooms,
+            email,
+            used_by: Vec::new(),
+            guest,
+            mail_failed: false,
+        };
         self.records().create(&details).await?;
-        self.try_audit(by.action(Action::InviteCreated, invite.invite)).await?;
+        let entry = by.action(Action::InviteCreated, invite.invite);
+        self.try_audit(details.email.iter().fold(entry, |entry, email| entry.with_detail(email))).await?;
         let url = link(&self.policy.public_url, SERVER_INVITES, &secret);
         if let Some(email) = &details.email {
             let (name, days) = (self.settings().await?.name, lifetime.div_ceil(DAY));
             let inviter = self.store.user(by.author()).await?.map(|account| account.display_name);
-            self.mailer()?.send(mail::invitation(email, name.as_deref(), inviter.as_deref(), &url, days));
+            let mail = mail::invitation(email, name.as_deref(), inviter.as_deref(), &url, days);
+            self.send_stored(MailedLink::Invitation(invite.invite), mail).await?;
         }
         Ok((invite, url))
     }

@@ -20,7 +20,7 @@ use store::{
     },
 };
 
-use super::{accounts::require_active, rooms::is_named};
+use super::{Integration, IntegrationKind, accounts::require_active, rooms::is_named};
 use crate::{
     audit::Action, bots::MAX_BOTS, context::Operations, error::Error, notices::Notice, principal::Principal,
 };
@@ -29,7 +29,7 @@ use crate::{
 const PAGE: usize = 100;
 
 /// What was handed over.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct HandOver {
     /// The number of rooms.
     pub rooms: u64,
@@ -39,6 +39,17 @@ pub struct HandOver {
     pub webhooks: u64,
     /// Rooms that the recipient can't be added to, because they are encrypted or have banned them. They keep their owner.
     pub skipped: Vec<RoomRecord>,
+    /// The incoming webhooks that have a new URL, with that URL.
+    pub renewed: Vec<(Integration, String)>,
+}
+
+/// Which of the secrets that the previous owner knows stay valid. By default, none.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct KeptSecrets {
+    /// The tokens of bots, and the receivers of outgoing webhooks and commands.
+    pub readers: bool,
+    /// The URLs of incoming webhooks.
+    pub urls: bool,
 }
 
 /// The webhooks and commands that one user has created in a room.
@@ -51,9 +62,9 @@ pub(crate) struct Created {
 impl Operations {
     /// Makes `to` the owner of the rooms and bots of `from`, and the creator of their webhooks and commands.
     ///
-    /// `from` knows the tokens of these bots, and may own the programs that outgoing webhooks and commands send to. With
-    /// `replace_secrets`, the tokens are revoked and these webhooks and commands are switched off, also those of earlier hand-overs.
-    /// [`Self::working_secrets_of`] says what is left.
+    /// `from` knows the tokens of these bots, and may own the programs that outgoing webhooks and commands send to. So unless they are
+    /// `kept`, the tokens are revoked, these webhooks and commands are switched off, and incoming webhooks get new URLs, also those of
+    /// earlier hand-overs. [`Self::working_secrets_of`] says what is left.
     ///
     /// # Errors
     /// `too_many` if `to` would have too many bots; then nothing has changed.
@@ -62,8 +73,9 @@ impl Operations {
         by: Principal,
         from: UserId,
         to: UserId,
-        replace_secrets: bool,
+        kept: KeptSecrets,
     ) -> Result<HandOver, Error> {
+        let replace_secrets = !kept.readers;
         self.require_administrator(by).await?;
         let (leaver, recipient) = (self.person(from).await?, self.unrestricted_person(to).await?);
         require_active(&recipient)?;
@@ -102,6 +114,12 @@ impl Operations {
             secrets_replaced: replace_secrets,
         };
         self.send_notice(to, self.random.bits(), &notice).await?;
+        // Last, so that few failures can lose the new URLs. The room's administrators can always renew them again.
+        let held = if kept.urls { Vec::new() } else { self.integrations_held_by(by, from).await? };
+        for hook in held.into_iter().filter(|one| one.kind == IntegrationKind::IncomingWebhook) {
+            let url = self.renew_webhook_url(by, hook.id).await?;
+            done.renewed.push((hook, url));
+        }
         Ok(done)
     }
 

@@ -49,6 +49,7 @@ impl Operations {
             Box::pin(self.accounts_without_provider()),
             Box::pin(self.secrets_of_former_users())
         )?;
+        health.expiry_begins_at = self.announced_expiry().await?;
         health.has_working_secrets = !secrets.is_empty();
         Ok((health, webhooks?, secrets))
     }

@@ -293,13 +293,13 @@ impl Operations {
             }));
         };
         if let Some(hook) = self.records::<IncomingHook>().get((place.as_u128(), id)).await? {
-            return Ok(Some(described(
-                IntegrationKind::IncomingWebhook,
-                hook.name,
-                hook.created_by,
-                room,
-                hook.switched_off,
-            )));
+            let validity =
+                if self.has_lost_its_user(&hook).await? { Validity::Invalid } else { Validity::Valid };
+            let kind = IntegrationKind::IncomingWebhook;
+            return Ok(Some(Integration {
+                validity,
+                ..described(kind, hook.name, hook.created_by, room, hook.switched_off)
+            }));
         }
         let command = self
             .records::<Command>()

@@ -54,6 +54,11 @@ impl Names {
         ids_in(record).find_map(|id| self.user(id.parse().ok()?))
     }
 
+    /// The name of the second user there.
+    pub fn other_user_in(&self, record: &AuditRecord) -> Option<&str> {
+        ids_in(record).filter_map(|id| self.user(id.parse().ok()?)).nth(1)
+    }
+
     /// The name of the first room there.
     pub fn room_in(&self, record: &AuditRecord) -> Option<&str> {
         ids_in(record).find_map(|id| self.room(id.parse().ok()?))

@@ -2,7 +2,7 @@
 
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
-    rules::programs::integrations::RecordId,
+    rules::{programs::integrations::RecordId, reading::deleted::row_at},
     traits::people::{Report, SERVER_REPORTS, first_report_of},
 };
 
@@ -82,12 +82,15 @@ impl Operations {
         let report = self.report_for(by, room, seq).await?;
         let Report { author, at, .. } =
             report.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such report"))?;
-        match self.rooms.delete_reported(room, seq, by.author(), at).await {
+        let was_deleted = row_at(&*self.store, room, seq).await?.is_some_and(|(_, is_masked)| is_masked);
+        let action = match self.rooms.delete_reported(room, seq, by.author(), at).await {
             Err(refusal) if refusal.code != ErrorCode::NotFound => return Err(refusal.into()),
-            // The message is gone, in one way or another.
-            Ok(()) | Err(_) => self.store.delete_reports(room, room, seq).await?,
-        }
-        self.close_reports(by, Action::ReportMessageDeleted, author, (room, seq)).await
+            Ok(()) if !was_deleted => Action::ReportMessageDeleted,
+            // Somebody else has removed the message.
+            Ok(()) | Err(_) => Action::ReportDismissed,
+        };
+        self.store.delete_reports(room, room, seq).await?;
+        self.close_reports(by, action, author, (room, seq)).await
     }
 
     async fn close_reports(

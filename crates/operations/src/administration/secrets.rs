@@ -63,8 +63,7 @@ impl Operations {
         Ok(format!("{}/v1/hooks/{}", self.policy.public_url, token.text()))
     }
 
-    /// The same as [`Self::working_secrets_of`], for all users who are disabled or erased. It includes the incoming webhooks of a
-    /// room from which their holder was kicked or banned.
+    /// The same as [`Self::working_secrets_of`], for all users who are disabled or erased.
     pub(super) async fn secrets_of_former_users(&self) -> Result<Vec<WorkingSecret>, Error> {
         let held = self.all_holders().await?;
         let holders = Vec::from_iter(held.iter().map(|(_, holder)| *holder).collect::<BTreeSet<_>>());
@@ -73,26 +72,12 @@ impl Operations {
             let accounts = self.store.users(page).await?;
             closed.extend(accounts.into_iter().filter(UserRecord::is_closed).map(|account| account.user));
         }
-        let closed = &closed;
-        let if_unwanted = |(id, holder)| async move {
-            let is_unwanted = closed.contains(&holder) || self.was_removed_from_hook_room(id, holder).await?;
-            Ok::<_, Error>(Vec::from_iter(is_unwanted.then_some((id, holder))))
-        };
         let mut working = Vec::new();
-        for (id, holder) in stream::iter(held).map(if_unwanted).buffered(CONCURRENT).try_concat().await? {
+        for (id, holder) in held.into_iter().filter(|(_, holder)| closed.contains(holder)) {
             let found = self.find_integration(id).await?.filter(works);
             working.extend(found.map(|integration| WorkingSecret { integration, holder }));
         }
         Ok(working)
-    }
-
-    /// Other integrations stop by themselves in that case.
-    async fn was_removed_from_hook_room(&self, id: u128, holder: UserId) -> Result<bool, Error> {
-        let Some(room) = self.bot(UserId::from_u128(id)).await?.and_then(|bot| bot.room) else {
-            return Ok(false);
-        };
-        Ok(self.store.member(room, holder).await?.is_some_and(|member| member.state.is_removed())
-            && self.records::<IncomingHook>().get((room.as_u128(), id)).await?.is_some())
     }
 
     /// Ends what a user can still read with after an earlier hand-over: revokes the tokens, and switches the rest off.

@@ -72,8 +72,13 @@ impl Operations {
         }
         let mut changed = Vec::new();
         self.change_administration(|document| {
+            if change.registration.is_some() {
+                document.settings.registration = self.registration_in(document);
+                document.is_registration_chosen = true;
+            }
             changed = change.clone().apply(&mut document.settings, self.clock.now());
             document.is_set_up = true;
+            document.is_sso_binding |= change.require_sso == Some(true);
             if changed.contains(&"second_factor") {
                 document.settings.second_factor_since = self.clock.now();
             }

@@ -275,6 +275,12 @@ impl Export<'_> {
                 ..user
             });
         }
+        if account.protected {
+            self.notes.left_out("the second factor or single sign-on of a user", &account.name);
+        }
+        if account.state == AccountState::Suspended {
+            self.notes.note("a suspended user arrives disabled", &account.name);
+        }
         if let Some(avatar) = account.avatar {
             user.picture = self.write_file(avatar, |_| true).await?.map(|(_, path)| path);
         }

@@ -6,7 +6,8 @@ use store::{
         notifications::devices::REGISTRATION_LIFETIME,
         programs::{
             backends::{ApiKey, Backend, BackendId, BackendPush, KeyId, KeyScope},
-            integrations::RecordId,
+            feed::FeedWebhook,
+            integrations::{Receiver, RecordId},
         },
     },
     traits::accounts::{AccountKind, ProfileChange, UserRecord},
@@ -84,19 +85,46 @@ impl Operations {
     }
 
     /// Revokes a key, the tokens that it has signed, and the devices that these have registered. All the backend's users have to connect again.
-    pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<(), Error> {
+    /// The hooks that it may have set are paused. Returns whether there are any.
+    pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<bool, Error> {
         self.require_administrator(by).await?;
         let backend = self.auth.backend_named(name).await?.ok_or_else(no_key)?;
         let now = self.clock.now();
+        let key = backend.keys.iter().find(|key| key.id == id).ok_or_else(no_key)?;
+        let may_have_set = |set_by: Option<KeyId>| {
+            set_by.map_or(key.scopes.contains(&KeyScope::Read), |setter| setter == id)
+        };
+        // First, because a revocation that is interrupted can be repeated only while the key exists.
+        let has_paused_webhook = self.pause_backend_webhook(backend.id, may_have_set).await?;
         let remove = |backend: &mut Backend| {
             let place = backend.keys.iter().position(|key| key.id == id).ok_or_else(no_key)?;
             backend.push.revoked_keys.retain(|(_, at)| now < at + REGISTRATION_LIFETIME);
             backend.push.revoked_keys.push((id, now));
-            Ok(backend.keys.remove(place))
+            backend.keys.remove(place);
+            let hook = backend.message_hook.as_mut().filter(|hook| may_have_set(hook.set_by));
+            Ok(hook.map(|hook| hook.receiver = Receiver::PAUSED).is_some())
         };
-        self.change_backend(backend.id, remove).await?;
+        let has_paused_hook = self.change_backend(backend.id, remove).await?;
         self.rooms.servers().key_revoked(backend.id);
-        self.try_audit(by.action(Action::KeyRevoked, name).with_detail(id)).await
+        // The key may have set the webhook again in between.
+        self.pause_backend_webhook(backend.id, |set_by| set_by == Some(id)).await?;
+        if has_paused_hook {
+            self.rooms.servers().distribute_settings().await;
+        }
+        self.try_audit(by.action(Action::KeyRevoked, name).with_detail(id)).await?;
+        Ok(has_paused_webhook || has_paused_hook)
+    }
+
+    /// Pauses a backend's webhook, depending on the key that has set it, and returns whether it did. The webhook keeps its cursor.
+    pub(super) async fn pause_backend_webhook(
+        &self,
+        backend: BackendId,
+        is_meant: impl Fn(Option<KeyId>) -> bool + Send + Sync,
+    ) -> Result<bool, Error> {
+        let pause = |hook: Option<FeedWebhook>| {
+            Some(FeedWebhook { receiver: Receiver::PAUSED, ..hook.filter(|hook| is_meant(hook.set_by))? })
+        };
+        Ok(self.records().change(Backend::key_of(backend), pause).await?.is_some())
     }
 
     /// All backends by name, each with its valid keys and the display name of its system user.
@@ -125,7 +153,6 @@ impl Operations {
             unread_after_s: UNREAD_AFTER_S,
             message_hook: None,
             read_receipts: false,
-            ignored_fields: Vec::new(),
             push: BackendPush::default(),
         };
         let rule = format!("a server has at most {MAX_BACKENDS} backends");

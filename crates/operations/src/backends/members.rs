@@ -3,12 +3,15 @@
 use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{RoomId, UserId, entry::Role};
 use store::{
-    rules::programs::backends::{Backend, ExternalId},
-    traits::members::MemberState,
+    rules::programs::backends::{Backend, BackendId, ExternalId},
+    traits::{members::MemberState, paging::Pager},
 };
 
 use super::{BackendCaller, users::erased};
 use crate::{audit::Action, context::Operations, error::Error};
+
+/// Members that are read at once.
+const PAGE: usize = 200;
 
 impl Operations {
     /// Makes a user a member, who is created if necessary. Without a `role`, a member keeps theirs. With `unread`, a new member
@@ -43,6 +46,27 @@ impl Operations {
     ) -> Result<(), Error> {
         let kick = RoomCommand::Kick(backend.user(user));
         Ok(self.rooms.command(backend.room(room), backend.id.system_user(), kick).await.map(drop)?)
+    }
+
+    /// Removes the backend's users who are not among `kept`. Staff stay.
+    pub(super) async fn remove_other_users(
+        &self,
+        backend: &Backend,
+        room: RoomId,
+        kept: &[ExternalId],
+    ) -> Result<(), Error> {
+        let (kept, mut pager) = (Vec::from_iter(kept.iter().map(|id| backend.user(id))), Pager::default());
+        while pager.has_more() {
+            for member in pager.advance(self.store.members(room, None, pager.cursor(), PAGE).await?) {
+                let is_present = matches!(member.state, MemberState::Joined | MemberState::Invited);
+                if is_present && BackendId::of_user(member.user).is_some() && !kept.contains(&member.user) {
+                    self.rooms
+                        .command(room, backend.id.system_user(), RoomCommand::Kick(member.user))
+                        .await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Bans a user from a room, or lifts the ban.

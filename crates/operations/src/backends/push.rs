@@ -6,7 +6,7 @@ use rustls::pki_types::{PrivatePkcs8KeyDer, pem::PemObject};
 use serde_json::Value;
 use store::rules::{
     notifications::{
-        devices::{Devices, PushAddress, PushDevice},
+        devices::{AppOptions, Devices, PushAddress, PushDevice},
         fcm::FcmCredentials,
     },
     programs::{
@@ -26,7 +26,12 @@ impl Operations {
     ///
     /// # Errors
     /// `forbidden` for other users.
-    pub async fn register_device(&self, caller: Identity, address: PushAddress) -> Result<PushDevice, Error> {
+    pub async fn register_device(
+        &self,
+        caller: Identity,
+        address: PushAddress,
+        app: AppOptions,
+    ) -> Result<PushDevice, Error> {
         let (user, refusal) =
             (caller.user, || Error::new(ErrorCode::Forbidden, "only the users of a backend can do this"));
         let (backend, key) = BackendId::of_user(user).zip(caller.api_key).ok_or_else(refusal)?;
@@ -39,7 +44,7 @@ impl Operations {
             self.rooms.servers().distribute_settings().await;
         }
         let (devices, new) =
-            (Devices(&*self.store), PushDevice { address, key, registered_at: self.clock.now() });
+            (Devices(&*self.store), PushDevice { address, key, registered_at: self.clock.now(), app });
         devices.register(user, &new).await?;
         // Disabling or erasing the user may have overtaken this request.
         if self.store.user(user).await?.is_none_or(|account| account.is_closed()) {

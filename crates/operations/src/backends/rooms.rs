@@ -48,6 +48,8 @@ pub struct RoomChange {
     pub topic: Option<String>,
     /// Users who are added, unless they are banned or erased.
     pub members: Vec<ExternalId>,
+    /// Whether the backend's other users are removed.
+    pub only_members: bool,
     /// The product's data.
     pub own: OwnData,
     /// Whether it is read-only.
@@ -108,6 +110,9 @@ impl Operations {
         } else if has_new_data {
             record = self.rooms.administer(room, system, AdminCommand::Announce).await?;
         }
+        if change.only_members {
+            self.remove_other_users(caller, room, &change.members).await?;
+        }
         for member in &change.members {
             self.add_unless_excluded(caller, room, member).await?;
         }
@@ -157,6 +162,11 @@ impl Operations {
         self.access(room, caller.user).await?.may_administer()?.may_send(self.clock.now())?;
         let refusal = || Error::new(ErrorCode::Forbidden, "only the rooms of a backend have data");
         let RoomDetails { id, .. } = self.room_details(room).await?.ok_or_else(refusal)?;
+        if let Some(backend) = BackendId::of_user(caller.user)
+            && let Some(backend) = self.auth.backend(backend).await?
+        {
+            super::refuse_unchecked_data(&backend)?;
+        }
         Validator::check(|rules| rules.own_data("data", Some(&data)))?;
         let (_, is_changed) =
             self.change_room_data(room, &id, &OwnData { data: Some(data), trusted: None }).await?;

@@ -19,7 +19,7 @@ impl Operations {
         token: &str,
     ) -> Result<(UserRecord, BackendAccess), Error> {
         let token = self.auth.verify_backend_token(token).await?;
-        let caller = BackendCaller { backend: token.backend.clone().into(), address };
+        let caller = BackendCaller { backend: token.backend.clone().into(), key: token.key, address };
         // Users choose their names and pictures, and one that is not allowed here must not keep them out.
         let is_allowed = |name: &String| {
             Validator::check(|rules| rules.display_name(&Validator::label(Some(name), None))).is_ok()

@@ -1,5 +1,6 @@
 //! What a backend sets for all its rooms.
 
+use protocol::ErrorCode;
 use store::rules::programs::{
     backends::{Backend, MessageHook},
     feed::FeedWebhook,
@@ -42,6 +43,7 @@ impl Operations {
         change: impl Fn(Option<&MessageHook>) -> Option<MessageHook> + Send + Sync,
     ) -> Result<Option<MessageHook>, Error> {
         let set = |backend: &mut Backend| {
+            require_key(backend, caller)?;
             let new = change(backend.message_hook.as_ref());
             Ok((std::mem::replace(&mut backend.message_hook, new.clone()), new))
         };
@@ -54,11 +56,24 @@ impl Operations {
         Ok(new)
     }
 
-    /// Whether a backend has a webhook or a message hook.
-    pub async fn has_backend_hooks(&self, by: Principal, name: &str) -> Result<bool, Error> {
-        let key = Backend::key_of(self.administered_backend(by, name).await?);
-        let message_hook = self.records::<Backend>().get(key).await?.and_then(|backend| backend.message_hook);
-        Ok(message_hook.is_some() || self.records::<FeedWebhook>().get(key).await?.is_some())
+    /// Replaces the webhook with what `change` makes of it, and returns the result.
+    pub async fn change_backend_webhook(
+        &self,
+        caller: &BackendCaller,
+        change: impl Fn(Option<FeedWebhook>) -> FeedWebhook + Send + Sync,
+    ) -> Result<Option<FeedWebhook>, Error> {
+        let key = Backend::key_of(caller.id);
+        let check_key = async || {
+            self.records::<Backend>().get(key).await?.map_or(Ok(()), |backend| require_key(&backend, caller))
+        };
+        check_key().await?;
+        let hook = self.records().change(key, |old| Some(change(old))).await?;
+        if let Err(error) = check_key().await {
+            self.pause_backend_webhook(caller.id, |set_by| set_by == Some(caller.key)).await?;
+            return Err(error);
+        }
+        self.rooms.servers().feed_changed(caller.id);
+        Ok(hook)
     }
 
     /// Deletes a backend's webhook and message hook, whose URLs and secrets a leaked key could change and read.
@@ -73,4 +88,10 @@ impl Operations {
         self.rooms.servers().distribute_settings().await;
         self.try_audit(by.action(Action::BackendHooksDeleted, name)).await
     }
+}
+
+/// A request that has begun with a valid key may outlast its revocation.
+fn require_key(backend: &Backend, caller: &BackendCaller) -> Result<(), Error> {
+    let is_valid = backend.keys.iter().any(|key| key.id == caller.key);
+    is_valid.then_some(()).ok_or_else(|| Error::new(ErrorCode::Unauthenticated, "the API key was revoked"))
 }

@@ -109,6 +109,7 @@ impl Operations {
         let refusal = || Error::new(ErrorCode::Forbidden, "only the users of a backend have data");
         let backend = BackendId::of_user(caller.user).ok_or_else(refusal)?;
         let backend = self.auth.backend(backend).await?.ok_or_else(refusal)?;
+        super::refuse_unchecked_data(&backend)?;
         Validator::check(|rules| rules.own_data("data", Some(&data)))?;
         let own = OwnData { data: Some(data), trusted: None };
         let (_, is_changed) =

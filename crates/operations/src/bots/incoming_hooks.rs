@@ -1,7 +1,7 @@
 //! The incoming webhooks that a room's administrators manage.
 
 use protocol::{ErrorCode, RoomId, UserId};
-use store::{rules::programs::integrations::IncomingHook, traits::documents::Record};
+use store::{StoreError, rules::programs::integrations::IncomingHook, traits::documents::Record};
 
 use crate::{
     access::RoomAccess,
@@ -66,6 +66,15 @@ impl Operations {
         let hook = self.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
         self.audit(by.action(Action::HookRenewed, id).with_detail(room)).await;
         Ok((hook, token))
+    }
+
+    /// Whether the user who answers for the URL of an incoming webhook is disabled, erased, or removed from its room. Then the URL does not
+    /// work until somebody renews it. After a hand-over that has kept the URL, the recipient answers for it.
+    pub async fn has_lost_its_user(&self, hook: &IncomingHook) -> Result<bool, StoreError> {
+        let user = hook.renewed_by.unwrap_or(hook.created_by);
+        let (account, member) = tokio::try_join!(self.store.user(user), self.store.member(hook.room, user))?;
+        Ok(account.is_some_and(|account| account.is_closed())
+            || member.is_some_and(|member| member.state.is_removed()))
     }
 
     /// Lets the bot of an incoming webhook write again.

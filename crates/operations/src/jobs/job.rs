@@ -45,6 +45,12 @@ pub(crate) enum Job {
     PurgeDueRooms,
     /// Applies retention to all rooms.
     ApplyRetention,
+    /// Removes the expired messages of a room at this time, and again for those that expire before `until`.
+    ExpireMessages { room: RoomId, at: Millis, until: Millis },
+    /// Tells a room's owner that messages have expired.
+    AnnounceExpiry { room: RoomId },
+    /// Applies retention to all rooms once, because the limit of age has begun or changed.
+    ExpireAllMessages { at: Millis },
     /// Makes a new user a member of the rooms of their invitation, and of those for all newcomers.
     JoinFirstRooms { user: UserId, invite: Option<InviteId>, wants_defaults: bool },
     /// Tells the administrators of a report.
@@ -77,6 +83,8 @@ pub(crate) enum Job {
     EraseAllNotices,
     /// Lists the accounts of earlier imports by their e-mail addresses.
     ListImportedAddresses,
+    /// Decides when messages begin to expire one by one.
+    ScheduleExpiry,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
@@ -93,7 +101,25 @@ pub(super) const RECURRING: [(u128, Job, Duration); 4] = [
 impl Job {
     /// Whether it does harm if the clock is ahead.
     pub(super) const fn needs_trusted_clock(self) -> bool {
-        matches!(self, Self::CheckAllKeys | Self::ApplyRetention | Self::CleanUpLinks | Self::PurgeDueRooms)
+        matches!(
+            self,
+            Self::CheckAllKeys
+                | Self::ApplyRetention
+                | Self::CleanUpLinks
+                | Self::PurgeDueRooms
+                | Self::ExpireMessages { .. }
+                | Self::ExpireAllMessages { .. }
+        )
+    }
+
+    /// The time that was chosen for it, which may be far ahead.
+    pub(super) const fn chosen_time(self) -> Option<Millis> {
+        match self {
+            Self::SendScheduled { at, .. }
+            | Self::ExpireMessages { at, .. }
+            | Self::ExpireAllMessages { at } => Some(at),
+            _ => None,
+        }
     }
 
     /// `None` for a job that runs once.
@@ -120,6 +146,7 @@ impl From<Conversion> for Job {
             Conversion::ReportedPlainFiles => Self::KeepReportedPlainFiles,
             Conversion::ErasedNotices => Self::EraseAllNotices,
             Conversion::ImportedAddresses => Self::ListImportedAddresses,
+            Conversion::Expiry => Self::ScheduleExpiry,
         }
     }
 }

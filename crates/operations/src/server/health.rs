@@ -56,6 +56,8 @@ pub struct ClusterHealth {
     pub accounts_without_provider: Vec<UserId>,
     /// Whether disabled, erased or removed users have secrets of integrations that still work.
     pub has_working_secrets: bool,
+    /// When messages will begin to expire in rooms of any size, if that lies ahead.
+    pub expiry_begins_at: Option<Millis>,
 }
 
 /// How far the update from the previous release has come.
@@ -183,13 +185,14 @@ problems! {
     FilesNotRestored = "files_not_restored", "Uploaded files were missing or damaged in the backup from which the server has started.", "Restore another backup. If the files are lost for good, run `rookery admin dismiss-problem files_not_restored`.";
     ObsoleteBackups = "obsolete_backups", "There are earlier series of backups, which are never removed and still contain erased data.", "Once you no longer need them, delete their folders in `backup.to`: `rookery admin list-backups` shows them. If another server writes there, give it a location of its own.";
     UnencryptedKeys = "unencrypted_keys", "The backups contain unencrypted keys, so whoever reads one can forge access tokens.", "Set `auth.seal_secret_file` in the configuration, and keep a copy of that secret apart from the backups.";
-    ScannerIncomplete = "scanner_incomplete", "The virus scanner reports large files as clean without scanning all of them.", "Start clamd with the settings in `deploy/clamd.conf`. The server tests it again within a minute.";
+    ScannerIncomplete = "scanner_incomplete", "The virus scanner reports large files as clean without scanning all of them, so only pictures can be uploaded.", "Start clamd with the settings in `deploy/clamd.conf`. The server tests it again within a minute.";
     FailingWebhooks = "failing_webhooks", "Outgoing webhooks are failing.", "Ask their creators to repair the receivers, or switch the webhooks off.";
     ProviderDown = "provider_down", "An identity provider is unreachable or refuses this server, so its users can't sign in.", "Test it in the settings. Its client secret may have expired. Its users' sessions last for 24 more hours at most.";
     OpenRegistration = "open_registration", "Anybody can register with a password, although an identity provider limits who may enter.", "In the settings, allow registration only by invitation, or require single sign-on.";
-    SsoUnenforced = "sso_unenforced", "Single sign-on is required, but no identity provider is configured, so accounts that are not linked sign in with a password.", "Configure the provider again, or switch the requirement off.";
+    SsoUnenforced = "sso_unenforced", "Single sign-on is required, but no identity provider is configured.", "Configure the provider again, or switch the requirement off. `rookery admin sign-in-link` lets an administrator in.";
     ProviderRemoved = "provider_removed", "Accounts are linked to an identity provider that is no longer configured, so their users can't sign in.", "Configure the provider again, or unlink or disable these accounts.";
-    WorkingSecrets = "working_secrets", "Users who are disabled, erased or removed from a room have secrets of integrations that still work.", "Renew the URLs of the incoming webhooks. Revoke the old tokens of the bots, and switch the outgoing webhooks and commands off.";
+    WorkingSecrets = "working_secrets", "Users who are disabled or erased have secrets of integrations that a hand-over has kept.", "Renew the URLs of the incoming webhooks. Revoke the old tokens of the bots, and switch the outgoing webhooks and commands off.";
+    ExpiryBegins = "expiry_begins", "A week after the update was finalised, all messages beyond the limit of age will be removed, also those that quiet rooms have kept so far.", "To keep them, raise `retention.max_age_days` or the limits of single rooms before then. `rookery admin retain` prints the time.";
     Unreachable = "server_unreachable", "The server does not answer.", "Check that it runs, and that the other servers can reach it.";
     Outdated = "outdated_server", "The server runs the previous release.", "Update it.";
     OldServerVanished = "old_server_vanished", "The server vanished while it ran the previous release, so the update can't be finalised.", "Start it with this version, or make sure that it has stopped and run `rookery admin confirm-stopped NAME`.";
@@ -222,6 +225,7 @@ impl ClusterHealth {
             (Problem::SsoUnenforced, self.is_sso_unenforced),
             (Problem::ProviderRemoved, !self.accounts_without_provider.is_empty()),
             (Problem::WorkingSecrets, self.has_working_secrets),
+            (Problem::ExpiryBegins, self.expiry_begins_at.is_some()),
             (
                 Problem::UpdatePending,
                 matches!(self.update.state, UpdateState::Blocked | UpdateState::Waiting),

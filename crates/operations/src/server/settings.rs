@@ -104,6 +104,19 @@ pub(crate) struct Administration {
     /// Whether an administrator has saved the settings, even without a change.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_set_up: bool,
+    /// Whether an administrator has chosen who may register. Without a choice, the settings say `open`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_registration_chosen: bool,
+    /// Whether a requirement of single sign-on holds without a provider. It does not on a server that had none when it was updated to 0.5.0,
+    /// because its users sign in with passwords.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_sso_binding: bool,
+    /// From when messages expire one by one, and not only in whole buckets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expiry_begins_at: Option<Millis>,
+    /// The configured limit of age for which retention was last started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) applied_age_limit: Option<u32>,
 }
 
 impl Administration {

@@ -1,10 +1,11 @@
 //! The body of a request to FCM.
 //!
-//! It has a `notification`, because iOS starts no closed app for data alone. The server does not know the user's language, so title and
+//! It has a `notification`, because iOS starts no closed app for data alone. An app can ask for data alone on Android. The server does not know the user's language, so title and
 //! body have only names and the message's text.
 
 use protocol::Millis;
 use serde_json::{Value, json};
+use store::rules::notifications::devices::AppOptions;
 
 use crate::{
     payload::{Payload, Urgency},
@@ -14,13 +15,13 @@ use crate::{
 /// Most bytes of `notification` and `data` as JSON. FCM and Apple accept 4,096 bytes, of which the platforms' own fields need some.
 const MAX_CONTENT_BYTES: usize = 3_600;
 
-pub(super) fn request(token: &str, payload: &Payload, now: Millis) -> Value {
+pub(super) fn request(address: &str, app: AppOptions, payload: &Payload, now: Millis) -> Value {
     let (android_priority, apple_priority) = match payload.urgency {
         Urgency::High => ("HIGH", "10"),
         Urgency::Normal => ("NORMAL", "5"),
     };
-    let mut message = content(payload);
-    message["token"] = json!(token);
+    let mut message = content(payload, app);
+    message[if app.has_installation_id { "fid" } else { "token" }] = json!(address);
     // With the same tag or collapse id, a notification replaces the earlier one of its room.
     message["android"] = json!({
         "priority": android_priority,
@@ -35,14 +36,24 @@ pub(super) fn request(token: &str, payload: &Payload, now: Millis) -> Value {
         },
         "payload": { "aps": { "sound": "default" } },
     });
+    if app.is_data_only {
+        let take =
+            |object: &mut Value| object.as_object_mut().and_then(|fields| fields.remove("notification"));
+        take(&mut message["android"]);
+        message["apns"]["payload"]["aps"]["alert"] = json!(take(&mut message));
+    }
     json!({ "message": message })
 }
 
 /// Shortens the text until the content fits.
-fn content(payload: &Payload) -> Value {
+fn content(payload: &Payload, app: AppOptions) -> Value {
     let (data, mut text) = (data(payload), payload.text.as_deref().unwrap_or_default());
     loop {
-        let content = json!({ "notification": notification(payload, text), "data": data });
+        let shown = notification(payload, text);
+        let mut content = json!({ "notification": shown, "data": data });
+        for (name, value) in shown.as_object().into_iter().flatten().filter(|_| app.is_data_only) {
+            content["data"][name] = value.clone();
+        }
         if text.is_empty() || content.to_string().len() <= MAX_CONTENT_BYTES {
             return content;
         }

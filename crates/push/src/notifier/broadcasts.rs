@@ -116,6 +116,11 @@ impl Broadcasts {
         later.drain(..later.len().saturating_sub(MAX_CHOICES));
     }
 
+    /// The time of the oldest message whose pass is not over.
+    pub(super) fn oldest(&self) -> Option<protocol::Millis> {
+        self.rooms().values().flat_map(|broadcast| &broadcast.mentions).map(|one| one.message.at).min()
+    }
+
     pub(super) fn take_all(&self) -> Vec<Broadcast> {
         std::mem::take(&mut *self.rooms()).into_values().collect()
     }

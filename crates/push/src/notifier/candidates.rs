@@ -67,6 +67,11 @@ impl Candidate {
         Self { user, room, is_conversation, is_broadcast: false, messages: Vec::new() }
     }
 
+    /// The time of its oldest message.
+    pub(super) fn oldest(&self) -> Millis {
+        self.messages.iter().map(|message| message.at).min().unwrap_or(Millis::MAX)
+    }
+
     /// Adds later messages of the same room.
     pub(crate) fn merge(&mut self, later: Self) {
         self.is_broadcast &= later.is_broadcast;

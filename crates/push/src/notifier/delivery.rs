@@ -52,6 +52,7 @@ impl Notifier {
     pub(super) async fn send(self: &Arc<Self>, candidate: &Candidate) {
         let look_up = || self.look_up(|| self.targets(candidate.user));
         let Some(mut targets) = look_up().await.filter(|all| !all.is_empty()) else { return };
+        self.unfinished.note_progress();
         let read_at = Instant::now();
         let _turn =
             if candidate.is_broadcast { Some(self.broadcasts.turns.wait(&targets).await) } else { None };
@@ -198,8 +199,13 @@ impl Notifier {
                 let Some(payload) = self.fresh_payload(to, prepared, candidate).await else {
                     return Ok(None);
                 };
-                let (receiver, topic) = (Receiver { public_key, secret }, topic(secret, candidate.room));
-                self.push.send(turn, endpoint, &receiver, &payload, &topic, &*self.clock).await.map(Some)
+                // Chrome's push service lets only 20 messages with a topic through, and then one in three minutes.
+                let topic = matches!(payload.urgency, Urgency::Normal).then(|| topic(secret, candidate.room));
+                let receiver = Receiver { public_key, secret };
+                self.push
+                    .send(turn, endpoint, &receiver, &payload, topic.as_deref(), &*self.clock)
+                    .await
+                    .map(Some)
             }
             PushAddress::Fcm(token) => {
                 let attempt =
@@ -233,7 +239,7 @@ impl Notifier {
             return Ok(None);
         }
         let Some(payload) = self.fresh_payload(to, prepared, candidate).await else { return Ok(None) };
-        fcm.send(turn, &access, token, &payload, may_renew).await.map(Some)
+        fcm.send(turn, &access, (token, to.app), &payload, may_renew).await.map(Some)
     }
 
     async fn fresh_payload(

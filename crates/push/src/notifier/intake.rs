@@ -40,11 +40,16 @@ impl Intake {
             }
             let next = Instant::now() + COLLECT;
             self.batches = notifier.queue.take_batches().into();
+            // The time of a range is not known.
+            let times =
+                self.batches.iter().map(|batch| batch.messages[0].at).chain(self.ranges.front().map(|_| 0));
+            let unfinished = times.min().map(|oldest| notifier.unfinished.hold(oldest));
             self.read_ranges(notifier).await;
             while !self.batches.is_empty() {
                 self.find_candidates(notifier).await;
                 self.start_candidates(notifier).await;
             }
+            let _ranges_left = unfinished.filter(|_| !self.ranges.is_empty());
             sleep_until(next).await;
         }
     }

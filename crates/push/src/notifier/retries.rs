@@ -2,6 +2,7 @@
 
 use std::{
     collections::HashMap,
+    hash::{DefaultHasher, Hash, Hasher},
     slice,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -16,7 +17,7 @@ use super::{Notifier, candidates::Candidate, delivery::Unavailable, targets::Tar
 /// Notifications that wait for another attempt, at about 1 KiB each. Further ones are given up.
 const MAX_RETRIES: usize = 100_000;
 /// The pause between two attempts doubles up to this multiple of the first.
-const MAX_PAUSE_FACTOR: u32 = 60;
+const MAX_PAUSE_FACTOR: u32 = 30;
 
 /// A user, one of their browsers or apps, and a room.
 type Key = (UserId, RecordId, RoomId);
@@ -66,7 +67,12 @@ impl Notifier {
         }
         let key = (to.user, to.id, candidate.room);
         if self.retries.put(key, candidate.clone()) {
-            self.tasks.spawn(Arc::clone(self).retry(key, to.clone(), after));
+            let (retry, unfinished) =
+                (Arc::clone(self).retry(key, to.clone(), after), self.unfinished.hold(candidate.oldest()));
+            self.tasks.spawn(async move {
+                retry.await;
+                drop(unfinished);
+            });
         }
     }
 
@@ -75,7 +81,7 @@ impl Notifier {
         let mut failures = 1;
         while !self.retries.finish(key) {
             let factor = MAX_PAUSE_FACTOR.min(2_u32.saturating_pow(failures - 1));
-            let pause = after.take().unwrap_or(self.settings.retry * factor);
+            let pause = with_jitter(after.take().unwrap_or(self.settings.retry * factor), key, failures);
             let due = async {
                 sleep(pause).await;
                 self.retries.turns.wait(slice::from_ref(&to)).await
@@ -96,5 +102,26 @@ impl Notifier {
                 None => _ = self.retries.put(key, candidate),
             }
         }
+    }
+}
+
+/// Lengthens a pause by up to a half, so that the notifications of an outage don't return together.
+fn with_jitter(pause: Duration, key: Key, failures: u32) -> Duration {
+    let mut hasher = DefaultHasher::new();
+    (key, failures).hash(&mut hasher);
+    pause.mul_f64(1.0 + f64::from(hasher.finish() as u8) / 512.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::NotifierSettings;
+
+    #[test]
+    fn first_retries_are_spread_over_the_time_from_10_to_15_seconds() {
+        let key = |user| (UserId::from_u128(user), RecordId::from_u128(1), RoomId::from_u128(1));
+        let seconds =
+            (0..100).map(|user| with_jitter(NotifierSettings::default().retry, key(user), 1).as_secs());
+        assert_eq!(std::collections::BTreeSet::from_iter(seconds), (10..15).collect());
     }
 }

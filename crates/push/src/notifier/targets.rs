@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use protocol::{DeviceId, UserId};
 use store::{
     rules::{
-        notifications::devices::{Devices, PushAddress, PushDevice},
+        notifications::devices::{AppOptions, Devices, PushAddress, PushDevice},
         programs::{
             backends::{Backend, BackendId},
             integrations::RecordId,
@@ -25,6 +25,7 @@ pub(super) struct Target {
     pub(super) user: UserId,
     pub(super) id: RecordId,
     pub(super) address: PushAddress,
+    pub(super) app: AppOptions,
     /// The login session that the subscription belongs to. A backend's user has none.
     session: Option<DeviceId>,
 }
@@ -33,7 +34,13 @@ impl Target {
     fn of_session(subscription: PushSubscription) -> Self {
         let PushSubscription { id, user, device, endpoint, public_key, secret, .. } = subscription;
         let address = PushAddress::WebPush { endpoint, public_key, secret };
-        Self { user, id: RecordId::from_bytes(id), address, session: Some(device) }
+        Self {
+            user,
+            id: RecordId::from_bytes(id),
+            address,
+            app: AppOptions::default(),
+            session: Some(device),
+        }
     }
 
     /// The host of a browser's push service.
@@ -62,18 +69,21 @@ impl Notifier {
             devices
                 .retain(|device| backend.as_ref().is_some_and(|backend| backend.may_notify(device.key, now)));
         }
-        let target = |PushDevice { address, .. }| Target { user, id: address.id(), address, session: None };
+        let target =
+            |PushDevice { address, app, .. }| Target { user, id: address.id(), address, app, session: None };
         Ok(devices.into_iter().map(target).collect())
     }
 
     /// The user's newest subscriptions, one for each browser, even if it has subscribed in several sessions. Deletes those whose
-    /// sign-in has expired.
+    /// sign-in has expired, or whose browser has another user by now.
     async fn valid_subscriptions(&self, user: UserId) -> Result<Vec<Target>, LookupError> {
         let (mut valid, mut browsers) = (Vec::new(), HashSet::new());
         for subscription in self.store.push_subscriptions(user).await?.into_iter().take(MAX_BROWSERS) {
             let sign_in = self.store.sign_in(subscription.device).await?;
             let expires_at = sign_in.filter(|sign_in| sign_in.user == user).map(|sign_in| sign_in.expires_at);
-            if expires_at.is_some_and(|at| at > self.clock.now()) {
+            if Devices(&*self.store).is_taken_from(user, RecordId::from_bytes(subscription.id)).await? {
+                self.delete(&Target::of_session(subscription)).await;
+            } else if expires_at.is_some_and(|at| at > self.clock.now()) {
                 valid.extend(browsers.insert(subscription.id).then(|| Target::of_session(subscription)));
             } else if expires_at.is_none_or(|at| self.clock.trusted_now().is_some_and(|now| at <= now)) {
                 self.delete(&Target::of_session(subscription)).await;

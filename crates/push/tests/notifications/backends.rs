@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use store::{
     rules::{
         notifications::{
-            devices::{Devices, PushAddress, PushDevice},
+            devices::{AppOptions, Devices, PushAddress, PushDevice},
             fcm::FcmCredentials,
         },
         programs::{
@@ -99,7 +99,7 @@ impl Shop {
     }
 
     async fn register(&self, user: UserId, address: PushAddress) {
-        let device = PushDevice { address, key: KEY, registered_at: NOW };
+        let device = PushDevice { address, key: KEY, registered_at: NOW, app: AppOptions::default() };
         Devices(&*self.scene.store).register(user, &device).await.unwrap();
     }
 
@@ -301,4 +301,24 @@ async fn a_notification_that_waits_is_checked_again() {
         shop.put(backend).await;
         assert_eq!(shop.finish().await.len(), usize::from(change == "nothing"), "{change}");
     }
+}
+
+#[tokio::test]
+async fn an_app_can_register_its_installation_id_and_ask_for_data_alone() {
+    let shop = shop().await;
+    let app = AppOptions { has_installation_id: true, is_data_only: true };
+    let device = PushDevice {
+        address: PushAddress::Fcm("installation".to_owned()),
+        key: KEY,
+        registered_at: NOW,
+        app,
+    };
+    Devices(&*shop.scene.store).register(shop.member("ada").await, &device).await.unwrap();
+    let [message] = &shop.notify("Shipped").await[..] else { panic!("one message") };
+    assert_eq!(json!([message["fid"], message["token"]]), json!(["installation", null]));
+    assert_eq!(json!([message["notification"], message["android"]["notification"]]), json!([null, null]));
+    assert_eq!(
+        [&message["data"]["title"], &message["apns"]["payload"]["aps"]["alert"]["title"]],
+        ["Club"; 2]
+    );
 }

@@ -11,8 +11,15 @@ use protocol::{Kind, entry::HistoryAccess};
 use rookery_push::counters::PushOutcome;
 use serde_json::json;
 use store::{
-    rules::people::strangers::NOTIFICATION_BURST,
-    traits::notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications},
+    rules::{
+        notifications::{devices::Devices, quiet_times::QuietTimes},
+        people::strangers::NOTIFICATION_BURST,
+        programs::integrations::RecordId,
+    },
+    traits::{
+        documents::Records,
+        notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications},
+    },
 };
 use tokio_util::sync::CancellationToken;
 
@@ -39,14 +46,13 @@ async fn a_direct_message_reaches_the_browser_of_the_other_one() {
         [header("content-encoding"), header("ttl"), header("urgency")],
         ["aes128gcm", "86400", "high"]
     );
-    assert_eq!(header("topic").len(), 32);
+    assert!(!notification.headers.contains_key("topic"), "a push service may delay what it can replace");
 
     let shows_text = UserNotifications { shows_text: true, ..UserNotifications::default() };
     scene.store.set_user_notifications(bob, shows_text).await.unwrap();
     scene.send(room, ann, "Hello again", &[]).await;
     let second = &scene.received("/bob", 2).await[1];
     assert_eq!(second.payload()["text"], "Hello again");
-    assert_eq!(second.headers["topic"], notification.headers["topic"], "it replaces the first one");
 }
 
 #[tokio::test]
@@ -116,6 +122,7 @@ async fn only_those_are_notified_who_want_to_and_may_know() {
     assert_eq!(of("/mentioned").payload()["room_name"], "Club");
     assert_eq!(of("/wants-all").payload()["is_mentioned"], false);
     assert_eq!(of("/wants-all").headers["urgency"], "normal");
+    assert_eq!(of("/wants-all").headers["topic"].len(), 32, "a later one of its room replaces it");
 }
 
 #[tokio::test]
@@ -321,4 +328,18 @@ async fn an_agent_who_is_assigned_is_notified_of_the_waiting_question() {
     let payload = scene.received("/ann", 1).await[0].payload();
     assert_eq!(json!([payload["seq"], payload["from"]]), json!([question, customer]));
     assert_eq!(scene.all_received().await.len(), 1, "nothing waits for an agent who is only added");
+}
+
+#[tokio::test]
+async fn nothing_reaches_a_user_who_has_paused_or_a_browser_that_another_user_has_taken() {
+    let scene = scene().await;
+    let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
+    let (paused, replaced) = (scene.sign_up(3, "/paused").await, scene.sign_up(4, "/shared").await);
+    let mut pause = QuietTimes::none(paused);
+    pause.paused_until = NOW + 1;
+    Records::new(&*scene.store).create(&pause).await.unwrap();
+    Devices(&*scene.store).claim(ann, RecordId::from_u128(4), NOW).await.unwrap();
+    scene.send(scene.create_group(&[ann, bob, paused, replaced]).await, ann, "Hello", &[]).await;
+    scene.received("/bob", 1).await;
+    assert_eq!(scene.all_received().await.len(), 1);
 }

@@ -10,9 +10,9 @@ use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{
     rules::{
-        calendar::Weekday,
+        calendar::{Weekday, Zone},
         notifications::{
-            devices::{Devices, PushAddress, PushDevice, device_id},
+            devices::{AppOptions, Devices, PushAddress, PushDevice, device_id},
             quiet_times::QuietTimes,
         },
         programs::{backends::BackendId, integrations::RecordId},
@@ -66,9 +66,13 @@ struct QuietHoursView {
     /// When they end. If this is earlier than `from`, they end on the next day.
     #[schema(example = "07:00")]
     until: String,
-    /// Your time minus UTC, in minutes. Change it when your clocks change.
+    /// Your time minus UTC, in minutes. It counts only without a time zone.
     #[schema(example = 60)]
     utc_offset: i16,
+    /// The IANA name of your time zone, whose changes of the clocks the hours follow. Default: that of your profile, if it has `utc_offset` now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "Europe/Berlin")]
+    time_zone: Option<String>,
 }
 
 /// Whole days without notifications, every week.
@@ -162,7 +166,7 @@ async fn show(
     let rooms = settings.rooms.into_iter();
     let rooms = rooms.filter(|(_, chosen)| *chosen != RoomNotifications::default());
     Ok(Answer(NotificationSettingsView {
-        quiet_hours: shown(settings.user.quiet),
+        quiet_hours: shown(times.localised(settings.user.quiet, rest.clock.now()), times.hours_zone),
         quiet_days: times.days.map(|quiet| QuietDaysView { days: quiet.days, time_zone: quiet.zone.into() }),
         paused_until: Some(times.paused_until).filter(|until| *until > rest.clock.now()),
         show_text: settings.user.shows_text,
@@ -178,9 +182,11 @@ async fn change(
     caller: SignedIn,
     Json(request): Json<NotificationSettingsRequest>,
 ) -> Result<StatusCode, Problem> {
+    let zone = request.quiet_hours.as_ref().and_then(|hours| hours.time_zone.as_deref());
+    let zone = zone.map(Validator::time_zone).transpose()?;
     let quiet = request.quiet_hours.map(|hours| parsed(&hours)).transpose()?.unwrap_or_default();
     let chosen = UserNotifications { quiet, shows_text: request.show_text };
-    rest.store.set_user_notifications(caller.user, chosen).await?;
+    rest.set_notifications(caller.user, chosen, zone).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -261,8 +267,14 @@ impl From<&PushDevice> for AppView {
 /// An installation of an Android or iOS app.
 #[derive(Deserialize, ToSchema)]
 struct PushAppRequest {
-    /// The registration token that the app has received from FCM.
-    token: String,
+    /// The registration token that the app has received from FCM. Either this or `fid` is required.
+    token: Option<String>,
+    /// The app's Firebase installation id.
+    fid: Option<String>,
+    /// Whether Android gets data messages, with `title` and `body` among the data, from which the app shows its own notifications. FCM
+    /// neither collapses nor throttles these. Default: no.
+    #[serde(default, deserialize_with = "input::or_default")]
+    data_only: bool,
 }
 
 /// A browser or app that a backend's user has signed out of.
@@ -294,12 +306,15 @@ impl From<PushSubscription> for SubscriptionView {
     }
 }
 
-/// A browser's subscription, as `PushSubscription.toJSON()` returns it. Other fields are ignored.
+/// A browser's subscription, as `PushSubscription.toJSON()` returns it.
 #[derive(Deserialize, ToSchema)]
 struct PushSubscriptionRequest {
     /// The URL of its push service.
     endpoint: String,
     keys: PushSubscriptionKeys,
+    /// When the browser ends it. The server learns that from the push service instead.
+    #[serde(rename = "expirationTime")]
+    _expiration_time: Option<f64>,
 }
 
 /// The keys of a subscription, in base64url.
@@ -336,7 +351,7 @@ async fn subscriptions(
 /// Get notifications in this browser while you are not connected, until this device signs out.
 ///
 /// A device has at most 4 subscriptions: a new one replaces the oldest. Repeat the request each time that the browser starts:
-/// subscriptions can end without notice.
+/// subscriptions can end without notice. Another user who had registered the endpoint gets nothing more there.
 ///
 /// For a backend's user, the rules of `PUT /v1/me/push/fcm` apply instead.
 #[utoipa::path(put, path = "/v1/me/push", tag = "notifications", operation_id = "create_push_subscription",
@@ -365,10 +380,10 @@ async fn subscribe(
     let id = device_id(&request.endpoint);
     if BackendId::of_user(caller.user).is_some() {
         let address = PushAddress::WebPush { endpoint: request.endpoint.clone(), public_key, secret };
-        let created_at = rest.register_device(caller, address).await?.registered_at;
+        let created_at = rest.register_device(caller, address, AppOptions::default()).await?.registered_at;
         return Ok(Answer(SubscriptionView { id: id.to_string(), endpoint: request.endpoint, created_at }));
     }
-    Devices(&*rest.store).release(id).await?;
+    Devices(&*rest.store).claim(caller.user, id, rest.clock.now()).await?;
     let new = PushSubscription {
         id: id.to_bytes(),
         user: caller.user,
@@ -401,18 +416,24 @@ async fn subscribe(
 async fn register_app(
     State(rest): State<Rest>,
     Extension(caller): Extension<Identity>,
-    Json(PushAppRequest { token }): Json<PushAppRequest>,
+    Json(PushAppRequest { token, fid, data_only }): Json<PushAppRequest>,
 ) -> Result<Answer<AppView>, Problem> {
     if !rest.settings.has_fcm {
         return Err(Problem::new(ErrorCode::Unsupported, "this server sends nothing to FCM"));
     }
+    let app = AppOptions { has_installation_id: fid.is_some(), is_data_only: data_only };
+    let (field, token) = match (token, fid) {
+        (Some(token), None) => ("token", token),
+        (None, Some(fid)) => ("fid", fid),
+        _ => return Err(Problem::field("token", "or `fid` is required, but not both")),
+    };
     if !(1..=FCM_TOKEN_BYTES).contains(&token.len()) || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(Problem::field("token", "must have 1 to 1,024 visible ASCII characters"));
+        return Err(Problem::field(field, "must have 1 to 1,024 visible ASCII characters"));
     }
     if token.starts_with("ExponentPushToken[") || token.starts_with("ExpoPushToken[") {
         return Err(Problem::field("token", "must be a token of FCM, not of Expo's push service"));
     }
-    Ok(Answer(AppView::from(&rest.register_device(caller, PushAddress::Fcm(token)).await?)))
+    Ok(Answer(AppView::from(&rest.register_device(caller, PushAddress::Fcm(token), app).await?)))
 }
 
 /// Unregister a browser or app of a backend's user who has signed out.
@@ -470,9 +491,14 @@ impl RestContext {
     }
 }
 
-fn shown(QuietHours { from, until, utc_offset }: QuietHours) -> Option<QuietHoursView> {
+fn shown(QuietHours { from, until, utc_offset }: QuietHours, zone: Option<Zone>) -> Option<QuietHoursView> {
     let time = |minutes: u16| format!("{:02}:{:02}", minutes / 60, minutes % 60);
-    (from != until).then(|| QuietHoursView { from: time(from), until: time(until), utc_offset })
+    (from != until).then(|| QuietHoursView {
+        from: time(from),
+        until: time(until),
+        utc_offset,
+        time_zone: zone.map(String::from),
+    })
 }
 
 fn parsed(hours: &QuietHoursView) -> Result<QuietHours, Problem> {

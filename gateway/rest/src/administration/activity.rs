@@ -64,6 +64,9 @@ struct ActivityEntry {
     /// The name of the first user in `subject` or `detail`.
     #[serde(skip_serializing_if = "Option::is_none")]
     user_name: Option<String>,
+    /// The name of a second user there, such as the recipient of a hand-over.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_name: Option<String>,
     /// The name of the first room there. Empty for a direct room, and absent for callers with the role `limited`.
     #[serde(skip_serializing_if = "Option::is_none")]
     room_name: Option<String>,
@@ -73,9 +76,10 @@ impl ActivityEntry {
     fn new(act: AuditRecord, names: &Names, shows_rooms: bool) -> Self {
         let actor_name = act.actor.and_then(|actor| names.user(actor)).map(str::to_owned);
         let user_name = names.user_in(&act).map(str::to_owned);
+        let other_name = names.other_user_in(&act).map(str::to_owned);
         let room_name = names.room_in(&act).filter(|_| shows_rooms).map(str::to_owned);
         let AuditRecord { at, actor, action, subject, address, detail } = act;
-        Self { at, actor, action, subject, address, detail, actor_name, user_name, room_name }
+        Self { at, actor, action, subject, address, detail, actor_name, user_name, other_name, room_name }
     }
 }
 

@@ -10,8 +10,9 @@ use operations::{
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::{
-    backends::{ApiKey, Backend, IgnoredField, KeyId, KeyScope},
+    backends::{ApiKey, Backend, KeyId, KeyScope},
     feed::FeedWebhook,
+    integrations::Receiver,
 };
 use utoipa::ToSchema;
 
@@ -54,28 +55,6 @@ struct BackendView {
     /// Its message hook, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     message_hook: Option<MessageHookState>,
-    /// At most 20 unknown fields that its requests have had in the last 7 days, the newest first. Absent if there are none.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(required = false)]
-    ignored_fields: Vec<IgnoredFieldView>,
-}
-
-/// A field that the server does not know, and has ignored.
-#[derive(Serialize, ToSchema)]
-#[schema(as = IgnoredField)]
-struct IgnoredFieldView {
-    /// The method and the route, such as `PUT /v1/backend/users/{user}`.
-    request: String,
-    /// The name of the field.
-    field: String,
-    /// When it was sent, in milliseconds since 1970. It is updated at most once a day.
-    at: Millis,
-}
-
-impl From<IgnoredField> for IgnoredFieldView {
-    fn from(IgnoredField { request, field, at }: IgnoredField) -> Self {
-        Self { request, field, at }
-    }
 }
 
 /// How the message hook of a backend is doing.
@@ -145,11 +124,12 @@ struct KeyRequest {
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
     let hooks = rest.records::<FeedWebhook>().list(0).await?;
     let mut staff = rest.all_staff().await?;
-    let shown = |(Backend { id, name, created_at, keys, message_hook, ignored_fields, .. }, display_name)| {
+    let pause_of = |receiver: &Receiver| receiver.is_paused().then(|| Receiver::PAUSE_REASON.to_owned());
+    let shown = |(Backend { id, name, created_at, keys, message_hook, .. }, display_name)| {
         let webhook = hooks.iter().find(|hook| hook.backend == id).map(|hook| WebhookState {
             host: host_of(&hook.receiver),
             failures: hook.failures,
-            last_error: hook.last_error.clone(),
+            last_error: pause_of(&hook.receiver).or_else(|| hook.last_error.clone()),
         });
         BackendView {
             name,
@@ -158,10 +138,9 @@ async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<B
             keys: keys.into_iter().map(KeyView::from).collect(),
             staff: staff.remove(&id).into_iter().flatten().map(Profile::from).collect(),
             webhook,
-            ignored_fields: rest.recent_ignored_fields(ignored_fields).into_iter().map(Into::into).collect(),
             message_hook: message_hook.map(|hook| MessageHookState {
                 host: host_of(&hook.receiver),
-                last_error: hook.last_failure.map(|(_, error)| error),
+                last_error: pause_of(&hook.receiver).or(hook.last_failure.map(|(_, error)| error)),
             }),
         }
     };

@@ -105,6 +105,10 @@ struct ServerInvite {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     guest: bool,
+    /// Present if the mail server has refused its mail, or was not available. Invite the address again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    mail_failed: bool,
     /// The rooms that it leads into.
     rooms: Vec<RoomName>,
     /// Its last 20 users, the newest first.
@@ -140,6 +144,7 @@ async fn views(
         uses: record.uses,
         email: details.email,
         guest: details.guest,
+        mail_failed: details.mail_failed,
         rooms: found.rooms(&details.rooms),
         used_by: found.users(&details.used_by),
     };

@@ -255,11 +255,10 @@ async fn close_in_room(
     Checked(room): Checked<RoomId>,
     Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    if first_report_to(&*rest.store, room, room, seq)
-        .await?
-        .is_some_and(|report| report.author != caller.user)
-    {
+    let report = first_report_to(&*rest.store, room, room, seq).await?;
+    if let Some(author) = report.map(|report| report.author).filter(|author| *author != caller.user) {
         rest.store.delete_reports(room, room, seq).await?;
+        rest.audit(caller.action(Action::ReportClosed, author).with_detail(format!("{seq} in {room}"))).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -2,7 +2,10 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, administration::HandOver};
+use operations::{
+    SignedIn,
+    administration::{HandOver, KeptSecrets},
+};
 use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -47,8 +50,10 @@ struct HandOverRequest {
     #[schema(value_type = String)]
     to: UserId,
     /// Revokes the tokens of the bots, and switches outgoing webhooks and commands off, so that the previous owner can't read on with
-    /// them. That includes those of earlier hand-overs. Default: `false`.
+    /// them. That includes those of earlier hand-overs. Default: `true`.
     replace_secrets: Option<bool>,
+    /// Gives the incoming webhooks whose URLs the previous owner has received new ones. Default: as `replace_secrets`.
+    renew_urls: Option<bool>,
     /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
     password: Option<String>,
 }
@@ -66,6 +71,19 @@ struct HandedOver {
     skipped: Vec<RoomName>,
     /// What the previous owner can still read or write with.
     working_secrets: Vec<WorkingSecretView>,
+    /// The incoming webhooks whose senders need a new URL.
+    renewed: Vec<RenewedHook>,
+}
+
+/// An incoming webhook with a new URL.
+#[derive(Serialize, ToSchema)]
+struct RenewedHook {
+    /// Its id.
+    id: String,
+    /// Its name.
+    name: String,
+    /// Its new URL, which is shown only now.
+    url: String,
 }
 
 /// Disable an account. Its sessions, its links and the tokens of its bots are revoked, and it loses the administrator's role.
@@ -184,14 +202,20 @@ async fn hand_over(
     Json(request): Json<HandOverRequest>,
 ) -> Result<Answer<HandedOver>, Problem> {
     let by = rest.confirm(caller, request.password.as_deref()).await?;
-    let HandOver { rooms, bots, webhooks, skipped } =
-        rest.hand_over(by, user, request.to, request.replace_secrets.unwrap_or(false)).await?;
+    let replaces = request.replace_secrets.unwrap_or(true);
+    let kept = KeptSecrets { readers: !replaces, urls: !request.renew_urls.unwrap_or(replaces) };
+    let HandOver { rooms, bots, webhooks, skipped, renewed } =
+        rest.hand_over(by, user, request.to, kept).await?;
     rest.integrations.outgoing.list_changed();
     Ok(Answer(HandedOver {
         rooms,
         bots,
         webhooks,
         skipped: skipped.into_iter().map(RoomName::from).collect(),
+        renewed: renewed
+            .into_iter()
+            .map(|(hook, url)| RenewedHook { id: hook.id.to_string(), name: hook.name, url })
+            .collect(),
         working_secrets: secret_views(&rest, rest.working_secrets_of(by, user).await?).await?,
     }))
 }

@@ -2,7 +2,6 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use integrations::signature::new_secret;
 use operations::backends::BackendCaller;
 use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
@@ -12,7 +11,7 @@ use store::rules::programs::{
 };
 use utoipa::ToSchema;
 
-use super::webhook::checked_url;
+use super::webhook::{checked_url, receiver};
 use crate::{
     context::{Rest, Routes},
     extract::Json,
@@ -53,7 +52,7 @@ struct MessageHookRequest {
 #[derive(Serialize, ToSchema)]
 #[schema(as = MessageHook)]
 struct MessageHookView {
-    /// Where requests go.
+    /// Where requests go. Empty while the hook is paused, because the key that has set it was revoked.
     url: String,
     /// Signs each request by Standard Webhooks.
     secret: String,
@@ -70,8 +69,9 @@ struct MessageHookView {
 }
 
 fn answer(hook: Option<MessageHook>) -> Result<Answer<MessageHookView>, Problem> {
-    let MessageHook { receiver: Receiver { url, secret }, timeout_ms, accepts_on_failure, last_failure } =
-        hook.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this backend has no message hook"))?;
+    let MessageHook {
+        receiver: Receiver { url, secret }, timeout_ms, accepts_on_failure, last_failure, ..
+    } = hook.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this backend has no message hook"))?;
     let on_failure = if accepts_on_failure { HookFailurePolicy::Accept } else { HookFailurePolicy::Reject };
     let (last_failed_at, last_error) = last_failure.unzip();
     Ok(Answer(MessageHookView { url, secret, timeout_ms, on_failure, last_error, last_failed_at }))
@@ -91,15 +91,12 @@ async fn put(
     }
     let accepts = on_failure.map(|policy| policy == HookFailurePolicy::Accept);
     let replace = |old: Option<&MessageHook>| {
-        let secret = secret.clone().or_else(|| Some(old?.receiver.secret.clone()));
         Some(MessageHook {
-            receiver: Receiver {
-                url: url.clone(),
-                secret: secret.unwrap_or_else(|| new_secret(&*rest.random)),
-            },
+            receiver: receiver(&rest, &url, secret.as_deref(), old.map(|old| &old.receiver)),
             timeout_ms: timeout_ms.or(old.map(|old| old.timeout_ms)).unwrap_or(DEFAULT_TIMEOUT_MS),
             accepts_on_failure: accepts.or(old.map(|old| old.accepts_on_failure)).unwrap_or(false),
             last_failure: None,
+            set_by: Some(caller.key),
         })
     };
     answer(rest.change_message_hook(&caller, replace).await?)

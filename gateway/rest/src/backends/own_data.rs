@@ -44,7 +44,7 @@ async fn find_room(
     room_view(&rest, access, caller).await.map(Answer)
 }
 
-/// Replace your `data`. Only for the users of a backend.
+/// Replace your `data`. Only for the users of a backend that has no message hook.
 #[utoipa::path(put, path = "/v1/me/data", tag = "accounts", operation_id = "set_own_data",
     request_body = DataRequest, responses((status = 204)))]
 async fn set_of_user(

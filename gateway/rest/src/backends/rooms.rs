@@ -37,9 +37,11 @@ struct BackendRoomRequest {
     /// What the room is about. More than 256 characters are cut in the same way. An empty string removes it.
     #[serde(default, deserialize_with = "input::any_text")]
     topic: Option<String>,
-    /// At most 100 users, who are added, and created if they are new. Those who are banned or erased are left out. Nobody is removed.
+    /// At most 100 users, who are added, and created if they are new. Those who are banned or erased are left out.
     #[schema(value_type = Option<Vec<String>>)]
     members: Option<Vec<JsonId>>,
+    /// Removes your users who are not among `members`. Staff stay. Default: nobody is removed.
+    only_members: Option<bool>,
     /// Your data, at most 4 KiB. All members read it, and administrators of the room can replace it.
     #[schema(value_type = Option<Object>)]
     data: Option<DataObject>,
@@ -114,9 +116,19 @@ async fn put(
     Path(PathId(id)): Path<PathId>,
     MaybeJson(request): MaybeJson<BackendRoomRequest>,
 ) -> Result<Answer<BackendRoomView>, Problem> {
-    let BackendRoomRequest { name, topic, members, data, trusted, archived } = request;
-    let change =
-        RoomChange { name, topic, members: ids::all(members), own: OwnData { data, trusted }, archived };
+    let BackendRoomRequest { name, topic, members, only_members, data, trusted, archived } = request;
+    let only_members = only_members.unwrap_or(false);
+    if only_members && members.is_none() {
+        return Err(Problem::field("only_members", "needs `members`"));
+    }
+    let change = RoomChange {
+        name,
+        topic,
+        members: ids::all(members),
+        only_members,
+        own: OwnData { data, trusted },
+        archived,
+    };
     Ok(Answer(BackendRoomView::new(&id, rest.put_room(&caller, &id, change).await?)))
 }
 

@@ -40,7 +40,7 @@ struct BackendWebhookRequest {
 /// The webhook of a backend.
 #[derive(Serialize, ToSchema)]
 struct BackendWebhook {
-    /// Where events go.
+    /// Where events go. Empty while the webhook is paused, because the key that has set it was revoked.
     url: String,
     /// Signs each request by Standard Webhooks.
     secret: String,
@@ -52,9 +52,10 @@ struct BackendWebhook {
 }
 
 fn answer(hook: Option<FeedWebhook>) -> Result<Answer<BackendWebhook>, Problem> {
-    let FeedWebhook { receiver: Receiver { url, secret }, failures, last_error, .. } =
+    let FeedWebhook { receiver, failures, last_error, .. } =
         hook.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this backend has no webhook"))?;
-    Ok(Answer(BackendWebhook { url, secret, failures, last_error }))
+    let last_error = receiver.is_paused().then(|| Receiver::PAUSE_REASON.to_owned()).or(last_error);
+    Ok(Answer(BackendWebhook { url: receiver.url, secret: receiver.secret, failures, last_error }))
 }
 
 /// Set your webhook. Scope `read`. It gets the answers of `GET /v1/backend/feed` as POST requests, each until it answers with 2xx.
@@ -68,21 +69,15 @@ async fn put(
     let url = checked_url(&rest, &request.url, request.secret.as_deref())?;
     let after = request.after.map(|text| parse_cursor("after", &text)).transpose()?;
     let (backend, end) = (caller.id, Journal::of(&*rest.store, caller.id).end().await?);
-    let replace = |old: Option<FeedWebhook>| {
-        let (cursor, secret) =
-            old.map_or_else(|| (end, new_secret(&*rest.random)), |old| (old.cursor, old.receiver.secret));
-        let receiver = Receiver { url: url.clone(), secret: request.secret.clone().unwrap_or(secret) };
-        Some(FeedWebhook {
-            backend,
-            receiver,
-            cursor: after.unwrap_or(cursor),
-            failures: 0,
-            last_error: None,
-        })
+    let replace = |old: Option<FeedWebhook>| FeedWebhook {
+        backend,
+        cursor: after.or(old.as_ref().map(|old| old.cursor)).unwrap_or(end),
+        receiver: receiver(&rest, &url, request.secret.as_deref(), old.as_ref().map(|old| &old.receiver)),
+        failures: 0,
+        last_error: None,
+        set_by: Some(caller.key),
     };
-    let hook = rest.records().change(Backend::key_of(backend), replace).await?;
-    rest.rooms.servers().feed_changed(backend);
-    answer(hook)
+    answer(rest.change_backend_webhook(&caller, replace).await?)
 }
 
 /// Get your webhook. Scope `read`.
@@ -107,4 +102,10 @@ pub(super) fn checked_url(rest: &Rest, url: &str, secret: Option<&str>) -> Resul
         return Err(Problem::field("secret", "must be whsec_ and 24 to 64 bytes in base64"));
     }
     Ok(url)
+}
+
+/// A receiver with the chosen secret, or else with that of the `old` one, or else with a new one.
+pub(super) fn receiver(rest: &Rest, url: &str, secret: Option<&str>, old: Option<&Receiver>) -> Receiver {
+    let secret = secret.or(old.filter(|old| !old.is_paused()).map(|old| old.secret.as_str()));
+    Receiver { url: url.to_owned(), secret: secret.map_or_else(|| new_secret(&*rest.random), str::to_owned) }
 }

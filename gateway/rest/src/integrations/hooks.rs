@@ -228,7 +228,7 @@ async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> 
     let token = KeyedSecret::parse(token).ok_or_else(unknown)?;
     let hook = rest.records::<IncomingHook>().get(token.key()).await?;
     let hook = hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)?;
-    if hook.switched_off {
+    if hook.switched_off || rest.has_lost_its_user(&hook).await? {
         Err(SenderError::new(StatusCode::FORBIDDEN, "action_prohibited"))
     } else {
         Ok(hook)

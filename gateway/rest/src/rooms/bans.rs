@@ -34,6 +34,6 @@ impl RestContext {
         let Some(BanReason { reason, .. }) = reasons.find(|reason| reason.user == member.user) else {
             return Ok(problem);
         };
-        Ok(problem.with_fields(vec![FieldProblem { field: "reason", message: reason.into() }]))
+        Ok(problem.with_fields(vec![FieldProblem { field: "reason".into(), message: reason.into() }]))
     }
 }

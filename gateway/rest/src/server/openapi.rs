@@ -3,8 +3,6 @@
 use serde_json::{Map, Value, json};
 use utoipa::openapi::OpenApi;
 
-use crate::ignored_fields;
-
 /// What precedes the name of a schema in a reference.
 const SCHEMAS: &str = "#/components/schemas/";
 /// The schema that utoipa makes of aliases such as `Seq` and `Millis`.
@@ -23,9 +21,6 @@ pub(crate) fn finish(api: &OpenApi) -> Value {
     let mut schemas: Map<String, Value> = named.map(|(name, schema)| finish_schema(name, schema)).collect();
     complete_bodies(&mut schemas);
     document["webhooks"] = webhooks();
-    for operation in values(&mut document["paths"]).flat_map(values) {
-        describe_ignored_fields(operation, &mut schemas);
-    }
     document["components"]["schemas"] = Value::Object(schemas.clone());
     rewrite_references(&mut document, &number);
     for operation in values(&mut document["paths"]).flat_map(values) {
@@ -111,22 +106,6 @@ fn webhooks() -> Value {
             json!({ "description": "You have handled the events. Any status of success counts." }),
         ),
     })
-}
-
-/// The guard adds this field to the responses to a backend's requests with a JSON body.
-fn describe_ignored_fields(operation: &Value, schemas: &mut Map<String, Value>) {
-    let has_json = operation["requestBody"]["content"].get("application/json").is_some();
-    if has_json
-        && operation["security"][0].get("api_key").is_some()
-        && let Some(name) = target(&operation["responses"]["200"]["content"]["application/json"]["schema"])
-        && let Some(schema) = schemas.get_mut(name)
-    {
-        schema["properties"][ignored_fields::FIELD] = json!({
-            "type": "array",
-            "items": { "type": "string" },
-            "description": "At most 20 fields of a backend's request that the server does not know. Absent if there are none.",
-        });
-    }
 }
 
 /// Gives references to lists their new names, and replaces references to [`NUMBER`] by `number`.

@@ -1,59 +1,45 @@
-use super::{load, names_all};
+use super::{load, names_all, refusal};
 
 #[test]
-fn a_value_of_another_type_is_named_with_the_value_in_use_and_deletes_no_more_than_before() {
-    for (text, days) in
-        [("true", 0), ("\"yes\"", 0), ("false", 0), ("0.4", 0), ("1.5", 2), ("-3.0", 0), ("1.000", 1)]
-    {
-        let config = load(&format!("[retention]\nmax_age_days = {text}"), &[]).unwrap();
-        assert_eq!(config.retention.max_age_days, days, "{text}");
-        names_all(
-            &config.warnings.concat(),
-            &["retention.max_age_days", &format!("the value in use is {days}")],
-        );
+fn a_value_of_another_type_is_refused() {
+    for text in ["true", "\"yes\"", "false", "0.4", "1.5", "-3.0", "1.000"] {
+        let error = refusal(&format!("[retention]\nmax_age_days = {text}"), &[]);
+        names_all(&error, &["retention.max_age_days", "expected a whole number"]);
     }
     for (name, text, said) in [
-        (
-            "RETENTION__MAX_ENTRIES",
-            "on",
-            "retention.max_entries is \"on\", but expects a whole number: the value in use is 0",
-        ),
-        ("RETENTION__ACTIVITY_DAYS", "TRUE", "the value in use is 90"),
-        (
-            "FILES__USER_MIB",
-            "yes",
-            "files.user_mib is \"yes\", but expects a whole number: the value in use is 1",
-        ),
-        ("TELEMETRY__RATIO", "off", "the value in use is 0"),
-        ("SCYLLA__PASSWORD", "\"sesame\"", "quotation marks in ROOKERY__SCYLLA__PASSWORD"),
+        ("RETENTION__MAX_ENTRIES", "on", "retention.max_entries is \"on\" in the environment"),
+        ("FILES__USER_MIB", "yes", "expected a whole number"),
+        ("TELEMETRY__RATIO", "off", "expected a number"),
     ] {
-        let warnings = load("", &[(&format!("ROOKERY__{name}"), text)]).unwrap().warnings.concat();
-        assert!(warnings.contains(said) && !warnings.contains("sesame"), "{warnings}");
+        names_all(&refusal("", &[(&format!("ROOKERY__{name}"), text)]), &[said]);
     }
-    let config =
-        load("[admin]\nsocket = false\n[push]\nenabled = 2\n[scylla]\npassword = 1.10", &[]).unwrap();
-    let said =
-        ["admin.socket is false", "in use is \"false\"", "push.enabled is 2", "scylla.password is (secret)"];
-    names_all(&config.warnings.concat(), &said);
+    for (text, said) in [
+        ("admin.socket = false", "admin.socket is false"),
+        ("push.enabled = 2", "push.enabled is 2"),
+        ("scylla.password = 1.10", "scylla.password is (secret)"),
+    ] {
+        names_all(&refusal(text, &[]), &[said]);
+    }
 }
 
 #[test]
-fn a_variable_with_a_wrong_separator_is_named_with_the_value_in_use() {
+fn quotation_marks_in_a_variable_are_named_without_the_value() {
+    let warnings = load("", &[("ROOKERY__SCYLLA__PASSWORD", "\"sesame\"")]).unwrap().warnings;
+    assert_eq!(warnings, ["the quotation marks in ROOKERY__SCYLLA__PASSWORD are part of its value"]);
+}
+
+#[test]
+fn a_variable_with_a_wrong_separator_is_refused() {
     for name in ["ROOKERY_AUTH__REGISTRATION", "ROOKERY_AUTH_REGISTRATION", "rookery.auth.registration"] {
-        let warnings = load("", &[(name, "closed")]).unwrap().warnings.concat();
-        names_all(&warnings, &[name, "auth.registration is \"open\"", "ROOKERY__AUTH__REGISTRATION"]);
+        names_all(&refusal("", &[(name, "closed")]), &[name, "ROOKERY__AUTH__REGISTRATION"]);
     }
-    names_all(
-        &load("", &[("ROOKERY_AUTH__SIGNUP", "closed")]).unwrap().warnings.concat(),
-        &["ROOKERY_AUTH__SIGNUP"],
-    );
+    names_all(&refusal("", &[("ROOKERY_AUTH__SIGNUP", "closed")]), &["ROOKERY_AUTH__SIGNUP"]);
 }
 
 #[test]
-fn a_data_folder_that_is_empty_or_begins_with_a_tilde_gets_a_warning() {
-    for (folder, said) in [("", "current folder"), ("~/data", "not the home folder")] {
-        let warnings = load("", &[("ROOKERY__STORE__FOLDER", folder)]).unwrap().warnings.concat();
-        names_all(&warnings, &["store.folder", said]);
+fn a_data_folder_that_is_empty_or_begins_with_a_tilde_is_refused() {
+    for (folder, said) in [("", "is empty"), ("~/data", "not the home folder")] {
+        names_all(&refusal("", &[("ROOKERY__STORE__FOLDER", folder)]), &["store.folder", said]);
     }
 }
 
@@ -65,6 +51,9 @@ fn values_with_a_clear_meaning_and_the_variables_of_other_programs_get_no_warnin
         ("ROOKERY__SEARCH__ENABLED", "off"),
         ("ROOKERY_TOKEN", "of the terminal"),
         ("ROOKERY_SERVICE_HOST", "of Kubernetes"),
+        ("ROOKERY_MAIL_PORT", "tcp://10.0.0.1:25"),
+        ("ROOKERY_RETENTION_MAX_AGE_DAYS", "30"),
+        ("ROOKERY_SEARCH_ENABLED", "from which a script sets the other one"),
     ];
     assert_eq!(load(text, &variables).unwrap().warnings, [""; 0]);
 }

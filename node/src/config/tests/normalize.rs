@@ -46,7 +46,7 @@ fn values_get_the_form_in_which_they_are_compared() {
 }
 
 #[test]
-fn a_value_that_can_never_match_gets_a_warning() {
+fn a_value_that_can_never_match_is_refused() {
     for (key, written) in [
         ("listen.origins", "https://app-*.example.com"),
         ("listen.origins", "https://app.example:port"),
@@ -57,9 +57,8 @@ fn a_value_that_can_never_match_gets_a_warning() {
         ("files.types", "text/csv"),
         ("files.types", "images/*"),
     ] {
-        let (value, warnings) = loaded(key, written);
-        assert_eq!((value.as_str(), warnings.len()), (written, 1));
-        names_all(&warnings[0], &[key, written, "never matches"]);
+        let variable = format!("ROOKERY__{}", key.replace('.', "__"));
+        names_all(&refusal("", &[(&variable, written)]), &[key, written, "never matches"]);
     }
 }
 

@@ -96,6 +96,10 @@ async fn a_plan_resolves_collisions_and_gives_more_readers_only_if_that_is_confi
         &write_plan(&server, "own.jsonl", &[]).replace("room:hr,hr,", "room:hr,people,"),
     );
     assert!(server.admin_error(&planned, "").contains("put a change into `new_name`"));
+    let edited =
+        write_plan(&server, "own.jsonl", &[]).replace("general,,public,public", "general,,private,public");
+    server.write_file("plan.csv", &edited);
+    assert!(server.admin_error(&planned, "").contains("put a change into `becomes`"));
     server.write_file("plan.csv", "id,becomes,new_name,new_email,existing\nroom:other,skip");
     let error = server.admin_error(&planned, "");
     assert!(

@@ -82,6 +82,8 @@ const fn granted_by(kind: Kind) -> &'static [Holding] {
         | Kind::QuietTimes
         | Kind::ProfileDetails
         | Kind::UnsentNotifications
+        | Kind::ServerRun
+        | Kind::StoredMail
         | Kind::ListedHook
         | Kind::ArchiveLock
         | Kind::OwnArchival

@@ -56,10 +56,10 @@ impl Case<'_> {
             Loss::Disabled => _ = self.administer("POST /disable", Value::Null).await,
             Loss::DisabledAndBack => self.disable_and_return().await,
             Loss::Erased => _ = self.administer("POST /erase", json!({})).await,
-            Loss::HandedOver | Loss::SecretsReplaced => {
-                let body =
-                    json!({ "to": id(colleague), "replace_secrets": self.loss == Loss::SecretsReplaced });
-                self.administer("POST /hand-over", body).await;
+            Loss::HandedOver => _ = self.administer("POST /hand-over", json!({ "to": id(colleague) })).await,
+            Loss::SecretsKept => {
+                self.administer("POST /hand-over", json!({ "to": id(colleague), "replace_secrets": false }))
+                    .await;
             }
             Loss::RoomRoleRemoved => {
                 _ = self.in_room(colleague, &format!("PUT {member}/role"), json!({ "role": "member" })).await

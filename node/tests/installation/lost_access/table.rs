@@ -41,9 +41,10 @@ listed! {
         /// The user is enabled, signs in on another device, and resumes their webhooks.
         DisabledAndBack,
         Erased,
+        /// A hand-over without options.
         HandedOver,
-        /// A hand-over with `replace_secrets`.
-        SecretsReplaced,
+        /// A hand-over that keeps the secrets, on request.
+        SecretsKept,
         RoomRoleRemoved,
         Left,
         Kicked,
@@ -163,16 +164,16 @@ const fn row(loss: Loss) -> [Expected; 18] {
         Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK,   OK],
         Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
         Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
-        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   NO],
+        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   NO,   NO,    NO,    NO,   NO],
         Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
-        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   NO],
-        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
-        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK,   OK],
+        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   NO,   NO,    NO,    NO,   NO],
+        Loss::SecretsKept       => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   NO,   OK,    OK,    OK,   OK],
         Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
         Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   NO],
-        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   OK,   NO,    OK,    OK,   NO],
-        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   OK,   NO,    OK,    OK,   NO],
-        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   OK,   NO,    OK,    OK,   NO],
+        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NO],
+        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NO],
+        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NO],
         Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NO],
         Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
         Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
@@ -271,7 +272,7 @@ impl Loss {
             | Self::DisabledAndBack
             | Self::Erased
             | Self::HandedOver
-            | Self::SecretsReplaced
+            | Self::SecretsKept
             | Self::RoomRoleRemoved
             | Self::Left
             | Self::Kicked

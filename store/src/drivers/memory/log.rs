@@ -157,7 +157,7 @@ impl RoomLog for MemoryStore {
     ) -> Result<Vec<Row>, StoreError> {
         let state = self.state();
         let Some(log) = state.log(room) else { return Ok(Vec::new()) };
-        let first = log.kept.first().max(after.saturating_add(1));
+        let first = log.kept.first_row().max(after.saturating_add(1));
         if first > upto {
             return Ok(Vec::new());
         }
@@ -167,7 +167,7 @@ impl RoomLog for MemoryStore {
     async fn rows_before(&self, room: RoomId, before: Seq, limit: usize) -> Result<Vec<Row>, StoreError> {
         let state = self.state();
         let Some(log) = state.log(room) else { return Ok(Vec::new()) };
-        let first = log.kept.first();
+        let first = log.kept.first_row();
         if first >= before {
             return Ok(Vec::new());
         }
@@ -196,7 +196,7 @@ impl RoomLog for MemoryStore {
         let state = self.state();
         let Some(log) = state.log(room) else { return Ok((Vec::new(), 0)) };
         let after = log.head().saturating_sub(RECENT_ROWS as u64);
-        let rows = log.rows.range(log.kept.first().max(after + 1)..).map(|(_, row)| row.clone());
+        let rows = log.rows.range(log.kept.first_row().max(after + 1)..).map(|(_, row)| row.clone());
         Ok((rows.collect(), log.marks_upto()))
     }
 
@@ -246,6 +246,13 @@ impl RoomLog for MemoryStore {
 
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {
         Ok(self.state().log(room).map_or_else(RetentionState::default, |log| log.kept))
+    }
+
+    async fn set_expired(&self, room: RoomId, upto: Seq) -> Result<(), StoreError> {
+        let mut state = self.state();
+        let kept = &mut state.logs.entry(room).or_default().kept;
+        kept.expired = upto.max(kept.expired);
+        Ok(())
     }
 
     async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {

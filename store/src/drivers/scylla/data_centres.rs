@@ -195,7 +195,7 @@ impl Placement {
 
 fn names(replication: &Replication) -> impl Iterator<Item = &String> {
     let centres = match replication {
-        Replication::Simple(_) => &[][..],
+        Replication::Automatic | Replication::Simple(_) => &[][..],
         Replication::Network(centres) => centres,
     };
     centres.iter().map(|(name, _)| name)

@@ -10,9 +10,11 @@ type Version = (u32, u32, u32);
 /// The first ScyllaDB version with conditional writes on tablets.
 const CONDITIONAL_TABLETS_SINCE: Version = (2025, 4, 0);
 
-/// The first release of each ScyllaDB branch in which conditional writes survive a tablet's move after `ALTER TABLE`. Later
-/// branches have the fix from their start.
-const RELIABLE_TABLETS_SINCE: [Version; 2] = [(2026, 1, 10), (2026, 2, 3)];
+/// The first release of each ScyllaDB branch without known faults that lose conditional writes, or return stale rows to reversed
+/// reads. Later branches have the fixes from their start, and the other branches lack some.
+const SAFE_SINCE: [Version; 3] = [(2026, 1, 18), (2026, 3, 8), (2026, 4, 1)];
+/// [`SAFE_SINCE`] in a sentence.
+pub(super) const SAFE_VERSIONS: &str = "2026.1.18, 2026.3.8, 2026.4.1, or a later release of these branches";
 
 /// The first versions with tablets: ScyllaDB Open Source, whose versions end with 6.2, and ScyllaDB Enterprise.
 const TABLETS_SINCE: [Version; 2] = [(6, 0, 0), (2024, 2, 0)];
@@ -45,7 +47,7 @@ impl Dialect {
         match self {
             Self::Cassandra(_) => None,
             Self::Scylla(None) => Some(false),
-            Self::Scylla(Some(version)) => has_tablets(version).then(|| has_reliable_tablets(version)),
+            Self::Scylla(Some(version)) => has_tablets(version).then(|| is_safe(version)),
         }
     }
 
@@ -74,7 +76,7 @@ impl Dialect {
             Self::Scylla(Some(version)) if tablets && numbers(version) < CONDITIONAL_TABLETS_SINCE => {
                 Err(StoreError::Invalid(format!(
                     "keyspace {keyspace} uses tablets, on which ScyllaDB {version} has no conditional writes: use \
-                     2026.1.10 or later, or make the keyspace WITH tablets = {{'enabled': false}}"
+                     {SAFE_VERSIONS}, or make the keyspace WITH tablets = {{'enabled': false}}"
                 )))
             }
             Self::Cassandra(version) if numbers(version).0 < 5 => {
@@ -84,17 +86,11 @@ impl Dialect {
         }
     }
 
-    /// What operators should know about this version. `tablets`: the keyspace uses them.
-    pub(super) fn warning(&self, keyspace: &str, tablets: bool) -> Option<String> {
+    /// The version of ScyllaDB, if it is known to lose writes.
+    pub(super) fn faulty_version(&self) -> Option<&str> {
         match self {
-            Self::Scylla(None) => Some(
-                "can't check ScyllaDB's version, so a new keyspace gets no tablets: grant SELECT on system.versions".to_owned(),
-            ),
-            Self::Scylla(Some(version)) if tablets && !has_reliable_tablets(version) => Some(format!(
-                "keyspace {keyspace} uses tablets, on which conditional writes of ScyllaDB {version} can fail after a node has \
-                 joined: upgrade to 2026.1.10, 2026.2.3 or a later release of these branches"
-            )),
-            Self::Scylla(Some(_)) | Self::Cassandra(_) => None,
+            Self::Scylla(Some(version)) if !is_safe(version) => Some(version),
+            Self::Scylla(_) | Self::Cassandra(_) => None,
         }
     }
 
@@ -137,10 +133,10 @@ fn has_tablets(version: &str) -> bool {
     version >= if version.0 < FIRST_YEAR { open_source } else { enterprise }
 }
 
-fn has_reliable_tablets(version: &str) -> bool {
-    let version = numbers(version);
-    let [older, newer] = RELIABLE_TABLETS_SINCE;
-    version >= if (version.0, version.1) == (older.0, older.1) { older } else { newer }
+fn is_safe(version: &str) -> bool {
+    let (version, [.., newest]) = (numbers(version), SAFE_SINCE);
+    let of_branch = SAFE_SINCE.into_iter().find(|first| (first.0, first.1) == (version.0, version.1));
+    version >= of_branch.unwrap_or(newest)
 }
 
 /// Missing numbers are 0.
@@ -170,16 +166,15 @@ mod tests {
     }
 
     #[test]
-    fn only_versions_with_the_fixes_get_tablets_and_the_others_keep_theirs_with_a_warning() {
-        for version in ["2025.4.0-rc1", "2025.4.12", "2026.1.9", "2026.2.2"] {
+    fn versions_without_the_fixes_are_faulty_and_get_no_tablets_but_keep_theirs() {
+        for version in ["2025.4.0-rc1", "2026.1.11", "2026.1.17", "2026.2.12", "2026.3.7", "2026.4.0"] {
+            assert_eq!(scylla(version).faulty_version(), Some(version));
             assert_eq!(scylla(version).wants_tablets(), Some(false), "{version}");
             assert!(scylla(version).check("rookery", true).is_ok());
-            assert!(scylla(version).warning("rookery", true).unwrap().contains("2026.1.10"));
-            assert_eq!(scylla(version).warning("rookery", false), None);
         }
-        for version in ["2026.1.10-0.20260729.0f56d7c4fd", "2026.1.11", "2026.2.3", "2026.3.0", "2027.1.0"] {
+        for version in ["2026.1.18-0.20261229.0f56d7c4fd", "2026.3.8", "2026.4.1", "2026.5.0", "2027.1.0"] {
+            assert_eq!(scylla(version).faulty_version(), None);
             assert_eq!(scylla(version).wants_tablets(), Some(true), "{version}");
-            assert_eq!(scylla(version).warning("rookery", true), None);
         }
     }
 
@@ -208,7 +203,7 @@ mod tests {
     #[test]
     fn the_schema_has_no_placeholder_left() {
         let schema = include_str!("schema/1.cql");
-        for dialect in [Dialect::Cassandra("5.0".to_owned()), scylla("2026.1.10"), Dialect::Scylla(None)] {
+        for dialect in [Dialect::Cassandra("5.0".to_owned()), scylla("2026.1.18"), Dialect::Scylla(None)] {
             let filled = dialect.fill(schema);
             assert!(!filled.contains("{log}") && !filled.contains("{small}") && !filled.contains("{over"));
         }

@@ -72,7 +72,7 @@ impl Core {
         if !last.is_multiple_of(BUCKET_ROWS) {
             return Ok(1);
         }
-        Ok(self.head(room).await?.kept.first())
+        Ok(self.head(room).await?.kept.first_row())
     }
 
     async fn rows_after(
@@ -434,6 +434,10 @@ impl RoomLog for ScyllaStore {
 
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {
         Ok(self.core.head(room).await?.kept)
+    }
+
+    async fn set_expired(&self, room: RoomId, upto: Seq) -> Result<(), StoreError> {
+        self.core.upsert(&self.core.statements.put_expired, (int(upto), int(upto), room.to_bytes())).await
     }
 
     async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {

@@ -5,6 +5,8 @@ use std::{path::PathBuf, time::Duration};
 /// How many replicas to create, and where.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Replication {
+    /// As [`Self::Simple`] with three replicas, or with one on each node if there are fewer nodes.
+    Automatic,
     /// This number of replicas on any nodes. Only for a single data centre.
     Simple(u32),
     /// A number of replicas for each data centre.
@@ -12,9 +14,10 @@ pub enum Replication {
 }
 
 impl Replication {
-    /// The smallest number of replicas in a data centre.
-    pub(super) fn least_copies(&self) -> u32 {
+    /// The smallest number of replicas in a data centre, if the database has so many nodes.
+    pub(super) fn least_copies(&self, nodes: usize) -> u32 {
         match self {
+            Self::Automatic => nodes.clamp(1, 3) as u32,
             Self::Simple(copies) => *copies,
             Self::Network(centres) => centres.iter().map(|(_, copies)| *copies).min().unwrap_or_default(),
         }
@@ -86,7 +89,7 @@ pub struct MigrationOptions {
     pub home_data_centre: Option<String>,
     /// Records the first home of a keyspace while servers use it. Safe only if all of them use that data centre already.
     pub while_running: bool,
-    /// Creates the keyspace although the database can lose acknowledged messages.
+    /// Creates or updates the keyspace although the database can lose acknowledged messages.
     pub accept_risks: bool,
     /// Locks the releases before the previous one out of a keyspace that they can still use. That can't be undone. The migration looks
     /// for the lease of a cluster; the caller has looked for servers that hold none.
@@ -98,7 +101,7 @@ impl Default for ScyllaOptions {
         Self {
             contact_points: vec!["127.0.0.1:9042".to_owned()],
             keyspace: "rookery".to_owned(),
-            replication: Replication::Simple(1),
+            replication: Replication::Automatic,
             local_data_centre: None,
             credentials: None,
             tls: None,
@@ -109,5 +112,15 @@ impl Default for ScyllaOptions {
             request_timeout: Duration::from_secs(2),
             migration: MigrationOptions::default(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_keyspace_gets_three_replicas_where_there_are_three_nodes() {
+        assert_eq!([1, 2, 3, 9].map(|nodes| Replication::Automatic.least_copies(nodes)), [1, 2, 3, 3]);
     }
 }

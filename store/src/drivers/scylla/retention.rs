@@ -27,9 +27,10 @@ pub(super) struct Head {
 impl Core {
     pub(super) async fn head(&self, room: RoomId) -> Result<Head, StoreError> {
         let found = self.first(&self.statements.head, (room.to_bytes(),)).await?;
-        let (bucket, oldest, emptied): (Option<u64>, Option<u64>, Option<u64>) = found.unwrap_or_default();
-        let kept = RetentionState { oldest: oldest.unwrap_or(0), emptied: emptied.unwrap_or(0) };
-        Ok(Head { bucket: bucket.unwrap_or(0), kept })
+        let (bucket, oldest, emptied, expired) = found.unwrap_or_default();
+        let [bucket, oldest, emptied, expired]: [u64; 4] =
+            [bucket, oldest, emptied, expired].map(Option::unwrap_or_default);
+        Ok(Head { bucket, kept: RetentionState { oldest, emptied, expired } })
     }
 
     pub(super) async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {

@@ -1,5 +1,5 @@
-//! Properties of the database with which acknowledged writes can be lost. `rookery migrate` refuses to create a
-//! keyspace on such a database; servers on an existing one log an error and report it in their metrics.
+//! Properties of the database with which acknowledged writes can be lost. `rookery migrate` refuses to create or update a
+//! keyspace on such a database. Servers always start, log an error and report it in their metrics.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,7 +15,10 @@ use scylla::{
 };
 
 use super::{
-    Core, FAN_OUT, ScyllaOptions, ScyllaStore, data_centres::Placement, dialect::Dialect, errors, response,
+    Core, FAN_OUT, ScyllaOptions, ScyllaStore,
+    data_centres::Placement,
+    dialect::{Dialect, SAFE_VERSIONS},
+    errors, response,
     session::read_first,
 };
 use crate::StoreError;
@@ -34,12 +37,14 @@ pub enum Risk {
     DurableWrites,
     /// Servers can write through several data centres, whose quorums don't overlap.
     DataCentres,
+    /// This release of ScyllaDB has known faults.
+    Version,
 }
 
 impl Risk {
     /// All risks.
-    pub const ALL: [Self; 4] =
-        [Self::CommitLogSync, Self::PaxosVariant, Self::DurableWrites, Self::DataCentres];
+    pub const ALL: [Self; 5] =
+        [Self::CommitLogSync, Self::PaxosVariant, Self::DurableWrites, Self::DataCentres, Self::Version];
 
     /// The name in metrics.
     pub fn name(self) -> &'static str {
@@ -48,15 +53,23 @@ impl Risk {
             Self::PaxosVariant => "paxos_variant",
             Self::DurableWrites => "durable_writes",
             Self::DataCentres => "data_centres",
+            Self::Version => "version",
         }
     }
 
     /// What can be lost, and what to do.
-    fn consequence(self, dialect: &Dialect) -> &'static str {
-        match self {
-            // ScyllaDB syncs conditional writes in every mode. So the log survives, and records that the derived tables are
+    fn consequence(self, dialect: &Dialect) -> String {
+        let text = match self {
+            Self::Version => {
+                return format!(
+                    "it can lose conditional writes, and return stale rows. Update it to {SAFE_VERSIONS}"
+                );
+            }
+            // Without its known faults, ScyllaDB syncs conditional writes in every mode. So the log survives, and records that the derived tables are
             // complete: nothing that they have lost is derived again.
-            Self::CommitLogSync if matches!(dialect, Dialect::Scylla(_)) => {
+            Self::CommitLogSync
+                if matches!(dialect, Dialect::Scylla(Some(_))) && dialect.faulty_version().is_none() =>
+            {
                 "a power failure keeps the messages, but can lose the last seconds' changes of members, deletions, and the \
                  counters that detect repeats: removed members return, deleted messages are shown, and messages are stored \
                  twice. Set `commitlog_sync: batch`"
@@ -75,7 +88,8 @@ impl Risk {
                 "two servers can write the same entry of a room, and one of two acknowledged messages is lost. See \
                  \"Several data centres\" in docs/operate/databases.md"
             }
-        }
+        };
+        text.to_owned()
     }
 }
 
@@ -99,6 +113,15 @@ impl Findings {
         let mut findings = Self::default();
         let nodes = session.get_cluster_state().get_nodes_info().to_vec();
         findings.check_placement(placement, &nodes);
+        match dialect.faulty_version() {
+            Some(version) => findings.add(Risk::Version, format!("ScyllaDB has version {version}")),
+            None if *dialect == Dialect::Scylla(None) => {
+                findings
+                    .unread
+                    .insert("the version of all nodes: grant SELECT on system.versions".to_owned());
+            }
+            None => {}
+        }
         if !has_durable_writes(session, &options.keyspace).await? {
             findings.add(
                 Risk::DurableWrites,
@@ -250,7 +273,8 @@ mod tests {
             );
             findings.sentences(&dialect).collect::<String>()
         };
-        let (scylla, cassandra) = (Dialect::Scylla(None), Dialect::Cassandra("5.0.5".to_owned()));
+        let (scylla, cassandra) =
+            (Dialect::Scylla(Some("2026.1.18".to_owned())), Dialect::Cassandra("5.0.5".to_owned()));
         assert_eq!(sentences(scylla.clone(), "batch"), "");
         assert_eq!(sentences(cassandra.clone(), "group"), "");
         assert!(sentences(scylla.clone(), "group").contains("commitlog_sync: batch"));
@@ -259,5 +283,9 @@ mod tests {
             assert!(told.contains(said), "{said} is not in {told}");
         }
         assert!(sentences(cassandra, "periodic").contains("loses the messages"));
+        assert!(
+            sentences(Dialect::Scylla(Some("2026.1.11".to_owned())), "periodic")
+                .contains("loses the messages")
+        );
     }
 }

@@ -46,8 +46,8 @@ const fn version_of(release: Release) -> u32 {
 }
 
 /// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 15: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 15;
+/// of accounts, by which people are found; 3 to 16: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 16;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
@@ -66,6 +66,7 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("room", "archived", "boolean"),
     ("room", "permissions", "text"),
     ("mention", "own_mentions_room", "boolean"),
+    ("room_head", "expired", "bigint"),
 ];
 
 /// The rows of `schema_version`.
@@ -114,18 +115,15 @@ impl Schema<'_> {
         if self.version(ADDITIONS_SLOT).await? < ADDITIONS {
             return Err(StoreError::MissingTables);
         }
-        if let Some(warning) = self.check_version().await? {
-            tracing::warn!("{warning}");
-        }
+        self.check_version().await?;
         Ok(version)
     }
 
-    /// Checks that the database's version supports the keyspace. Returns a warning for operators, if there is one.
-    async fn check_version(&self) -> Result<Option<String>, StoreError> {
+    /// Checks that the database's version supports the keyspace at all.
+    async fn check_version(&self) -> Result<(), StoreError> {
         let keyspace = &self.options.keyspace;
         let tablets = uses_tablets(self.session, keyspace).await?;
-        self.dialect.check(keyspace, tablets)?;
-        Ok(self.dialect.warning(keyspace, tablets))
+        self.dialect.check(keyspace, tablets)
     }
 
     /// Migrates the keyspace, and creates it if it does not exist. `nonce` is random; `progress` receives a line per
@@ -145,19 +143,18 @@ impl Schema<'_> {
         if is_outdated {
             self.check_lock_out().await?;
         }
-        if let Some(warning) = self.check_version().await? {
-            progress(&format!("warning: {warning}"));
-        }
-        self.check_risks(placement, from == 0, progress).await?;
+        self.check_version().await?;
+        let is_migrated = self.version(ADDITIONS_SLOT).await? >= ADDITIONS;
+        self.check_risks(placement, from == 0, is_migrated, progress).await?;
         let home = placement.next_home(self.options, from == 0)?;
         let report = MigrationReport { from, to: if from == 0 { VERSION } else { from.max(MIN_VERSION) } };
-        if from == report.to && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
+        if from == report.to && home.is_none() && is_migrated {
             return Ok(report);
         }
         // Even with `IF NOT EXISTS`, the statement needs the right to create keyspaces.
         if !has_keyspace(self.session, keyspace).await? {
             progress(&format!("creating keyspace {keyspace}"));
-            if self.options.replication.least_copies() == 1 {
+            if self.least_copies() == 1 {
                 progress("warning: with one replica, a lost disk is lost history");
             }
             self.change(&self.create_keyspace()).await?;
@@ -214,25 +211,27 @@ impl Schema<'_> {
         Ok(())
     }
 
-    /// Refuses to create a keyspace on a database that can lose acknowledged writes, unless the operator accepts that.
+    /// Refuses to create or update a keyspace on a database that can lose acknowledged writes, unless the operator accepts that. A
+    /// keyspace that `is_migrated` only gets warnings, because some installations run the migration before each start.
     async fn check_risks(
         &self,
         placement: &Placement,
         is_new: bool,
+        is_migrated: bool,
         progress: &mut (dyn FnMut(&str) + Send),
     ) -> Result<(), StoreError> {
-        // A new keyspace gets a home.
-        let home = placement.home.clone().or_else(|| is_new.then(|| (0, String::new())));
+        let gets_home = is_new || self.options.migration.home_data_centre.is_some();
+        let home = placement.home.clone().or_else(|| gets_home.then(|| (0, String::new())));
         let placement = Placement { home, ..placement.clone() };
         let findings = Findings::collect(self.session, self.dialect, self.options, &placement).await?;
         if let Some(nodes) = findings.unread() {
             progress(&format!("warning: can't check whether the settings of these nodes are safe: {nodes}"));
         }
         let risks: Vec<String> = findings.sentences(self.dialect).collect();
-        if is_new && !risks.is_empty() && !self.options.migration.accept_risks {
+        if !is_migrated && !risks.is_empty() && !self.options.migration.accept_risks {
             return Err(StoreError::Invalid(format!(
-                "the database can lose acknowledged writes.\n{}\nTo create the keyspace anyway, repeat the command with \
-                 --accept-risks",
+                "the database can lose acknowledged writes.\n{}\nNothing was changed. To go on anyway, repeat the command \
+                 with --accept-risks",
                 risks.join("\n")
             )));
         }
@@ -379,10 +378,15 @@ impl Schema<'_> {
         Ok(row.and_then(|(version,)| version).map_or(0, i32::cast_unsigned))
     }
 
+    /// The smallest number of replicas that a new keyspace has in a data centre.
+    fn least_copies(&self) -> u32 {
+        self.options.replication.least_copies(self.session.get_cluster_state().get_nodes_info().len())
+    }
+
     fn create_keyspace(&self) -> String {
         let replication = match &self.options.replication {
-            Replication::Simple(copies) => {
-                format!("'class': 'SimpleStrategy', 'replication_factor': {copies}")
+            Replication::Automatic | Replication::Simple(_) => {
+                format!("'class': 'SimpleStrategy', 'replication_factor': {}", self.least_copies())
             }
             Replication::Network(centres) => {
                 let centres: Vec<_> =

@@ -136,9 +136,10 @@ statements! {
     log_end: Read =
         "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, dev_upto
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
-    head: Read = "SELECT bucket, oldest, emptied FROM {ks}.room_head WHERE room = ?";
+    head: Read = "SELECT bucket, oldest, emptied, expired FROM {ks}.room_head WHERE room = ?";
     put_head: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET bucket = ? WHERE room = ?";
     put_oldest: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET oldest = ? WHERE room = ?";
+    put_expired: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET expired = ? WHERE room = ?";
     put_emptied: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET emptied = ? WHERE room = ?";
     // Deletes only rows, because a range of clustering keys does not include static columns.
     log_empty: Upsert =

@@ -341,6 +341,14 @@ impl RoomLog for SqliteStore {
         self.read(move |db| retention::retention_state(db, room)).await
     }
 
+    async fn set_expired(&self, room: RoomId, upto: Seq) -> Result<(), StoreError> {
+        self.write_log(move |buffered_log| {
+            buffered_log.ensure_savepoint()?;
+            retention::set_expired(buffered_log.db(), room, upto)
+        })
+        .await
+    }
+
     async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {
         self.write_log(move |buffered_log| {
             buffered_log.changes_rows(room);

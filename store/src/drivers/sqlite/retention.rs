@@ -1,6 +1,6 @@
 //! Retention in SQLite.
 
-use protocol::RoomId;
+use protocol::{RoomId, Seq};
 use rusqlite::Connection;
 
 use super::{
@@ -20,10 +20,11 @@ pub(super) const DELETED_UPTO: &str = "coalesce((SELECT oldest * 4096 FROM room_
 const _: () = assert!(BUCKET_ROWS == 4096, "the expression above has it in its text");
 
 pub(super) fn retention_state(db: &Connection, room: RoomId) -> Result<RetentionState, SqliteError> {
-    let kept =
-        db.first("SELECT oldest, emptied FROM room_kept WHERE room = ?1", [room.to_bytes()], |row| {
-            Ok(RetentionState { oldest: row.number(0)?, emptied: row.number(1)? })
-        })?;
+    let kept = db.first(
+        "SELECT oldest, emptied, expired FROM room_kept WHERE room = ?1",
+        [room.to_bytes()],
+        |row| Ok(RetentionState { oldest: row.number(0)?, emptied: row.number(1)?, expired: row.number(2)? }),
+    )?;
     Ok(kept.unwrap_or_default())
 }
 
@@ -31,6 +32,12 @@ pub(super) fn set_oldest_bucket(db: &Connection, room: RoomId, oldest: u64) -> R
     let sql = "INSERT INTO room_kept (room, oldest, emptied) VALUES (?1, ?2, 0)
          ON CONFLICT DO UPDATE SET oldest = excluded.oldest WHERE excluded.oldest > oldest";
     db.run(sql, (room.to_bytes(), int(oldest)))
+}
+
+pub(super) fn set_expired(db: &Connection, room: RoomId, upto: Seq) -> Result<(), SqliteError> {
+    let sql = "INSERT INTO room_kept (room, oldest, emptied, expired) VALUES (?1, 0, 0, ?2)
+         ON CONFLICT DO UPDATE SET expired = excluded.expired WHERE excluded.expired > expired";
+    db.run(sql, (room.to_bytes(), int(upto)))
 }
 
 /// Deletes the lowest rows of a bucket. Returns `true` when all are deleted, and then counts the bucket as emptied.

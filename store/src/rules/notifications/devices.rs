@@ -1,7 +1,7 @@
 //! The browsers and apps in which the users of backends get push notifications. These users have no login sessions that subscriptions could
 //! belong to.
 //!
-//! A device has one user at a time. Its [`DeviceOwner`] decides which, and is written before the user's [`PushDevices`]. So a change of
+//! A device has one user at a time, also the browser of any other user. Its [`DeviceOwner`] decides which, and is written before the user's [`PushDevices`]. So a change of
 //! user that is interrupted leaves the device with nobody. Every function can be repeated, and fails only when the store does.
 
 use std::fmt;
@@ -70,6 +70,21 @@ pub struct PushDevice {
     pub key: KeyId,
     /// When it was last registered.
     pub registered_at: Millis,
+    /// How an app wants its notifications.
+    #[serde(flatten)]
+    pub app: AppOptions,
+}
+
+/// How an app is addressed through Firebase Cloud Messaging, and what it gets.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AppOptions {
+    /// Whether its address is an installation id instead of a registration token.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_installation_id: bool,
+    /// Whether it shows its notifications itself on Android.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_data_only: bool,
 }
 
 /// The devices of a user.
@@ -137,7 +152,7 @@ impl Devices<'_> {
         let previous = self.owner(id).await?;
         // Apps register at each start, which should not cost two conditional writes.
         let is_recent = |first: &PushDevice| {
-            (&first.address, first.key) == (&new.address, new.key)
+            (&first.address, first.key, first.app) == (&new.address, new.key, new.app)
                 && first.registered_at.abs_diff(registered_at) < DAY
         };
         if previous == Some(user) && self.listed(user).await?.first().is_some_and(is_recent) {
@@ -168,10 +183,27 @@ impl Devices<'_> {
         self.unlist(user, id).await
     }
 
-    /// Unregisters a device, whoever has it.
-    pub async fn release(self, id: RecordId) -> Result<(), StoreError> {
-        let Some(user) = self.owner(id).await? else { return Ok(()) };
-        self.remove(user, id).await
+    /// Takes a browser from any other user, for a user whose subscriptions belong to login sessions.
+    pub async fn claim(self, user: UserId, id: RecordId, now: Millis) -> Result<(), StoreError> {
+        let (owners, owner) = (Records::new(self.0), DeviceOwner { device: id, user, registered_at: now });
+        let previous: Option<DeviceOwner> = owners.get(owner.key()).await?;
+        // Browsers subscribe at each start, which should not cost a conditional write.
+        if previous.is_some_and(|known| known.user == user && known.registered_at.abs_diff(now) < DAY) {
+            return Ok(());
+        }
+        owners.change(owner.key(), |_| Some(owner)).await?;
+        let Some(previous) = previous.map(|known| known.user).filter(|known| *known != user) else {
+            return Ok(());
+        };
+        for old in self.0.push_subscriptions(previous).await?.iter().filter(|old| old.id == id.to_bytes()) {
+            self.0.delete_push_subscription(previous, old.device, old.id).await?;
+        }
+        self.unlist(previous, id).await
+    }
+
+    /// Whether another user has registered this device last. Subscriptions from before 0.5.0 have no owner until then.
+    pub async fn is_taken_from(self, user: UserId, id: RecordId) -> Result<bool, StoreError> {
+        Ok(self.owner(id).await?.is_some_and(|owner| owner != user))
     }
 
     /// Unregisters all devices of a user.
@@ -220,7 +252,12 @@ mod tests {
     const BOB: UserId = UserId::from_u128(2);
 
     fn phone(registered_at: Millis) -> PushDevice {
-        PushDevice { address: PushAddress::Fcm("token".to_owned()), key: KeyId(1), registered_at }
+        PushDevice {
+            address: PushAddress::Fcm("token".to_owned()),
+            key: KeyId(1),
+            registered_at,
+            app: AppOptions::default(),
+        }
     }
 
     #[tokio::test]

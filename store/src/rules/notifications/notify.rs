@@ -42,7 +42,7 @@ impl NotificationRule {
     pub fn level(&self, room: RoomId, is_conversation: bool) -> NotificationLevel {
         let chosen = self.settings.of_room(room);
         let is_silent = chosen.muted_until > self.now
-            || self.settings.user.quiet.contain(self.now)
+            || self.quiet_times.localised(self.settings.user.quiet, self.now).contain(self.now)
             || self.quiet_times.contain(self.now);
         if self.may_receive && !is_silent {
             chosen.level(is_conversation || BackendId::of_room(room).is_some())

@@ -12,6 +12,7 @@ use crate::{
     traits::{
         documents::{Record, Records},
         kinds::Kind,
+        notifications::QuietHours,
     },
 };
 
@@ -23,6 +24,9 @@ pub struct QuietTimes {
     pub paused_until: Millis,
     /// Nor on these days.
     pub days: Option<QuietDays>,
+    /// The time zone of the user's quiet hours, which replaces their offset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours_zone: Option<Zone>,
 }
 
 /// Days of each week, from midnight to midnight.
@@ -45,7 +49,7 @@ impl Record for QuietTimes {
 impl QuietTimes {
     /// Those of a user who has chosen none.
     pub const fn none(user: UserId) -> Self {
-        Self { user, paused_until: 0, days: None }
+        Self { user, paused_until: 0, days: None, hours_zone: None }
     }
 
     /// Reads those of a user.
@@ -55,6 +59,12 @@ impl QuietTimes {
     pub async fn load(store: &dyn Store, user: UserId) -> Result<Self, StoreError> {
         let none = Self::none(user);
         Ok(Records::new(store).get(none.key()).await?.unwrap_or(none))
+    }
+
+    /// The user's quiet hours with the offset that their zone has at this time.
+    pub fn localised(&self, hours: QuietHours, now: Millis) -> QuietHours {
+        let utc_offset = self.hours_zone.as_ref().and_then(|zone| zone.utc_offset(now));
+        QuietHours { utc_offset: utc_offset.unwrap_or(hours.utc_offset), ..hours }
     }
 
     /// Whether there are no notifications at this time.

@@ -59,8 +59,8 @@ impl UserRecord {
     }
 }
 
-/// Something that works with the rights of the user who has issued it. An incoming webhook does not: it reads nothing, and belongs to its
-/// room.
+/// Something that works with the rights of the user who has issued it. An incoming webhook does not: it reads nothing, and outlasts
+/// a suspension.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Issued {
     /// The tokens of this bot.

@@ -136,9 +136,6 @@ pub struct Backend {
     /// Whether the members of its rooms see each other's read marks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_receipts: bool,
-    /// Unknown fields that its requests have had lately, the newest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub ignored_fields: Vec<IgnoredField>,
     /// What decides about push notifications for its users.
     #[serde(default, skip_serializing_if = "BackendPush::is_default")]
     pub push: BackendPush,
@@ -157,17 +154,6 @@ impl BackendPush {
     fn is_default(&self) -> bool {
         *self == Self::default()
     }
-}
-
-/// A field of a request that the server does not know, which is often a misspelt one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct IgnoredField {
-    /// The method and the route, such as `PUT /v1/backend/users/{user}`.
-    pub request: String,
-    /// The name of the field.
-    pub field: String,
-    /// When it was last noted.
-    pub at: Millis,
 }
 
 impl Backend {
@@ -258,6 +244,9 @@ pub struct MessageHook {
     pub accepts_on_failure: bool,
     /// When and why it has failed lately.
     pub last_failure: Option<(Millis, String)>,
+    /// The key that has set it, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_by: Option<KeyId>,
 }
 
 /// A key of a backend. Its text is derived from a key of the server, and is not stored.
@@ -472,7 +461,6 @@ mod tests {
             unread_after_s: 60,
             message_hook: None,
             read_receipts: false,
-            ignored_fields: Vec::new(),
             push: BackendPush::default(),
         }
     }

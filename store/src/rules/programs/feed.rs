@@ -241,6 +241,9 @@ pub struct FeedWebhook {
     pub failures: u32,
     /// Why the last of them has failed.
     pub last_error: Option<String>,
+    /// The key that has set it, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_by: Option<super::backends::KeyId>,
 }
 
 impl Record for FeedWebhook {

@@ -51,6 +51,18 @@ pub struct Receiver {
     pub secret: String,
 }
 
+impl Receiver {
+    /// What is left of a backend's receiver when the key that has set it is revoked. Its holder knows the URL and the secret.
+    pub const PAUSED: Self = Self { url: String::new(), secret: String::new() };
+    /// Why nothing is sent to it.
+    pub const PAUSE_REASON: &str = "the key that has set it was revoked: set it again";
+
+    /// Whether it is [`Self::PAUSED`].
+    pub fn is_paused(&self) -> bool {
+        self.url.is_empty()
+    }
+}
+
 impl std::fmt::Debug for Receiver {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Receiver").finish_non_exhaustive()

@@ -12,7 +12,7 @@ use crate::{
         readable::{Readable, restricted},
         reader::{ReadAs, ReadError, to_entry},
     },
-    traits::log::{DURABLE_INCARNATION, RetentionState, Row, newest_bucket_near},
+    traits::log::{DURABLE_INCARNATION, Row, newest_bucket_near},
 };
 
 /// A history page for `user`, as sent over WebSocket and REST. `limit` is restricted to `1 ..= PAGE_ENTRIES`. Without
@@ -31,16 +31,17 @@ pub async fn page(
     let (hint, kept) = store.log_bounds(room).await?;
     let (_, header) = newest_bucket_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
     let readable = Readable::at(store, user, read_as, room, &header).await?;
-    let range = ReadableRange { room, lowest: readable.first(), head: readable.head() };
+    let range = ReadableRange { room, lowest: readable.first().max(kept.first()), head: readable.head() };
     let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
     let deleted = deleted_in_page(store, room, &rows, LogEnd::of(&header)).await?;
-    let shown = |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), range.lowest);
+    let shown =
+        |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), readable.first());
     Ok(Page {
         id: None,
         room,
         incarnation: Incarnation(DURABLE_INCARNATION.0 + store.incarnation_offset()),
         head: range.head,
-        first: range.first(kept, from, &rows),
+        first: range.first(from, &rows),
         entries: rows.iter().map(shown).collect(),
     })
 }
@@ -114,9 +115,9 @@ impl ReadableRange {
         store.committed_rows_after(self.room, after, self.head, limit).await.map(Arc::unwrap_or_clone)
     }
 
-    /// The first entry that can be read, or the next one to come if all are removed. `kept` was read before `rows`.
-    fn first(&self, kept: RetentionState, from: Option<HistoryFrom>, rows: &[Row]) -> Seq {
-        let first = self.lowest.max(kept.first()).min(self.head + 1);
+    /// The first entry that can be read, or the next one to come if all are removed. `lowest` was read before `rows`.
+    fn first(&self, from: Option<HistoryFrom>, rows: &[Row]) -> Seq {
+        let first = self.lowest.min(self.head + 1);
         let found = rows.first().map_or(self.head + 1, |row| row.seq);
         match from {
             // Retention has removed more in between, and the reader must learn of the gap.

@@ -170,6 +170,9 @@ impl RoomCopy<'_> {
                 .ok_or_else(|| StoreError::Corrupt(format!("room {room}: bucket {bucket} is missing")))?;
             self.copy_bucket(bucket, &source, bucket >= kept.oldest).await?;
         }
+        if kept.expired > 0 {
+            to.set_expired(room, kept.expired).await?;
+        }
         if kept.oldest > 0 {
             to.set_oldest_bucket(room, kept.oldest).await?;
         }

@@ -106,17 +106,28 @@ pub async fn run_deleted(
         after = last.seq;
         let targets = page.iter().filter_map(|row| Some(row.deletion()?.target)).filter(|target| *target > 0);
         let targets = store.rows_at(room, &targets.collect()).await?;
-        let seqs = Vec::from_iter(targets.iter().filter(|row| has_deletable_content(row)).map(|row| row.seq));
-        let amendments = Vec::from_iter(timeline::amendments(store, room, seqs, head).await?);
-        for seqs in amendments.rchunks(PAGE) {
-            let rows = store.rows_at(room, &seqs.iter().copied().collect()).await?;
-            erased += erase_deleted(store, room, rows, now).await?;
-        }
-        // A target may also be an amendment of another one.
-        let others = targets.into_iter().filter(|row| amendments.binary_search(&row.seq).is_err());
-        erased += erase_deleted(store, room, others.collect(), now).await?;
+        erased += erase_with_amendments(store, room, targets, head, now).await?;
     }
     Ok(erased)
+}
+
+/// Erases these rows, which are in order, after their edits and reactions up to `head`. Returns the number of erased rows.
+pub(super) async fn erase_with_amendments(
+    store: &dyn Store,
+    room: RoomId,
+    targets: Vec<Row>,
+    head: Seq,
+    now: Millis,
+) -> Result<u64, StoreError> {
+    let seqs = Vec::from_iter(targets.iter().filter(|row| has_deletable_content(row)).map(|row| row.seq));
+    let (amendments, mut erased) = (Vec::from_iter(timeline::amendments(store, room, seqs, head).await?), 0);
+    for seqs in amendments.rchunks(PAGE) {
+        let rows = store.rows_at(room, &seqs.iter().copied().collect()).await?;
+        erased += erase_deleted(store, room, rows, now).await?;
+    }
+    // A target may also be an amendment of another one.
+    let others = targets.into_iter().filter(|row| amendments.binary_search(&row.seq).is_err());
+    Ok(erased + erase_deleted(store, room, others.collect(), now).await?)
 }
 
 fn has_deletable_content(row: &Row) -> bool {

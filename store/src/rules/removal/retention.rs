@@ -1,6 +1,6 @@
 //! Removes old entries of a room's log. Run by the room's owner; a run can stop at any step and be resumed.
 //!
-//! Only whole buckets are removed, from the oldest on, and never:
+//! The messages in other buckets lose their content by [`super::expiry`]. Only whole buckets are removed, from the oldest on, and never:
 //!
 //! * the newest bucket, in which a claim looks for the room's head;
 //! * buckets with membership or room entries that are missing in the derived tables, because the members are derived
@@ -24,7 +24,8 @@ use protocol::{FileId, Millis, RoomId, Seq};
 pub use crate::records::rooms::RetentionPolicy;
 use crate::{
     Store, StoreError,
-    traits::log::{BUCKET_ROWS, BucketHeader, RetentionState, newest_bucket},
+    rules::read_marks::unread::erased,
+    traits::log::{BUCKET_ROWS, BucketHeader, newest_bucket},
 };
 
 const DAY_MS: Millis = 24 * 60 * 60 * 1000;
@@ -39,8 +40,13 @@ impl RetentionPolicy {
         self.max_entries.is_some_and(|most| above >= most)
     }
 
-    fn exceeds_age(&self, at: Millis, now: Millis) -> bool {
-        self.max_age_days.is_some_and(|days| at.saturating_add(Millis::from(days) * DAY_MS) < now)
+    /// The last moment at which an entry of this time is kept.
+    pub fn keeps_until(&self, at: Millis) -> Option<Millis> {
+        self.max_age_days.map(|days| at.saturating_add(Millis::from(days) * DAY_MS))
+    }
+
+    pub(super) fn exceeds_age(&self, at: Millis, now: Millis) -> bool {
+        self.keeps_until(at).is_some_and(|end| end < now)
     }
 }
 
@@ -112,6 +118,7 @@ pub async fn run(
             let files: Vec<u128> = files.into_iter().map(FileId::as_u128).collect();
             store.put_file_checks(&files, now).await?;
         }
+        erased::forget_bucket(store, room, bucket).await?;
         store.empty_bucket(room, bucket, now).await?;
     }
     Ok(RemovedEntries {
@@ -185,16 +192,4 @@ async fn time_of(store: &dyn Store, room: RoomId, seq: Seq) -> Result<Millis, St
     let rows = store.rows_after(room, seq - 1, seq, 1).await?;
     let at = rows.first().filter(|row| row.seq == seq).map(|row| row.at);
     at.ok_or_else(|| StoreError::Corrupt(format!("room {room}: row {seq} is missing")))
-}
-
-/// The first sequence number that can be read in a room with this head. Saves the query if the first bucket is not full
-/// yet, because then nothing was removed.
-///
-/// # Errors
-/// When the store fails.
-pub async fn first_kept(store: &dyn Store, room: RoomId, head: Seq) -> Result<Seq, StoreError> {
-    if head <= BUCKET_ROWS {
-        return Ok(RetentionState::default().first());
-    }
-    Ok(store.retention_state(room).await?.first())
 }

@@ -221,6 +221,9 @@ pub trait RoomLog: Send + Sync {
     /// [`crate::rules::removal::retention`] calls this, which knows which rows may be removed.
     async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError>;
 
+    /// Raises [`RetentionState::expired`]. Only [`crate::rules::removal::expiry`] calls this, when these rows have no content any more.
+    async fn set_expired(&self, room: RoomId, upto: Seq) -> Result<(), StoreError>;
+
     /// Deletes the rows of bucket [`RetentionState::emptied`], which must be below [`RetentionState::oldest`], and
     /// increments it. The header stays forever, so that a claim never takes the bucket for a new one. This is the only
     /// unconditional write to a log, which is safe because nothing is appended to such a bucket any more. `now` is the

@@ -13,16 +13,20 @@ use crate::{
 };
 
 #[tokio::test]
-async fn secrets_are_replaced_on_request_and_the_recipient_is_told() {
+async fn secrets_are_replaced_by_default_and_the_recipient_is_told() {
     for replaces in [false, true] {
         let server = server().await;
         let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
         let ((bot, alerts, _receiver), bob) =
             (one_of_each(&server, &ann, room).await, server.sign_up("bob").await);
-        let wish = json!({ "to": bob.id, "replace_secrets": replaces.then_some(true) });
+        let wish = json!({ "to": bob.id, "replace_secrets": (!replaces).then_some(false) });
         server.administer(&boss, &format!("POST users/{}/hand-over", ann.id), wish).await.expect(200);
         server.get("/v1/me").by(&bot).send().await.expect(if replaces { 401 } else { 200 });
-        assert!(server.post(&alerts).json(json!({ "text": "fire" })).send().await.status.is_success());
+        server.post(&alerts).json(json!({ "text": "fire" })).send().await.expect(if replaces {
+            404
+        } else {
+            200
+        });
         for one in server.admin_get(&boss, "integrations").await["items"].as_array().unwrap() {
             let sends_out = one["kind"] == "command" || one["kind"] == "outgoing_webhook";
             assert_eq!(one["switched_off"], replaces && sends_out, "{one}");
@@ -66,7 +70,7 @@ async fn the_secrets_of_a_leaver_are_listed_until_they_are_replaced() {
     let ((bot, alerts, _receiver), bob) =
         (one_of_each(&server, &ann, room).await, server.sign_up("bob").await);
     let hand_over = async |replaces: bool| {
-        let wish = json!({ "to": bob.id, "replace_secrets": replaces });
+        let wish = json!({ "to": bob.id, "replace_secrets": replaces, "renew_urls": false });
         server.administer(&boss, &format!("POST users/{}/hand-over", ann.id), wish).await.expect(200).json()
     };
     let health = async || server.admin_get(&boss, "health").await;
@@ -97,19 +101,30 @@ async fn the_secrets_of_a_leaver_are_listed_until_they_are_replaced() {
 }
 
 #[tokio::test]
-async fn the_incoming_webhook_of_a_user_who_was_removed_from_its_room_is_listed() {
-    let (server, source): (_, Arc<dyn HealthSource>) = (server().await, Arc::new(HealthyCluster));
-    server.operations.set_health_source(Arc::downgrade(&source));
+async fn the_incoming_webhook_of_a_user_who_was_removed_from_its_room_waits_for_a_new_url() {
+    let server = server().await;
     let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
-    let _integrations = one_of_each(&server, &ann, room).await;
+    let old = server.create_hook(&ann, room).await;
+    let post = async |path: &str, text| server.post(path).json(json!({ "text": text })).send().await;
     server
         .administer(&boss, &format!("PUT rooms/{room}/owner"), json!({ "user": boss.id }))
         .await
         .expect(204);
-    assert_eq!(kinds_in(&server.admin_get(&boss, "health").await), [""; 0]);
+    post(&old, "before").await;
     server
         .administer(&boss, &format!("DELETE rooms/{room}/members/{}", ann.id), Value::Null)
         .await
         .expect(204);
-    assert_eq!(kinds_in(&server.admin_get(&boss, "health").await), ["incoming_webhook"]);
+    post(&old, "after").await;
+    let id = &column(&server.admin_get(&boss, "integrations").await["items"], "/id")[0];
+    let renewed = server
+        .administer(&boss, &format!("POST integrations/{id}/renew"), json!({}))
+        .await
+        .expect(200)
+        .json();
+    post(&path_of(&renewed["url"]), "renewed").await;
+    assert_eq!(
+        column(&server.entries_of_kind(&boss, room, "message").await.into(), "/body/text"),
+        ["before", "renewed"]
+    );
 }

@@ -24,7 +24,7 @@ pub(crate) async fn one_of_each(
     let receiver = OtherServer::start(|_| Response::default()).await;
     for route in ["commands", "outgoing-hooks"] {
         let wish = json!({ "name": "deploy", "url": format!("{}/{route}/secret-part", receiver.url) });
-        server.post(&format!("/v1/rooms/{room}/{route}")).by(ann).json(wish).send().await.expect(201);
+        server.post(&format!("/v1/rooms/{room}/{route}")).by(ann).send_known(wish).await.expect(201);
     }
     (
         server.create_bot(ann, "timer", json!({ "scopes": ["read"] })).await,

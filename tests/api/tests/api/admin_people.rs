@@ -175,14 +175,18 @@ async fn rooms_bots_and_webhooks_go_on_after_a_hand_over() {
     hooks.change(key, |hook| Some(OutgoingHook { state: HookState::Forbidden, ..hook? })).await.unwrap();
 
     let done = server
-        .administer(&boss, &format!("POST users/{}/hand-over", ann.id), json!({ "to": bob.id }))
+        .administer(
+            &boss,
+            &format!("POST users/{}/hand-over", ann.id),
+            json!({ "to": bob.id, "replace_secrets": false }),
+        )
         .await
         .expect(200);
     let mut done = done.json();
     assert!(done.as_object_mut().unwrap().remove("working_secrets").is_some());
     assert_eq!(
         done,
-        json!({ "rooms": 1, "bots": 1, "webhooks": 2, "skipped": [{ "id": banning, "name": "No Bob" }] })
+        json!({ "rooms": 1, "bots": 1, "webhooks": 2, "renewed": [], "skipped": [{ "id": banning, "name": "No Bob" }] })
     );
     assert_eq!(server.notices(&ann).await, [json!({ "type": "hand_over", "by": "boss", "to": "bob" })]);
     server.post(&format!("/v1/rooms/{room}/leave")).by(&ann).send().await.expect(204);

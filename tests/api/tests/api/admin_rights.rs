@@ -92,7 +92,7 @@ async fn grave_actions_need_the_password() {
         // Wrong passwords are counted for each device.
         let (boss, id) = (server.sign_in("boss").await, UserId::from_u128(7));
         let body = json!({ "password": "a guess", "to": id, "user": id, "administrator": true });
-        let answer = server.request(route.method.clone(), &path_of(route)).by(&boss).json(body).send().await;
+        let answer = server.request(route.method.clone(), &path_of(route)).by(&boss).send_known(body).await;
         asking.extend(
             (answer.status == 400 && answer.fields() == ["password"])
                 .then(|| format!("{} {}", route.method, route.path)),

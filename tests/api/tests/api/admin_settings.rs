@@ -27,7 +27,7 @@ async fn restrictions_hold_for_members_and_not_for_administrators() {
     server.register_with("eve", json!({})).await.refused("forbidden");
     for path in ["/v1/rooms", "/v1/bots"] {
         let create = async |by| {
-            server.post(path).by(by).json(json!({ "name": "mine", "visibility": "public" })).send().await
+            server.post(path).by(by).send_known(json!({ "name": "mine", "visibility": "public" })).await
         };
         create(&ann).await.refused("forbidden");
         create(&boss).await.expect(201);

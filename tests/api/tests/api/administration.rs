@@ -118,7 +118,7 @@ async fn a_deleted_room_loses_its_commands_and_webhooks() {
     server.create_hook(&ann, room).await;
     for route in ["commands", "outgoing-hooks"] {
         let wish = json!({ "name": "deploy", "url": "http://127.0.0.1:9/" });
-        server.post(&format!("/v1/rooms/{room}/{route}")).by(&ann).json(wish).send().await.expect(201);
+        server.post(&format!("/v1/rooms/{room}/{route}")).by(&ann).send_known(wish).await.expect(201);
     }
     assert_eq!(
         kinds_under(&server, room.as_u128()).await,

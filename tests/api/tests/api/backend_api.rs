@@ -70,7 +70,8 @@ async fn a_key_reaches_nothing_of_other_backends_or_of_the_server() {
         for request in
             ["GET rooms/{}", "GET rooms/{}/entries", "PUT rooms/{}/messages/1", "PUT rooms/{}/members/42"]
         {
-            other.ask(&request.replace("{}", &id), json!({ "text": "Hello" })).await.refused("not_found");
+            let body = if request.contains("messages") { json!({ "text": "Hello" }) } else { json!({}) };
+            other.ask(&request.replace("{}", &id), body).await.refused("not_found");
         }
     }
     for id in ["42".to_owned(), "ann".to_owned(), customer.id.to_string(), ann.id.to_string()] {
@@ -165,7 +166,8 @@ async fn only_the_backend_writes_what_is_trusted() {
     shop.done("PUT users/42", both.clone()).await;
     shop.done("PUT rooms/order", both).await;
     let forged = json!({ "data": { "by": "page" }, "trusted": { "paid": false } });
-    let put = async |path: &str| server.put(path).by(&customer).json(forged.clone()).send().await;
+    server.put("/v1/me/data").by(&customer).json(forged.clone()).send().await.refused("invalid");
+    let put = async |path: &str| server.put(path).by(&customer).send_known(forged.clone()).await;
     put(&format!("/v1/rooms/{room}/data")).await.refused("forbidden");
     shop.done("PUT rooms/order/members/42", json!({ "role": "admin" })).await;
     for path in ["/v1/me".to_owned(), format!("/v1/rooms/{room}")] {
@@ -210,8 +212,9 @@ async fn bans_erasures_and_deletions_outlast_repeated_requests() {
     eventually("the socket ends", || socket.notices().contains(&Notice::End(CloseCode::Disabled))).await;
     shop.room("order", &members).await;
     server.get(&format!("/v1/rooms/{room}/entries")).by(&banned).send().await.refused("banned");
-    for request in ["PUT users/erased", "PUT rooms/order/members/erased", "PUT rooms/order/members/banned"] {
-        shop.ask(request, json!({ "disabled": false })).await.refused("conflict");
+    shop.ask("PUT users/erased", json!({ "disabled": false })).await.refused("conflict");
+    for request in ["PUT rooms/order/members/erased", "PUT rooms/order/members/banned"] {
+        shop.ask(request, json!({})).await.refused("conflict");
     }
     shop.ask("PUT rooms/order/messages/1", json!({ "text": "Back", "from": "erased" }))
         .await
@@ -270,27 +273,38 @@ async fn a_backend_answers_in_threads_and_reads_unread_counts() {
 }
 
 #[tokio::test]
-async fn unknown_fields_are_named_in_the_response_and_shown_to_administrators() {
+async fn unknown_fields_are_refused_and_a_resource_can_be_sent_back() {
     let server = server().await;
-    let (shop, boss) = (server.backend("shop").await, server.administrator("boss").await);
-    let noted = async || server.admin_get(&boss, "backends").await["items"][0]["ignored_fields"].take();
-    let correct = shop.done("PUT users/7", json!({ "name": "Kim", "data": { "own": 1 } })).await;
-    assert_eq!([&correct["ignored_fields"], &noted().await], [&Value::Null; 2]);
-    let user = shop.done("PUT users/7", json!({ "disable": true, "name": "Kai" })).await;
-    assert_eq!(
-        json!([user["name"], user["disabled"], user["ignored_fields"]]),
-        json!(["Kai", false, ["disable"]])
-    );
+    let shop = server.backend("shop").await;
+    let user = shop.done("PUT users/7", json!({ "name": "Kim", "data": { "own": 1 } })).await;
+    let refused = shop.ask("PUT users/7", json!({ "disable": true, "name": "Kai" })).await;
+    assert_eq!(refused.refused("invalid").fields(), ["disable"]);
+    assert_eq!(shop.get("users/7").await, user, "nothing has changed");
     shop.room("order", &[]).await;
-    let member = shop.ask("PUT rooms/order/members/7", json!({ "rôle": "admin", "x": 1 })).await.expect(204);
-    assert_eq!(member.headers["ignored-fields"], "r?le, x");
-    assert_eq!(column(&noted().await, "/field"), ["x", "rôle", "disable"]);
-    assert_eq!(noted().await[2]["request"], "PUT /v1/backend/users/{user}");
-
+    let refused = shop.ask("PUT rooms/order/members/7", json!({ "rôle": "admin", "x": 1 })).await;
+    assert_eq!(refused.fields(), ["rôle", "x"]);
     let many: Value = (0..30).map(|number| (format!("field{number}"), 1)).collect();
-    assert_eq!(shop.done("PUT users/7", many).await["ignored_fields"].as_array().unwrap().len(), 20);
-    assert_eq!(noted().await[19]["field"], "disable", "a day has to pass before it is displaced");
-    server.clock.advance(7 * 24 * 3_600_000);
-    let boss = server.sign_in("boss").await;
-    assert_eq!(server.admin_get(&boss, "backends").await["items"][0]["ignored_fields"], Value::Null);
+    assert_eq!(shop.ask("PUT users/7", many).await.fields().len(), 20);
+
+    for path in ["users/7", "rooms/order", "settings"] {
+        let read = shop.get(path).await;
+        shop.done(&format!("PUT {path}"), read.clone()).await;
+        assert_eq!(shop.get(path).await, read);
+    }
+    let refused = shop.ask("PUT users/7", json!({ "user_id": user["user_id"] })).await;
+    assert_eq!(refused.fields(), ["user_id"], "it has no effect, and this is not the resource");
+}
+
+#[tokio::test]
+async fn only_members_removes_the_other_users() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let (room, former) = (shop.room("order", &["ada", "agent-1"]).await, shop.sign_in("agent-1").await);
+    let read = async || server.get(&format!("/v1/rooms/{room}/entries")).by(&former).send().await;
+    shop.room("order", &["ada", "agent-2"]).await;
+    read().await.expect(200);
+    shop.ask("PUT rooms/order", json!({ "only_members": true })).await.refused("invalid");
+    shop.done("PUT rooms/order", json!({ "members": ["ada", "agent-2"], "only_members": true })).await;
+    assert!(read().await.status.is_client_error());
+    server.send_message(&shop.sign_in("ada").await, room, "Still here").await;
 }

@@ -11,7 +11,7 @@ use std::{
 use axum::response::IntoResponse;
 use http::StatusCode;
 use integrations::signature;
-use operations::Principal::Operator;
+use operations::{Principal::Operator, backends::KeyWish};
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::traits::notifications::RoomNotifications;
@@ -405,4 +405,46 @@ async fn a_blocked_user_is_not_counted_as_unread_and_sees_no_receipts() {
     let receipts =
         server.get(&format!("/v1/rooms/{}/receipts", rooms[0])).by(&sam).send().await.expect(200).json();
     assert_eq!(receipts["items"], json!([]));
+}
+
+#[tokio::test]
+async fn revoking_a_key_pauses_the_hooks_that_it_has_set_until_they_are_set_again() {
+    let server = server().await;
+    let (leaked, shop, _feeds) =
+        (server.backend("shop").await, server.backend("shop").await, run_feeds(&server));
+    let (room, spare) = (shop.room("item", &["buyer"]).await, server.backend("shop").await);
+    let has = |receiver: &OtherServer, text| receiver.received().iter().any(|one| one.body.contains(text));
+    let accept = |_: &Received| ().into_response();
+    let (thief, owner) = (OtherServer::start(accept).await, OtherServer::start(accept).await);
+    let known = leaked.done("PUT webhook", json!({ "url": thief.url })).await;
+    leaked.done("PUT message-hook", json!({ "url": thief.url, "timeout_ms": 3_000 })).await;
+    assert!(!server.operations.revoke_key(Operator, "shop", spare.key_id).await.unwrap(), "it has set none");
+    server.send_message(&shop.sign_in("buyer").await, room, "before").await;
+    let requests = || thief.received().iter().filter(|request| request.body.contains("before")).count();
+    eventually("both hooks have the message", || requests() >= 2).await;
+
+    assert!(server.operations.revoke_key(Operator, "shop", leaked.key_id).await.unwrap());
+    let unchecked = json!({ "kind": "message", "body": { "text": "unchecked" } });
+    server.send_entry(&shop.sign_in("buyer").await, room, unchecked).await.refused("rejected");
+    shop.done("PUT rooms/item/messages/1", json!({ "text": "meanwhile" })).await;
+    let new = shop.done("PUT webhook", json!({ "url": owner.url })).await;
+    eventually("the owner has what it missed", || has(&owner, "meanwhile")).await;
+    assert!(!has(&thief, "meanwhile") && !has(&thief, "unchecked"));
+    assert_ne!(new["secret"], known["secret"]);
+}
+
+#[tokio::test]
+async fn a_replaced_key_keeps_its_webhook_after_it_has_expired() {
+    let server = server().await;
+    let (old, _feeds) = (server.backend("shop").await, run_feeds(&server));
+    let receiver = OtherServer::start(|_| ().into_response()).await;
+    old.done("PUT webhook", json!({ "url": receiver.url })).await;
+    let new = server.backend_with("shop", KeyWish { replaces: Some(old.key_id), ..KeyWish::default() }).await;
+    server.clock.advance(25 * 3_600_000);
+    new.room("item", &["buyer"]).await;
+    new.done("PUT rooms/item/messages/1", json!({ "text": "later" })).await;
+    eventually("the message is delivered", || {
+        receiver.received().iter().any(|one| one.body.contains("later"))
+    })
+    .await;
 }

@@ -62,6 +62,11 @@ fn message(room: RoomId, n: u64, text: &str) -> Value {
     json!({ "type": "send", "room": room, "writer": "7".repeat(32), "n": n, "kind": "message", "body": { "text": text } })
 }
 
+/// The first message of the same writer, for REST.
+fn entry(text: &str) -> Value {
+    json!({ "writer": "7".repeat(32), "n": 1, "kind": "message", "body": { "text": text } })
+}
+
 #[tokio::test]
 async fn every_kind_of_text_is_checked_by_a_signed_request_and_the_original_is_not_stored() {
     let (server, hook) = (server().await, OtherServer::start(decide).await);
@@ -88,10 +93,7 @@ async fn every_kind_of_text_is_checked_by_a_signed_request_and_the_original_is_n
         .await
         .expect(201);
     shop.done("PUT rooms/item/messages/1", json!({ "text": "scam", "from": "buyer" })).await;
-    server
-        .send_entry(&shop.sign_in("stranger").await, room, message(room, 1, "scam"))
-        .await
-        .refused("not_found");
+    server.send_entry(&shop.sign_in("stranger").await, room, entry("scam")).await.refused("not_found");
     let (requests, secret) = (hook.received(), shop.get("message-hook").await["secret"].take());
     assert_eq!(requests.len(), 9);
     let asked: Value = serde_json::from_str(&requests[0].body).unwrap();
@@ -155,7 +157,7 @@ async fn a_message_that_waits_for_the_hook_does_not_outlive_the_erasure_of_its_a
         shop.done("DELETE users/buyer", Value::Null).await;
         gate.close();
     };
-    let (answer, ()) = tokio::join!(server.send_entry(&buyer, room, message(room, 1, "slow")), erasure);
+    let (answer, ()) = tokio::join!(server.send_entry(&buyer, room, entry("slow")), erasure);
     answer.expect(403);
     assert!(!shop.get("rooms/item/entries").await.to_string().contains("slow"));
 }
@@ -189,14 +191,11 @@ async fn a_rejection_covers_all_waiting_attempts_and_is_definite_only_for_a_sing
 async fn the_repeat_of_a_replaced_message_is_acknowledged_also_by_the_next_owner() {
     let (first, hook) = (server().await, OtherServer::start(decide).await);
     let (_, room, buyer) = market(&first, &hook).await;
-    let stored = first.send_entry(&buyer, room, message(room, 1, NUMBER)).await.expect(201).json();
+    let stored = first.send_entry(&buyer, room, entry(NUMBER)).await.expect(201).json();
     let next = server_on(first.store.clone(), lenient().0, lenient().1).await;
     for server in [&first, &next] {
-        assert_eq!(
-            server.send_entry(&buyer, room, message(room, 1, NUMBER)).await.expect(201).json(),
-            stored
-        );
-        server.send_entry(&buyer, room, message(room, 1, "call 555-0124")).await.refused("conflict");
+        assert_eq!(server.send_entry(&buyer, room, entry(NUMBER)).await.expect(201).json(), stored);
+        server.send_entry(&buyer, room, entry("call 555-0124")).await.refused("conflict");
     }
     assert_eq!(hook.received().len(), 1);
 }
@@ -262,4 +261,18 @@ async fn the_openapi_document_describes_the_request() {
     for header in described["parameters"].as_array().unwrap() {
         assert!(request.headers.contains_key(header["name"].as_str().unwrap()), "{header}");
     }
+}
+
+#[tokio::test]
+async fn users_write_no_data_past_the_hook() {
+    let (server, hook) = (server().await, OtherServer::start(decide).await);
+    let (shop, _, buyer) = market(&server, &hook).await;
+    let write = async || {
+        server.put("/v1/me/data").by(&buyer).json(json!({ "data": { "note": NUMBER } })).send().await
+    };
+    write().await.refused("forbidden");
+    assert!(!shop.get("users/buyer").await.to_string().contains(NUMBER));
+    shop.done("DELETE message-hook", Value::Null).await;
+    write().await;
+    assert_eq!(shop.get("users/buyer").await["data"]["note"], NUMBER);
 }

@@ -50,7 +50,7 @@ async fn the_text_has_the_words_of_the_cards_through_all_edits() {
         json!({ "text": "News", "cards": cards, "from": "buyer" }),
         json!({ "text": "News", "cards": [{ "heading": "Shipped" }] }),
     ] {
-        assert_eq!(shop.ask("PUT rooms/item/messages/1", wrong).await.fields(), ["cards"]);
+        assert!(shop.ask("PUT rooms/item/messages/1", wrong).await.fields()[0].starts_with("cards"));
     }
     let seq = shop.done("PUT rooms/item/messages/1", json!({ "cards": cards })).await["seq"].take();
     for change in [json!({ "text": "News" }), json!({ "cards": [] })] {

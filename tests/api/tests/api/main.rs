@@ -4,6 +4,7 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod activity;
 mod admin_hand_over;
 mod admin_integrations;
 mod admin_invite_lists;
@@ -27,6 +28,7 @@ mod backend_keys;
 mod backend_messages;
 mod backend_push;
 mod backend_staff;
+mod expiry;
 mod guests;
 mod histories;
 mod read_receipts;

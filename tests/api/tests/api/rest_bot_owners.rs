@@ -154,7 +154,9 @@ async fn a_deleted_bot_is_erased_with_its_owner_and_a_webhook_is_not() {
     server.operations.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
     assert!(!read(&server, &ann, room).await.text.contains("Hello"));
     assert!(server.store.user(bot.id).await.unwrap().unwrap().is_erased());
-    server.post(&hook).json(json!({ "text": "Still here" })).send().await.expect(200);
+    server.post(&hook).json(json!({ "text": "Still here" })).send().await.expect(403);
+    let hooks = server.get(&format!("/v1/rooms/{room}/hooks")).by(&ann).send().await.json();
+    assert_eq!(hooks["items"].as_array().unwrap().len(), 1, "its URL can be renewed");
 }
 
 #[tokio::test]

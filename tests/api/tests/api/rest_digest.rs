@@ -3,11 +3,13 @@
 use std::{future::ready, sync::Arc};
 
 use actors::Clock;
+use http::Method;
 use operations::{
     digest::Digests,
     mail::{Mail, MailFailure},
 };
 use rookery_gateway_rest::settings::RestSettings;
+use rookery_test_fakes::START;
 use serde_json::{Value, json};
 use store::traits::notifications::RoomNotifications;
 
@@ -243,4 +245,30 @@ async fn a_mention_of_the_room_is_mailed_however_much_lies_before_it() {
     server.clock.advance(DAY);
     let text = &sent(&server).await[0].text;
     assert!(text.contains("1 mention in Harbour") && text.contains("@bob: fire drill"), "{text}");
+}
+
+#[tokio::test]
+async fn blocked_senders_are_left_out_and_a_mail_waits_for_the_end_of_quiet_times() {
+    let quiet_hours = json!({ "quiet_hours": { "from": "07:00", "until": "09:00", "utc_offset": 0 } });
+    let pause = json!({ "paused_until": START + DAY + HOUR });
+    for (method, setting) in [(Method::PUT, quiet_hours), (Method::PATCH, pause)] {
+        let server = server().await;
+        let ((ann, bob, room, _), eve) = (ann_and_bob(&server).await, server.sign_up("eve").await);
+        server.join(&eve, room.parse().unwrap()).await;
+        choose(&server, &ann, "messages", 204).await;
+        send(&server, &bob, &room, mention(&ann, "welcome")).await;
+        send(&server, &eve, &room, mention(&ann, "unwanted")).await;
+        server.store.block(ann.id, eve.id).await.unwrap();
+        server.request(method, "/v1/me/notifications").by(&ann).json(setting).send().await.expect(204);
+        // The clock starts at 8:00 UTC.
+        server.clock.advance(DAY);
+        assert!(sent(&server).await.is_empty());
+        server.clock.advance(2 * HOUR);
+        let mails = sent(&server).await;
+        let [Mail { text, .. }] = &mails[..] else { panic!("{mails:?}") };
+        assert!(
+            text.contains("1 mention in") && text.contains("welcome") && !text.contains("unwanted"),
+            "{text}"
+        );
+    }
 }

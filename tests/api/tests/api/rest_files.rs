@@ -359,3 +359,20 @@ async fn a_server_that_has_lost_its_claim_leaves_the_bytes_to_the_next_one() {
     let links = server.links(&ann, room, &[(seq, &upload["file"])]).await;
     assert_eq!(&server.get(links[0]["url"].as_str().unwrap()).send().await.expect(200).bytes[..], b"plan");
 }
+
+#[tokio::test]
+async fn a_heic_photo_loses_its_location_and_a_broken_one_is_refused() {
+    const PHOTO: &[u8] = include_bytes!("../../../../client-web/test/fixtures/located.heic");
+    let (server, room, ann, _) = with_room("all").await;
+    let file = server.upload(&ann, room, "home.heic", PHOTO).await;
+    let seq = server.send_files(&ann, room, &[&file]).await;
+    let url = server.links(&ann, room, &[(seq, &file)]).await[0]["url"].as_str().unwrap().to_owned();
+    let opened = server.get(&url).send().await.expect(200);
+    assert!(String::from_utf8_lossy(PHOTO).contains("Secret Street"));
+    assert!(opened.text.contains("irot") && !opened.text.contains("Secret Street"), "{}", opened.text);
+
+    let begun = server.begin_upload(&ann, room, "cut.heic", 100).await.expect(201);
+    let path = begun.headers["location"].to_str().unwrap();
+    server.append(&ann, path, 0, &PHOTO[..100]).await;
+    assert_ne!(server.get(path).by(&ann).send().await.json()["state"], "ready");
+}

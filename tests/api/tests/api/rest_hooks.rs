@@ -283,7 +283,7 @@ async fn simultaneous_requests_do_not_exceed_a_limit() {
         let create = |number| {
             let wish =
                 json!({ "name": format!("name{number}"), "scopes": ["read"], "url": "http://127.0.0.1:9/" });
-            server.post(&path).by(&ann).json(wish).send()
+            server.post(&path).by(&ann).send_known(wish)
         };
         for number in 0..left - 2 {
             create(number).await.expect(201);

@@ -235,3 +235,12 @@ async fn an_empty_text_still_removes_a_topic_and_a_body_stays_as_it_was_sent() {
     let page = fixture.server.get(&format!("{path}?limit=1")).by(&ann).send().await.expect(200).json();
     assert_eq!(page["entries"][0]["body"], body);
 }
+
+#[tokio::test]
+async fn json_may_begin_with_a_byte_order_mark() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    let request = server.post("/v1/rooms").by(&ann).header("content-type", "application/json");
+    let room = request.raw("\u{feff}{\"name\":\"Größe\",\"visibility\":\"public\"}").send().await;
+    assert_eq!(room.expect(201).json()["name"], "Größe");
+}

@@ -177,3 +177,34 @@ async fn a_user_is_told_once_that_only_twenty_browsers_get_notifications() {
         assert_eq!(server.notices(&ann).await, expected.as_slice());
     }
 }
+
+#[tokio::test]
+async fn quiet_hours_follow_daylight_saving_time() {
+    const HOUR: u64 = 3_600_000;
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let quiet = json!({ "from": "22:00", "until": "23:00", "utc_offset": 60, "time_zone": "Europe/Berlin" });
+    server.put(SETTINGS).by(&ann).json(json!({ "quiet_hours": quiet })).send().await.expect(204);
+    // The clock starts in January, at 8:00 UTC.
+    for (days, expected) in [(0, 21), (180, 20)] {
+        let mut quiet = Vec::new();
+        for hour in 8..24 {
+            let rule = NotificationRule::load(&*server.store, ann.id, START + (24 * days + hour - 8) * HOUR)
+                .await
+                .unwrap();
+            quiet.extend((rule.level(room, true) == NotificationLevel::Nothing).then_some(hour));
+        }
+        assert_eq!(quiet, [expected]);
+    }
+}
+
+#[tokio::test]
+async fn an_endpoint_belongs_to_the_user_who_has_registered_it_last() {
+    let server = server().await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    for (user, other) in [(&ann, &bob), (&bob, &ann), (&ann, &bob)] {
+        server.put(PUSH).by(user).json(subscription("https://push.example/shared")).send().await.expect(200);
+        let count = async |user: &SignedInUser| server.store.push_subscriptions(user.id).await.unwrap().len();
+        assert_eq!((count(user).await, count(other).await), (1, 0));
+    }
+}

@@ -120,3 +120,22 @@ async fn deleted_replies_are_not_counted() {
     let sizes = server.get(&format!("{path}?from=1&to={last}")).by(&ann).send().await.expect(200).json();
     assert_eq!(sizes["items"], json!([]));
 }
+
+#[tokio::test]
+async fn a_reply_that_no_thread_would_show_is_refused() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let root = server.send_message(&ann, room, "Lunch?").await;
+    let first = reply(&server, &ann, room, root, "At noon").await;
+    for (target, body) in [
+        (first, json!({ "text": "nested", "thread": true })),
+        (root, json!({ "text": "flag", "thread": "yes" })),
+        (root, json!({ "text": "mention", "mentions": { "users": "bob" } })),
+    ] {
+        server
+            .send_entry(&ann, room, json!({ "kind": "reply", "target": target, "body": body }))
+            .await
+            .refused("invalid");
+    }
+    assert_eq!(server.entries_of_kind(&ann, room, "reply").await.len(), 1);
+}

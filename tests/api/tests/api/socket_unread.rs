@@ -147,8 +147,7 @@ async fn in_a_large_room_only_administrators_mention_everybody() {
     let body = json!({ "text": "all of you", "mentions": { "users": many } });
     owner.send_frame(json!({ "type": "send", "room": room(1), "kind": "message", "body": body })).await;
     assert_eq!(owner.receive("refused").await["code"], "invalid");
-    // Whatever else clients have put there before mentions existed is kept as it is.
     let body = json!({ "text": "hello", "mentions": "none" });
     owner.send_frame(json!({ "type": "send", "room": room(1), "kind": "message", "body": body })).await;
-    owner.receive("ack").await;
+    assert_eq!(owner.receive("refused").await["code"], "invalid");
 }

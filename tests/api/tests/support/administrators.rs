@@ -18,11 +18,11 @@ impl RestServer {
         user
     }
 
-    /// Sends a request such as `PUT rooms/…/owner` under `/v1/admin/`, with the caller's password in the body.
+    /// Sends a request such as `PUT rooms/…/owner` under `/v1/admin/`, with the caller's password, and without unknown fields.
     pub async fn administer(&self, by: &SignedInUser, request: &str, mut body: Value) -> TestResponse {
         let (method, path) = request.split_once(' ').unwrap();
         body["password"] = PASSWORD.into();
-        self.request(method.parse().unwrap(), &format!("/v1/admin/{path}")).by(by).json(body).send().await
+        self.request(method.parse().unwrap(), &format!("/v1/admin/{path}")).by(by).send_known(body).await
     }
 
     /// The answer to `GET /v1/admin/…`.

@@ -97,6 +97,24 @@ impl TestRequest<'_> {
         self
     }
 
+    /// Sends those of the fields that the route knows, so that a test can use one body for several routes.
+    pub async fn send_known(self, mut fields: Value) -> TestResponse {
+        let head = self.request.body(()).unwrap();
+        let send = |fields| {
+            let mut request = Request::builder().method(head.method()).uri(head.uri());
+            request.headers_mut().unwrap().clone_from(head.headers());
+            Self { server: self.server, request, body: Body::empty(), address: self.address }
+                .json(fields)
+                .send()
+        };
+        let response = send(fields.clone()).await;
+        if !response.text.contains("unknown fields") {
+            return response;
+        }
+        response.fields().iter().for_each(|name| _ = fields.as_object_mut().unwrap().remove(name));
+        send(fields).await
+    }
+
     pub async fn send(self) -> TestResponse {
         let mut request = self.request.body(self.body).unwrap();
         request.extensions_mut().insert(ClientAddress(self.address));

@@ -83,6 +83,8 @@ const fn of_documents(kind: Kind) -> Option<&'static str> {
         | Kind::FeedEnd
         | Kind::FeedCursors
         | Kind::ServerHeartbeat
+        | Kind::ServerRun
+        | Kind::StoredMail
         | Kind::Job
         | Kind::UnsentNotifications
         | Kind::PendingPurge

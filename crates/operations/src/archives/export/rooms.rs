@@ -50,7 +50,7 @@ impl Export<'_> {
             return Ok(());
         }
         if roster.room.durability == Durability::Ephemeral {
-            self.notes.left_out("a room that stores no messages", id);
+            self.notes.left_out("a room that stores no messages", label_of(&roster.room));
             return Ok(());
         }
         let mut horizons =
@@ -171,13 +171,15 @@ impl Export<'_> {
     fn note_lost_rights(&self, roster: &RoomMembers) {
         let (record, now) = (&roster.room, self.operations.clock.now());
         if !record.permissions.are_default() || record.slow_mode_s > 0 {
-            self.notes
-                .left_out("the permissions of a room, which get their defaults in an import", record.room);
+            self.notes.left_out(
+                "the permissions of a room, which get their defaults in an import",
+                label_of(record),
+            );
         }
         if record.history == HistoryAccess::All && !in_force(&roster.openings).is_empty() {
             let text =
                 "a room was opened after its first messages, so an import hides its history from new readers";
-            self.notes.note(text, record.room);
+            self.notes.note(text, label_of(record));
         }
         for member in &roster.members {
             let lost = [
@@ -218,11 +220,19 @@ impl Export<'_> {
             });
         }
         self.note_lost_rights(roster);
+        if record.encryption.is_some() {
+            let text = if is_named(record) {
+                "the encryption of a room, which arrives archived so that nobody writes plain text by mistake"
+            } else {
+                "the encryption of a conversation, which continues in a plain room"
+            };
+            self.notes.left_out(text, label_of(record));
+        }
         if record.avatar.is_some() {
-            self.notes.left_out("the picture of a room", record.room);
+            self.notes.left_out("the picture of a room", label_of(record));
         }
         if self.operations.store.retention_policy(record.room).await?.is_some() {
-            self.notes.left_out("the retention of a room", record.room);
+            self.notes.left_out("the retention of a room", label_of(record));
         }
         let details = self.operations.room_details(record.room).await?;
         let (external_id, own) =
@@ -234,7 +244,7 @@ impl Export<'_> {
             name: record.name.clone(),
             topic: record.topic.clone(),
             created_at: Some(Time(record.created_at)),
-            archived: record.archived,
+            archived: record.archived || record.encryption.is_some(),
             // What was written before a room was opened must stay hidden from those who join later.
             history: Some(if in_force(&roster.openings).is_empty() {
                 record.history
@@ -250,6 +260,11 @@ impl Export<'_> {
             trusted: own.trusted,
         })
     }
+}
+
+/// Names a room in the report.
+fn label_of(record: &RoomRecord) -> String {
+    format!("{} {}", record.room, record.name).trim_end().to_owned()
 }
 
 fn kind_of(record: &RoomRecord) -> RoomKind {

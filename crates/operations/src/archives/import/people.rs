@@ -46,6 +46,10 @@ pub(super) struct Person {
 }
 
 impl People {
+    pub(super) fn contains(&self, user: UserId) -> bool {
+        self.accounts.values().any(|person| person.user == user)
+    }
+
     pub(super) fn get(&self, id: &Id) -> Option<Person> {
         self.accounts.get(id).copied()
     }

@@ -160,7 +160,8 @@ impl Import<'_> {
         wider: &mut Vec<String>,
     ) -> Result<(), Error> {
         let (assigned, name) = (self.assigned_id(&["user", &user.id]).await?, user.name.clone());
-        let [shown_name, shown_email] = &decision.originals;
+        let [shown_name, shown_email, _] = &decision.originals;
+        refuse_edited_kind(decision, draft::kind_of(user.disabled, user.kind == UserKind::Guest))?;
         refuse_edited("name", shown_name.split(" (").next().unwrap_or_default(), &name)?;
         refuse_edited("email", shown_email, user.email.trim())?;
         let (mut gains, suggested) = (Vec::new(), collisions.accounts.get(&user.id));
@@ -267,6 +268,7 @@ impl Import<'_> {
         if self.is_channel(&room) {
             refuse_edited("name", &decision.originals[0], name.trim())?;
         }
+        refuse_edited_kind(decision, self.kind_in_source(&room))?;
         if !decision.new_email.is_empty() {
             return Err(invalid("a room has no e-mail address"));
         }
@@ -420,6 +422,18 @@ fn refuse_edited(column: &str, cell: &str, original: &str) -> Result<(), Error> 
     }
     Err(invalid(format!(
         "`{column}` is {cell:?}, but the archive has {original:?}: put a change into `new_{column}`"
+    )))
+}
+
+fn refuse_edited_kind(
+    Decision { originals: [.., cell], .. }: &Decision,
+    original: &str,
+) -> Result<(), Error> {
+    if cell.is_empty() || cell.eq_ignore_ascii_case(original) {
+        return Ok(());
+    }
+    Err(invalid(format!(
+        "`in_source` is {cell:?}, but the archive has {original:?}: put a change into `becomes`, and {original:?} or nothing here"
     )))
 }
 

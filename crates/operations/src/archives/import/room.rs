@@ -73,6 +73,8 @@ struct RoomImport<'a> {
     /// The staging database has the imported entries and the deletions up to here.
     known_upto: Seq,
     keys: Keys<'a>,
+    /// The oldest entry that retention has left. Nothing says whether earlier ones were imported.
+    first_stored: Seq,
     /// The imported membership entries.
     imported_memberships: HashSet<Seq>,
     /// Those of them with which an undone import has removed its members.
@@ -199,6 +201,7 @@ impl<'a> RoomImport<'a> {
             target,
             id,
             known_upto: 0,
+            first_stored: Seq::MAX,
             keys: import.keys_of(id).await?,
             imported_memberships: HashSet::new(),
             released_memberships: HashSet::new(),

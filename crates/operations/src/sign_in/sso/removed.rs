@@ -37,9 +37,7 @@ impl Operations {
         for slot in 0..SLOTS {
             if !self.records::<ProviderAccess>().list(slot).await?.is_empty() {
                 if self.is_sso_unenforced().await? {
-                    tracing::warn!(
-                        "single sign-on is required, but no provider is configured: passwords are accepted"
-                    );
+                    tracing::warn!("single sign-on is required, but no provider is configured");
                 }
                 return Ok(true);
             }
@@ -47,7 +45,7 @@ impl Operations {
         Ok(false)
     }
 
-    /// Whether the requirement of single sign-on has no effect. Without a provider, it would lock everybody out.
+    /// Whether single sign-on is required, although there is no provider.
     pub(crate) async fn is_sso_unenforced(&self) -> Result<bool, Error> {
         Ok(self.providers.is_empty() && self.administration().await?.settings.sso_required_since.is_some())
     }

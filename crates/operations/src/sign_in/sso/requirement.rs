@@ -3,7 +3,7 @@
 //! The password of a member who is not linked then only yields a *link token*, with which a sign-in at a provider links the account.
 //! Members who have not linked theirs within the grace period are suspended.
 
-use protocol::{Millis, UserId};
+use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::traits::{
     accounts::{AccountKind, Among, UserRecord},
@@ -41,7 +41,8 @@ impl Step for LinkToken {
 impl Operations {
     /// Asks the members who are not linked to link their accounts, or suspends them once their time is over.
     pub async fn check_unlinked_members(&self) -> Result<(), Error> {
-        let Some(required_since) = self.settings().await?.sso_required_since else { return Ok(()) };
+        let required_since = self.settings().await?.sso_required_since.filter(|_| !self.providers.is_empty());
+        let Some(required_since) = required_since else { return Ok(()) };
         let uptimes = self.provider_uptime().await?;
         let uptime =
             self.providers.iter().map(|provider| uptimes.of(&provider.settings.issuer)).max().unwrap_or(0);
@@ -93,10 +94,27 @@ impl Operations {
         Ok(())
     }
 
+    /// Makes a requirement from before 0.5.0 outlast the removal of its providers.
+    pub(crate) async fn bind_sso_requirement(&self) -> Result<(), Error> {
+        if self.providers.is_empty() {
+            return Ok(());
+        }
+        self.change_administration(|document| {
+            document.is_sso_binding |= document.settings.sso_required_since.is_some();
+            Ok(())
+        })
+        .await
+    }
+
     /// Refuses a user who has proved who they are without a provider, if they need one.
     pub(crate) async fn check_provider_requirement(&self, account: &UserRecord) -> Result<(), Error> {
-        if self.providers.is_empty() || !self.settings().await?.requires_provider_of(account.kind) {
+        if !self.settings().await?.requires_provider_of(account.kind) {
             return Ok(());
+        }
+        if self.providers.is_empty() {
+            let reason =
+                "this server requires single sign-on, but has no identity provider: ask its operator";
+            return Err(Error::new(ErrorCode::Forbidden, reason));
         }
         Err(Error::NextStep(NextStep::UseProvider { link_token: self.create_link_token(account).await? }))
     }

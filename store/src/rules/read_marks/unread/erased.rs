@@ -58,7 +58,7 @@ impl ErasedMessages {
     }
 }
 
-/// Records that a user's messages after `after` and up to `upto` are erased, within the newest [`DELETION_DEPTH`] entries. It is
+/// Records that the messages of a user, or of all, after `after` and up to `upto` are erased, within the newest [`DELETION_DEPTH`] entries. It is
 /// idempotent, and does not depend on whether the rows still have their bodies.
 ///
 /// # Errors
@@ -66,7 +66,7 @@ impl ErasedMessages {
 pub async fn record(
     store: &dyn Store,
     room: RoomId,
-    user: UserId,
+    user: Option<UserId>,
     after: Seq,
     upto: Seq,
 ) -> Result<(), StoreError> {
@@ -78,7 +78,7 @@ pub async fn record(
         at = rows.last().map_or(upto, |row| row.seq);
         for row in rows {
             let before = std::mem::replace(&mut totals, row.counts);
-            if row.seq > after && row.from == user && row.kind.is_message() {
+            if row.seq > after && user.is_none_or(|user| row.from == user) && row.kind.is_message() {
                 let counted = row
                     .counts
                     .zip(before)
@@ -92,6 +92,11 @@ pub async fn record(
         Records::new(store).change(new.key(), |stored| Some(new.clone().merged(stored))).await?;
     }
     Ok(())
+}
+
+/// Deletes what is recorded of a bucket that retention removes.
+pub(crate) async fn forget_bucket(store: &dyn Store, room: RoomId, bucket: u64) -> Result<(), StoreError> {
+    Records::<ErasedMessages>::new(store).delete(ErasedMessages::new(room, bucket).key()).await.map(drop)
 }
 
 /// The erased messages and thread replies after this entry.

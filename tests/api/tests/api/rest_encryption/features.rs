@@ -37,7 +37,8 @@ async fn plain_files_webhooks_commands_and_previews_stop_and_say_why() {
     let receiver = OtherServer::start(|_| Response::default()).await;
     let (incoming, wish) =
         (server.create_hook(&owner, room).await, json!({ "name": "deploy", "url": receiver.url }));
-    let outgoing = ann.call("POST", &format!("{path}/outgoing-hooks"), wish.clone()).await.unwrap();
+    let outgoing =
+        ann.call("POST", &format!("{path}/outgoing-hooks"), json!({ "url": receiver.url })).await.unwrap();
     ann.call("POST", &format!("{path}/commands"), wish.clone()).await.unwrap();
     let upload = server.begin_upload(&owner, room, "a.txt", 1).await.expect(201);
     ann.keys.encrypt(room, &[]).await.unwrap();
@@ -46,8 +47,8 @@ async fn plain_files_webhooks_commands_and_previews_stop_and_say_why() {
     let resume = format!("/outgoing-hooks/{}/resume", outgoing["id"].as_str().unwrap());
     for (method, route, body) in [
         ("PATCH", "", json!({ "visibility": "public" })),
-        ("POST", "/hooks", wish.clone()),
-        ("POST", "/outgoing-hooks", wish.clone()),
+        ("POST", "/hooks", json!({ "name": "deploy" })),
+        ("POST", "/outgoing-hooks", json!({ "url": receiver.url })),
         ("POST", &resume, Value::Null),
         ("POST", "/commands", wish),
         ("POST", "/commands/deploy/runs", json!({ "text": "now" })),

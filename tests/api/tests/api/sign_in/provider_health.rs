@@ -17,7 +17,11 @@ use super::{
     provider::{TestProvider, staff_and_leads},
     server_of,
 };
-use crate::support::{administrators::column, eventually_async, rest::RestServer};
+use crate::support::{
+    administrators::column,
+    eventually_async,
+    rest::{PASSWORD, RestServer, signed_in},
+};
 
 pub(crate) struct HealthyCluster;
 
@@ -74,7 +78,13 @@ async fn after_the_last_provider_is_removed_its_sessions_end_and_health_names_wh
     let server = nth_server(1, before.store.clone(), Vec::new(), Policy::default()).await;
     server.operations.set_health_source(Arc::downgrade(&source));
     server.clock.advance(25 * 60 * MINUTE);
-    let boss = server.sign_in("boss").await;
+    server
+        .post_json("/v1/sessions", json!({ "name": "boss", "password": PASSWORD }))
+        .await
+        .refused("forbidden");
+    let (link, _) = server.operations.create_sign_in_link(boss.id).await.unwrap();
+    let boss =
+        signed_in(&server.post_json("/v1/sessions/token", json!({ "token": link.rsplit('/').next() })).await);
     let health = server.admin_get(&boss, "health").await;
     assert_eq!(column(&health["problems"], "/code"), ["sso_unenforced", "provider_removed"]);
     assert_eq!(column(&health["accounts_without_provider"], "/name"), ["ann"]);

@@ -81,6 +81,16 @@ impl Import<'_> {
         })
     }
 
+    /// The cell `in_source` of a room.
+    pub(super) fn kind_in_source(&self, room: &Room) -> &'static str {
+        match room.kind {
+            _ if self.public_in_source.contains(&room.id) => PUBLIC,
+            _ if !self.is_channel(room) => self.fixed_kind(room),
+            RoomKind::Public => PUBLIC,
+            _ => PRIVATE,
+        }
+    }
+
     async fn room_row(&self, room: &Room, collisions: &Collisions) -> Result<Row, Error> {
         let assigned = self.assigned_id(&["room", &room.id]).await?;
         let record = match assigned {
@@ -124,14 +134,14 @@ impl Import<'_> {
             subject: Subject::Room(room.id.clone()),
             name: self.label_of(room),
             email: String::new(),
-            in_source: if self.public_in_source.contains(&room.id) { PUBLIC } else { default }.to_owned(),
+            in_source: self.kind_in_source(room).to_owned(),
             decision: Decision { becomes: becomes.to_owned(), existing, ..Decision::default() },
             remark,
         })
     }
 }
 
-const fn kind_of(is_disabled: bool, is_guest: bool) -> &'static str {
+pub(super) const fn kind_of(is_disabled: bool, is_guest: bool) -> &'static str {
     match (is_disabled, is_guest) {
         (true, _) => DISABLED,
         (false, true) => GUEST,

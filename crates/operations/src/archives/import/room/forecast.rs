@@ -11,7 +11,7 @@ pub(super) struct Forecast {
     cutoff: Millis,
     newest: Millis,
     messages: u64,
-    /// Messages that are too old. Those in a bucket with newer entries stay until these are too old as well.
+    /// Messages that are too old.
     pub(super) too_old: u64,
     /// The last entry of each full bucket, its time, and the messages up to it.
     buckets: Vec<(Seq, Millis, u64)>,
@@ -33,11 +33,16 @@ impl Forecast {
         }
     }
 
+    /// Whether a message of this time is too old, but would stay for as long as the newer entries before it.
+    pub(super) const fn would_outlast_limit(&self, at: Millis) -> bool {
+        at < self.cutoff && self.newest >= self.cutoff
+    }
+
     /// The messages that the next run removes from a log with this head.
     pub(super) fn removed(&self, head: Seq) -> u64 {
         let is_removed = |&&(last, at, _): &&(Seq, Millis, u64)| {
             last < head && (at < self.cutoff || self.max_entries.is_some_and(|most| head - last >= most))
         };
-        self.buckets.iter().rfind(is_removed).map_or(0, |(_, _, messages)| *messages)
+        self.buckets.iter().rfind(is_removed).map_or(0, |(_, _, messages)| *messages).max(self.too_old)
     }
 }

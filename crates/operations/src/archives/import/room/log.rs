@@ -61,6 +61,7 @@ impl RoomImport<'_> {
         while self.known_upto < head {
             let rows = store.rows_after(self.id, self.known_upto, head, PAGE).await?;
             for row in &rows {
+                self.first_stored = self.first_stored.min(row.seq);
                 if row.is_imported() {
                     staging.add_entry(number, row.writer, row.seq)?;
                     let membership = (row.kind == Kind::Membership).then_some(row.seq);

@@ -84,16 +84,19 @@ impl RoomImport<'_> {
         let Some(roster) = self.import.roster(self.id).await?.filter(|_| lists_members) else {
             return Ok(plan);
         };
-        for member in roster
-            .members
-            .iter()
-            .filter(|one| one.is_joined() && self.imported_memberships.contains(&one.joined_seq))
-        {
+        for member in roster.members.iter().filter(|one| one.is_joined()) {
             let change = match seats.get(&member.user).map(|seat| seat.role) {
                 None => Membership::Left,
                 Some(MemberRole::Banned) => Membership::Banned,
                 Some(_) => continue,
             };
+            // Without the entry, a member whom the archives know counts as imported.
+            let is_forgotten = member.joined_seq < self.first_stored
+                && (self.import.people.contains(member.user)
+                    || self.import.operations.is_imported(member.user).await?);
+            if !is_forgotten && !self.imported_memberships.contains(&member.joined_seq) {
+                continue;
+            }
             let account = self.import.operations.existing_user(member.user).await?;
             let reads_anyway = roster.room.visibility == Visibility::Public
                 && !account.kind.is_restricted()
@@ -101,8 +104,10 @@ impl RoomImport<'_> {
             // In an existing room, the member may be that of another source.
             let is_own = !self.target.is_chosen
                 || self.stored(self.member_key(member.user, 0))? == Some(member.joined_seq);
-            if is_own && !reads_anyway && !account.is_erased() {
-                let text = if is_newer {
+            if (is_own || is_forgotten) && !reads_anyway && !account.is_erased() {
+                let text = if !is_own {
+                    "a member whom the export lacks or bans is not removed from a merged room, because retention has removed who added them"
+                } else if is_newer {
                     plan.push(self.membership(member, change, None), None);
                     "a member is removed, as in the source"
                 } else {

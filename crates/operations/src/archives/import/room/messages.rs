@@ -145,7 +145,7 @@ impl RoomImport<'_> {
             && self.excluded.contains(&Excluded::Message(self.keys.of_part(&message.room, &message.id, 0)))
         {
             Some("a message that was deleted here before a restore")
-        } else if message.at.0 <= self.removed_upto {
+        } else if message.at.0 <= self.removed_upto || self.forecast.would_outlast_limit(message.at.0) {
             Some("a message from a time that retention has removed from its room")
         } else if message.at.0 > self.import.operations.clock.now() + CLOCK_DIFFERENCE {
             Some("a message from the future")
