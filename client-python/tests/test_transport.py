@@ -140,16 +140,9 @@ def test_ids_are_encoded_below_the_path_of_the_server():
     assert json.loads(requests[0].body) == {"text": "", "from": "0", "thread": False, "data": {}}
 
 
-def test_ignored_fields_are_logged_once(caplog):
-    with scripted((200, {"seq": 7}, {"Ignored-Fields": "cards, thread"})) as (chat, _):
-        chat.send("order-17", "Hello")
-        chat.send("order-17", "Hello")
-    assert caplog.text.count("cards, thread") == 1
-
-
 def test_a_photo_whose_location_stays_is_logged(caplog):
-    with scripted((200, {"id": "f", "name": "photo", "type": "image/heif", "size": 12})) as (chat, _):
-        for content in (b"\0\0\0\x0cftypheic", b"\0\0\0\x0cftypisom", b"\xff\xd8\xff"):
+    with scripted((200, {"id": "f", "name": "photo", "type": "image/tiff", "size": 12})) as (chat, _):
+        for content in (b"II*\0", b"\0\0\0\x0cftypheic", b"\0\0\0\x0cftypisom", b"\xff\xd8\xff"):
             chat.upload("order-17", NewFile(name="photo", content=content))
     assert caplog.text.count("where it was taken") == 1
 

@@ -12,7 +12,7 @@ const page = readFileSync("index.html", "utf8").replaceAll("ROOKERY_URL", ROOKER
 const { users, deals } = JSON.parse(readFileSync("sample.json", "utf8")) as typeof import("./sample.json");
 for (const { id, name } of users) await chat.putUser(id, { name });
 for (const { id, item, buyer, seller, question } of deals) {
-  await chat.putRoom(id, { name: item, members: [buyer, seller] });
+  await chat.putRoom(id, { name: item, members: [buyer, seller], only_members: true });
   await chat.send(id, question, { id: "question", from: buyer });
 }
 await chat.putSettings({ read_receipts: true });

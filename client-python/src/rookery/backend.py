@@ -114,12 +114,15 @@ class Backend:
         name: str | None = None,
         topic: str | None = None,
         members: Iterable[Id] | None = None,
+        only_members: bool | None = None,
         data: Json | None = None,
         trusted: Json | None = None,
         archived: bool | None = None,
     ) -> Room:
-        """Creates or changes a room. Adds up to 100 `members`, creates those that are new, and removes nobody."""
-        change = given(name=name, topic=topic, members=_ids(members), data=data, trusted=trusted, archived=archived)
+        """Creates or changes a room. Adds up to 100 `members`, and creates those that are new. `only_members` removes your other users."""
+        change = given(
+            name=name, topic=topic, members=_ids(members), only_members=only_members, data=data, trusted=trusted, archived=archived
+        )
         return parse(Room, self._call("PUT", "rooms", room, body=change))
 
     def get_room(self, room: Id) -> Room:

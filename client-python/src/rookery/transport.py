@@ -1,7 +1,6 @@
 """Requests to the server, with retries and a deadline. Every request that this package makes is idempotent."""
 
 import json
-import logging
 import random
 import ssl
 import time
@@ -17,8 +16,6 @@ from .connections import Connections
 from .errors import Refusal
 from .process import PerProcess
 
-log = logging.getLogger("rookery")
-
 # Web application firewalls refuse requests without one. A test compares the version with that in pyproject.toml.
 USER_AGENT = "rookery-python/0.5.0"
 # Seconds. A connection that stays silent for this long is given up, so that the deadline leaves time for another one.
@@ -29,8 +26,6 @@ BACKOFF_FIRST, BACKOFF_MAX = 0.4, 30.0
 MAX_REQUEST_BYTES = 256 * 1024
 # Seconds by which an upload or a download may take longer than other requests.
 TRANSFER = 300.0
-# Most warnings about ignored fields, whose names may come from data.
-WARNINGS = 100
 
 
 def backoff() -> Iterator[float]:
@@ -76,7 +71,6 @@ class Transport:
         self._prefix = f"{url.path.rstrip('/')}/v1"
         self._authorization = f"Bearer {credential}"
         self._connections = PerProcess(partial(Connections, self._host, self._port, tls))
-        self._warned: set[str] = set()
         self.timeout = timeout
 
     def request(
@@ -96,7 +90,6 @@ class Transport:
 
         def attempt() -> Any:
             response, received = self._attempt(method, self._target(path, query), content, "application/json", deadline, SILENCE + wait)
-            self._warn_of_ignored(response.getheader("Ignored-Fields"), f"{method} {path}")
             return _decode(response, received)
 
         return _retry(attempt, deadline) if retry else attempt()
@@ -112,11 +105,6 @@ class Transport:
             return received if content is None and response.status == 200 else _decode(response, received)
 
         return _retry(attempt, deadline)
-
-    def _warn_of_ignored(self, fields: str | None, request: str) -> None:
-        if fields and fields not in self._warned and len(self._warned) < WARNINGS:
-            self._warned.add(fields)
-            log.warning("the server has ignored unknown fields of %s: %s", request, fields)
 
     def _target(self, path: str, query: Mapping[str, object] | None) -> str:
         return self._prefix + path + (f"?{urlencode(query)}" if query else "")

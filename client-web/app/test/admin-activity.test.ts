@@ -40,7 +40,7 @@ test.each<[Partial<ActivityEntry>, string]>([
     { ...BY_ADA, action: "outgoing_hook.created", detail: `${ROOM} ci.example` },
     "[Ada] created an outgoing webhook from a room to [ci.example].",
   ],
-  [{ ...BY_ADA, action: "report.dismissed", room_name: "" }, "[Ada] dismissed a report in a conversation."],
+  [{ ...BY_ADA, action: "report.dismissed", room_name: "" }, "[Ada] dismissed a report about an unknown user in a conversation."],
   [{ ...BY_ADA, action: "settings.changed", subject: "inviters later" }, "[Ada] changed the server's settings: who can invite, later."],
   [{ ...BY_ADA, action: "account.renamed", detail: "bob", user_name: "{actor}" }, "[Ada] renamed [{actor}], whose user name was [bob]."],
   [{ action: "account.renamed", detail: "by the operator", user_name: "Bob" }, "The operator changed the display name of [Bob]."],

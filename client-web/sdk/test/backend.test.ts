@@ -1,7 +1,7 @@
 /** The backend's client, against responses that the test decides. */
 import { createHmac } from "node:crypto";
 import { inspect } from "node:util";
-import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import {
   Backend,
   verifyMessageHook,
@@ -40,14 +40,6 @@ function script(...responses: (Response | Error)[]): void {
     return next instanceof Error ? Promise.reject(next) : next;
   };
 }
-
-test("fields that the server has ignored cause one warning", async () => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  respond = () => new Response("{}", { headers: { "ignored-fields": "disable" } });
-  for (const user of [7, 8]) await backend.putUser(user, { disable: true } as object);
-  expect(warn.mock.calls).toEqual([["Rookery: the server has ignored unknown fields of PUT users/7: disable"]]);
-});
 
 describe("tokens", () => {
   test("a token is a JWT that is signed with the key", async () => {

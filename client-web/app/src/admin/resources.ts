@@ -42,6 +42,8 @@ export interface HandOver {
   /** Encrypted rooms that the recipient is not in, and rooms that have banned the recipient. */
   skipped: RoomName[];
   working_secrets: WorkingSecret[];
+  /** Servers of 0.4.0 renew no URLs. */
+  renewed?: { id: Id; name: string; url: string }[];
 }
 export interface ResetLink {
   user: Profile;
@@ -51,6 +53,7 @@ export interface ResetLink {
 }
 
 export interface Invitation {
+  mail_failed?: true;
   id: Id;
   /** Absent for the operator. */
   created_by?: Profile;
@@ -237,6 +240,7 @@ export interface ActivityEntry {
   actor_name?: string;
   /** Of the user that `subject` or `detail` names. */
   user_name?: string;
+  other_name?: string;
   /** Empty for a direct room. */
   room_name?: string;
 }
@@ -263,7 +267,6 @@ export interface Backend {
   keys: ApiKey[];
   webhook?: { host: string; failures: number; last_error?: string };
   message_hook?: { host: string; last_error?: string };
-  ignored_fields?: { request: string; field: string; at: Millis }[];
   staff: Profile[];
 }
 export interface KeyRequest {

@@ -21,7 +21,7 @@
   const isFixed = before.fixed.includes("registration");
   let name = $state(before.name ?? "");
   let colour = $state(before.colour ?? "");
-  // A new server is open, but most teams don't want strangers.
+  // A new server on loopback is open, but most teams don't want strangers.
   let registration = $state<RegistrationPolicy>(
     !isFixed && !before.name && before.registration === "open" ? "invited" : before.registration,
   );

@@ -29,7 +29,7 @@ const pausingEn = ({ bots, webhooks, commands }: Fields) =>
   `${list([...bots.map((bot) => `the bot @${bot}`), webhooks && s(webhooks, "outgoing webhook"), commands && s(commands, "command")])}. Administrators can exempt these, or hand them over.`;
 const secretsEn = ({ secrets_replaced }: Fields) =>
   secrets_replaced
-    ? "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. Create new ones where they are still needed, and renew the URLs of incoming webhooks."
+    ? "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. Create new ones where they are still needed, and check that the senders of incoming webhooks have their current URLs."
     : "The previous owner can still read with the old tokens, outgoing webhooks and commands. Replace them, and renew the URLs of incoming webhooks.";
 
 const en = {
@@ -66,7 +66,7 @@ const pausingDe = ({ bots, webhooks, commands }: Fields) =>
   `${list([...bots.map((bot) => `der Bot @${bot}`), webhooks && s(webhooks, "ausgehender Webhook", "ausgehende Webhooks"), commands && s(commands, "Befehl", "Befehle")])}. Admins können sie davon ausnehmen oder übergeben.`;
 const secretsDe = ({ secrets_replaced }: Fields) =>
   secrets_replaced
-    ? "Die Tokens der Bots sind widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Lege neue an, wo sie noch gebraucht werden, und erneuere die URLs eingehender Webhooks."
+    ? "Die Tokens der Bots sind widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Lege neue an, wo sie noch gebraucht werden, und prüfe, ob die Absender eingehender Webhooks deren aktuelle URLs haben."
     : "Die Person kann mit den alten Tokens, ausgehenden Webhooks und Befehlen weiter mitlesen. Ersetze sie, und erneuere die URLs eingehender Webhooks.";
 
 const de: Record<keyof typeof en, Text> = {

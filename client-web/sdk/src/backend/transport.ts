@@ -4,9 +4,6 @@ import type { Platform } from "../runtime/platform.js";
 import { readAnswer, Refusal } from "../protocol/refusal.js";
 import { retry } from "../runtime/retries.js";
 
-/** Most warnings about ignored fields, whose names may come from data. */
-const MOST_WARNINGS = 100;
-
 /** What the backend needs from its environment. */
 export interface BackendPlatform extends Pick<Platform, "clock" | "random" | "fetch"> {
   crypto: Crypto;
@@ -29,7 +26,6 @@ interface CallOptions extends Abortable {
 /** See the top of this file. */
 export class Transport {
   #key: string;
-  #warned = new Set<string>();
 
   constructor(
     private readonly platform: BackendPlatform,
@@ -56,10 +52,7 @@ export class Transport {
     const headers = { authorization: `Bearer ${this.#key}`, ...(body && { "content-type": type }) };
     // After a redirect, the request would lack the key, and fail as if that were wrong.
     const init: RequestInit = { method, headers, redirect: "manual", ...(body && { body: content }) };
-    const decode = (response: Response) => {
-      this.#warnOfIgnored(response.headers.get("ignored-fields"), `${method} ${path}`);
-      return read && response.ok ? (read(response) as Promise<T>) : readAnswer<T>(response);
-    };
+    const decode = (response: Response) => (read && response.ok ? (read(response) as Promise<T>) : readAnswer<T>(response));
     try {
       return await within(clock, this.timeoutMs + waitMs, async (signal) => decode(await fetch(url, { ...init, signal })), signal);
     } catch (cause) {
@@ -71,11 +64,5 @@ export class Transport {
       }
       throw Object.assign(new Refusal("unreachable", `the server cannot be reached at ${this.server}`, 0), { cause });
     }
-  }
-
-  #warnOfIgnored(fields: string | null, request: string): void {
-    if (!fields || this.#warned.has(fields) || this.#warned.size >= MOST_WARNINGS) return;
-    this.#warned.add(fields);
-    console.warn(`Rookery: the server has ignored unknown fields of ${request}: ${fields}`);
   }
 }

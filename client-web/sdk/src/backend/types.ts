@@ -45,8 +45,10 @@ export interface UnreadRoom {
 export interface BackendRoomChange extends WithOwnData<"room"> {
   name?: string;
   topic?: string;
-  /** At most 100 users to add. New ones are created, and nobody is removed. */
+  /** At most 100 users to add. New ones are created. */
   members?: readonly ExternalId[];
+  /** Removes your users who are not among `members`. Staff stay. */
+  only_members?: boolean;
   archived?: boolean;
 }
 export interface BackendRoom extends WithOwnData<"room"> {

@@ -279,6 +279,8 @@ export interface QuietHours {
   until: string;
   /** The user's time minus UTC, in minutes. It changes with daylight saving time. */
   utc_offset: number;
+  /** An IANA name, such as `Europe/Berlin`. With it, the hours follow daylight saving time. */
+  time_zone?: string;
 }
 /** Whole days without notifications, every week. */
 export interface QuietDays {

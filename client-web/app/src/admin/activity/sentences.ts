@@ -20,7 +20,7 @@ const plain = (text: string): Part => ({ text, isName: false });
 function variantOf({ action, actor, subject, detail, user_name, room_name }: ActivityEntry): string {
   if (action === "account.renamed") return detail ? "name" : "";
   if (action === "account.suspended") return detail && (!actor || actor === subject) ? "reason" : "";
-  if (action.startsWith("invite.")) return room_name ? "room" : "";
+  if (action.startsWith("invite.")) return room_name ? "room" : detail.includes("@") ? "mail" : "";
   // Of all integrations, only outgoing webhooks have no bot.
   if (action.startsWith("integration.")) return detail && !user_name ? "room" : "";
   if (action === "rooms.retained") return ID.test(subject) ? "room" : "";
@@ -34,6 +34,8 @@ function partOf(placeholder: string, entry: ActivityEntry, texts: ActionTexts): 
       return actor_name ? name(actor_name) : plain(actor ? texts.unknownActor : address ? texts.visitor : texts.operator);
     case "user":
       return user_name ? name(user_name) : plain(texts.unknownUser);
+    case "other":
+      return entry.other_name ? name(entry.other_name) : plain(texts.unknownUser);
     case "bot":
       return user_name ? name(user_name) : plain(texts.unnamed);
     case "room":

@@ -24,7 +24,7 @@
   const askRevoke = (key: ApiKey) =>
     admin.ask({
       title: words.askRevoke(isolated(display_name)),
-      effects: [...words.revokeEffects, ...(hasHooks ? [words.hooksStay] : [])],
+      effects: [...words.revokeEffects, ...(hasHooks ? [words.hooksPause] : [])],
       act: t.revoke,
       isDangerous: true,
       run: () =>
@@ -52,18 +52,12 @@
     {#if hasHooks}<button class="button small danger" type="button" onclick={askDeleteHooks}>{words.deleteHooks}</button>{/if}
     <button class="button small" type="button" onclick={() => onnewkey()}>{words.addKey}</button>
   {/snippet}
-  {#if webhook?.failures}<p class="note warn">{words.webhookFails(webhook.host, webhook.failures)} <bdi>{webhook.last_error}</bdi></p>{/if}
-  {#if hook?.last_error}<p class="note warn">{words.messageHookFailed(hook.host)} <bdi>{hook.last_error}</bdi></p>{/if}
-  {#if backend.ignored_fields?.length}
-    <div class="note warn ignored">
-      <p>{words.ignoredFields}</p>
-      <ul>
-        {#each backend.ignored_fields as { request, field, at }}<li>
-            <code><bdi>{field}</bdi></code> · <code>{request}</code> · {date(at)}
-          </li>{/each}
-      </ul>
-    </div>
-  {/if}
+  {#if webhook && !webhook.host}<p class="note warn">{words.webhookPaused}</p>
+  {:else if webhook?.failures}<p class="note warn">
+      {words.webhookFails(webhook.host, webhook.failures)} <bdi>{webhook.last_error}</bdi>
+    </p>{/if}
+  {#if hook && !hook.host}<p class="note warn">{words.messageHookPaused}</p>
+  {:else if hook?.last_error}<p class="note warn">{words.messageHookFailed(hook.host)} <bdi>{hook.last_error}</bdi></p>{/if}
   {#if keys.length}
     <ul class="card rows">
       {#each keys as key (key.id)}
@@ -91,9 +85,6 @@
 </Group>
 
 <style>
-  .ignored {
-    overflow-wrap: anywhere;
-  }
   .buttons {
     grid-column: 2;
   }

@@ -27,6 +27,7 @@
       </span>
     </p>
     <p class="help">{words.createdBy(created_by && nameOf(created_by))}, {date(created_at)} · {t.validUntil(moment(expires_at))}</p>
+    {#if invitation.mail_failed && !isUsedUp}<p class="note warn">{words.mailFailed}</p>{/if}
     {#if rooms.length}<p class="help">{t.rooms}: {rooms.map(roomNameOf).join(", ")}</p>{/if}
     {#if used_by.length}<p class="help">
         {words.usedBy}

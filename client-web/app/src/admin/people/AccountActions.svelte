@@ -1,4 +1,6 @@
 <script lang="ts">
+  import Secret from "../../integrations/Secret.svelte";
+  import Dialog from "../../parts/Dialog.svelte";
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
   import { moment, t } from "../../lib/settings/language.svelte.js";
@@ -13,7 +15,7 @@
   import ChoosePerson from "../parts/ChoosePerson.svelte";
   import Group from "../parts/Group.svelte";
   import LinkDialog from "../parts/LinkDialog.svelte";
-  import type { Account, RoomName, WorkingSecret } from "../resources.js";
+  import type { Account, HandOver, RoomName, WorkingSecret } from "../resources.js";
   import { words as common } from "../texts/common.js";
   import { words } from "../texts/people.js";
   import RenameDialog from "./RenameDialog.svelte";
@@ -31,6 +33,8 @@
   let skipped = $state.raw<RoomName[]>([]);
   /** What the user can still use after the last hand-over, or since they were disabled. */
   let secrets = $state.raw<WorkingSecret[]>([]);
+  /** The incoming webhooks that the last hand-over has given new URLs. */
+  let renewed = $state.raw<HandOver["renewed"]>([]);
   let secretList = $state<HTMLElement>();
   $effect(() => {
     if (secrets.length) secretList?.scrollIntoView({ block: "nearest" });
@@ -126,7 +130,7 @@
 
   async function handOver(password: Password): Promise<string> {
     const result = await api.handOver(user.id, recipient!.id, replacesSecrets, password);
-    [skipped, secrets] = [result.skipped, result.working_secrets];
+    [skipped, secrets, renewed] = [result.skipped, result.working_secrets, result.renewed ?? []];
     await reload();
     return words.handedOver(result.rooms, result.bots, result.webhooks);
   }
@@ -198,6 +202,12 @@
       <span>{words.replaceSecrets}<small>{replacesSecrets ? words.secretsReplaced : words.secretsKept}</small></span>
     </label>
   </ActionDialog>
+{/if}
+{#if renewed?.length && !recipient}
+  <Dialog title={words.newUrls} onclose={() => (renewed = [])} wide>
+    <Secret values={renewed.map(({ name, url }) => ({ label: name, value: url, help: words.newUrlHelp }))} />
+    <div class="line end"><button class="button primary" type="button" onclick={() => (renewed = [])}>{t.goOn}</button></div>
+  </Dialog>
 {/if}
 <!-- After the question has closed, which takes the keyboard back to its button. -->
 {#if link && !admin.question}

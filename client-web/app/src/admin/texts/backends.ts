@@ -11,8 +11,6 @@ const en = {
     `The webhook to ${host} has failed ${failures === 1 ? "once" : `${failures} times in a row`}.`,
   messageHook: (host: string) => `Messages are checked by ${host}`,
   messageHookFailed: (host: string) => `The last failure of the message hook at ${host}:`,
-  ignoredFields:
-    "Requests of the last 7 days had fields that this server does not know and has ignored. Check their spelling. At most 20 are listed.",
   created: (day: string) => `Created ${day}`,
   expires: (moment: string) => `Replaced, works until ${moment}`,
 
@@ -51,7 +49,10 @@ const en = {
     "The backend's users, rooms and messages stay.",
   ],
   revoked: "The key was revoked.",
-  hooksStay: 'Its webhook and message hook stay. If the key has leaked, choose "Delete hooks" afterwards: the key could change their URLs.',
+  hooksPause:
+    "A webhook or message hook that this key has set is paused until the backend sets it again. A paused message hook counts as a failing one.",
+  webhookPaused: "The webhook is paused, because its key was revoked. The backend has to set it again.",
+  messageHookPaused: "The message hook is paused and counts as failing, because its key was revoked. The backend has to set it again.",
   deleteHooks: "Delete hooks",
   askDeleteHooks: (name: string) => `Delete the webhook and the message hook of ${name}?`,
   deleteHooksEffects: [
@@ -83,8 +84,6 @@ const de: typeof en = {
     `Der Webhook an ${host} ist ${failures === 1 ? "einmal" : `${failures}-mal nacheinander`} fehlgeschlagen.`,
   messageHook: (host) => `Nachrichten werden von ${host} geprüft`,
   messageHookFailed: (host) => `Der letzte Fehler der Nachrichtenprüfung bei ${host}:`,
-  ignoredFields:
-    "Anfragen der letzten 7 Tage hatten Felder, die dieser Server nicht kennt und ignoriert hat. Prüfe ihre Schreibweise. Höchstens 20 werden aufgeführt.",
   created: (day) => `Erzeugt am ${day}`,
   expires: (moment) => `Ersetzt, gilt bis ${moment}`,
 
@@ -123,8 +122,11 @@ const de: typeof en = {
     "Benutzer, Räume und Nachrichten des Backends bleiben.",
   ],
   revoked: "Der Schlüssel wurde widerrufen.",
-  hooksStay:
-    "Webhook und Nachrichten-Hook bleiben. Wenn jemand anderes den Schlüssel kennt, wähle danach „Hooks löschen“: Der Schlüssel konnte ihre URLs ändern.",
+  hooksPause:
+    "Ein Webhook oder Nachrichten-Hook, den dieser Schlüssel gesetzt hat, pausiert, bis das Backend ihn neu setzt. Ein pausierter Nachrichten-Hook gilt als ausgefallen.",
+  webhookPaused: "Der Webhook pausiert, weil sein Schlüssel widerrufen wurde. Das Backend muss ihn neu setzen.",
+  messageHookPaused:
+    "Der Nachrichten-Hook pausiert und gilt als ausgefallen, weil sein Schlüssel widerrufen wurde. Das Backend muss ihn neu setzen.",
   deleteHooks: "Hooks löschen",
   askDeleteHooks: (name) => `Den Webhook und den Nachrichten-Hook von ${name} löschen?`,
   deleteHooksEffects: [

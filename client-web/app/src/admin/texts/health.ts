@@ -44,11 +44,11 @@ const en = {
       advice: "Set `auth.seal_secret_file` in the configuration, and keep a copy of that secret apart from the backups.",
     },
     scanner_incomplete: {
-      text: "The virus scanner reports large files as clean without scanning all of them.",
+      text: "The virus scanner reports large files as clean without scanning all of them, so only pictures can be uploaded.",
       advice: "Start clamd with the settings in `deploy/clamd.conf`. The server tests it again within a minute.",
     },
     working_secrets: {
-      text: "Accounts that are disabled, erased or removed from a room have secrets that still work.",
+      text: "Accounts that are disabled or erased have secrets that a hand-over has kept.",
       advice: "Renew the addresses of the incoming webhooks below, and switch the rest off.",
     },
     provider_removed: {
@@ -56,7 +56,7 @@ const en = {
       advice: "Configure the provider again, or unlink or disable the accounts below.",
     },
     sso_unenforced: {
-      text: "Single sign-on is required, but no provider is configured, so accounts that are not linked sign in with a password.",
+      text: "Single sign-on is required, but no provider is configured.",
       advice: "Configure the provider again, or stop requiring single sign-on.",
     },
     disk_full: {
@@ -104,6 +104,11 @@ const en = {
       text: "The update is not finalised, so some new features are waiting.",
       advice:
         "That happens automatically once all servers have run this version for a while. Once no older server is left, you can also run `rookery admin finalise-update`.",
+    },
+    expiry_begins: {
+      text: "A week after the update was finalised, all messages beyond the limit of age will be removed, also those that quiet rooms have kept so far.",
+      advice:
+        "To keep them, raise `retention.max_age_days` or the limits of single rooms before then. `rookery admin retain` prints the time.",
     },
     update_held: {
       text: "The update is held back, so some new features are waiting.",
@@ -205,11 +210,11 @@ const de: typeof en = {
       advice: "Setze `auth.seal_secret_file` in der Konfiguration und bewahre eine Kopie dieses Secrets getrennt von den Sicherungen auf.",
     },
     scanner_incomplete: {
-      text: "Der Virenscanner meldet große Dateien als sauber, ohne sie vollständig zu prüfen.",
+      text: "Der Virenscanner meldet große Dateien als sauber, ohne sie vollständig zu prüfen. Deshalb lassen sich nur Bilder hochladen.",
       advice: "Starte clamd mit den Einstellungen aus `deploy/clamd.conf`. Der Server testet ihn innerhalb einer Minute erneut.",
     },
     working_secrets: {
-      text: "Gesperrte, gelöschte oder aus einem Raum entfernte Konten haben Secrets, die noch gelten.",
+      text: "Gesperrte oder gelöschte Konten haben Secrets, die bei einer Übergabe gültig geblieben sind.",
       advice: "Erneuere unten die Adressen der eingehenden Webhooks, und schalte den Rest aus.",
     },
     provider_removed: {
@@ -217,7 +222,7 @@ const de: typeof en = {
       advice: "Richte den Anbieter wieder ein, oder löse die Verknüpfung der Konten unten, oder sperre sie.",
     },
     sso_unenforced: {
-      text: "Single Sign-on wird verlangt, aber kein Anbieter ist eingerichtet. Nicht verknüpfte Konten melden sich deshalb mit Passwort an.",
+      text: "Single Sign-on wird verlangt, aber kein Anbieter ist eingerichtet.",
       advice: "Richte den Anbieter wieder ein, oder verlange Single Sign-on nicht mehr.",
     },
     disk_full: {
@@ -267,6 +272,11 @@ const de: typeof en = {
       text: "Das Update ist nicht abgeschlossen, deshalb warten manche neuen Funktionen.",
       advice:
         "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sobald kein älterer Server mehr läuft, geht es auch mit `rookery admin finalise-update`.",
+    },
+    expiry_begins: {
+      text: "Eine Woche nach Abschluss des Updates werden alle Nachrichten jenseits der Altersgrenze entfernt, auch die, die ruhige Räume bisher behalten haben.",
+      advice:
+        "Um sie zu behalten, erhöhe vorher `retention.max_age_days` oder die Grenzen einzelner Räume. `rookery admin retain` nennt den Zeitpunkt.",
     },
     update_held: {
       text: "Der Abschluss des Updates ist aufgeschoben, deshalb warten manche neuen Funktionen.",

@@ -15,6 +15,7 @@ const en = {
   toRooms: "Links to rooms",
   toRoomsHelp:
     "Created by the administrators of a room. They also create accounts, unless registration is closed or their creator may not invite people to the server.",
+  mailFailed: "The e-mail could not be sent. Check the address, and invite it again.",
   noneToRooms: "No room has an invitation link.",
   resets: "Reset links",
   resetsHelp: "Anybody who has such a link can set a new password for the account.",
@@ -88,6 +89,7 @@ const de: typeof en = {
   toRooms: "Links zu Räumen",
   toRoomsHelp:
     "Von den Admins eines Raums erzeugt. Mit ihnen lässt sich auch ein Konto anlegen, außer wenn die Registrierung geschlossen ist oder ihr Ersteller nicht zum Server einladen darf.",
+  mailFailed: "Die E-Mail konnte nicht gesendet werden. Prüfe die Adresse, und lade sie erneut ein.",
   noneToRooms: "Kein Raum hat einen Einladungslink.",
   resets: "Passwort-Links",
   resetsHelp: "Wer einen solchen Link hat, kann ein neues Passwort für das Konto festlegen.",

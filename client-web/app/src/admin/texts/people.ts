@@ -99,11 +99,12 @@ const en = {
   handOverEffects: (to: string) => [
     `${to} becomes the owner of this account's rooms, bots and webhooks, and joins these rooms, also private ones.`,
     "Both are told. Direct messages and group conversations are not handed over.",
-    "The URLs of incoming webhooks stay valid. Renew those that the previous owner knows.",
   ],
   replaceSecrets: "Replace tokens and secrets",
+  newUrls: "New URLs of incoming webhooks",
+  newUrlHelp: "Give it to the sender. It is shown only now.",
   secretsReplaced:
-    "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. The new owner has to create new ones.",
+    "The bots' tokens are revoked, and outgoing webhooks and commands are switched off. The new owner has to create new ones. Incoming webhooks get new URLs.",
   secretsKept: "Everything keeps working, but the previous owner can still read with the old tokens, outgoing webhooks and commands.",
   handedOver: (rooms: number, bots: number, webhooks: number) =>
     `Handed over: ${inEnglish(rooms, "room", "rooms")}, ${inEnglish(bots, "bot", "bots")} and ${inEnglish(webhooks, "webhook", "webhooks")}.`,
@@ -234,11 +235,12 @@ const de: typeof en = {
   handOverEffects: (to) => [
     `${to} übernimmt die Räume, Bots und Webhooks dieses Kontos und tritt diesen Räumen bei, auch privaten.`,
     "Beide werden benachrichtigt. Direktnachrichten und Gruppenunterhaltungen werden nicht übergeben.",
-    "Die URLs eingehender Webhooks bleiben gültig. Erneuere die, die die bisherige Person noch kennt.",
   ],
   replaceSecrets: "Tokens und Secrets ersetzen",
+  newUrls: "Neue URLs eingehender Webhooks",
+  newUrlHelp: "Gib sie dem Absender. Sie wird nur jetzt angezeigt.",
   secretsReplaced:
-    "Die Tokens der Bots werden widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Wer übernimmt, muss neue anlegen.",
+    "Die Tokens der Bots werden widerrufen, ausgehende Webhooks und Befehle ausgeschaltet. Wer übernimmt, muss neue anlegen. Eingehende Webhooks bekommen neue URLs.",
   secretsKept:
     "Alles läuft weiter, aber die bisherige Person kann mit den alten Tokens, ausgehenden Webhooks und Befehlen weiter mitlesen.",
   handedOver: (rooms, bots, webhooks) =>

@@ -64,8 +64,12 @@ export function merge(mine: Choices, theirs: NotificationSettings, utcOffset: nu
 }
 
 /** What the server is told about all rooms. */
-export function settingsFor({ quiet, show_text }: Choices, utcOffset: number): Pick<NotificationSettings, "quiet_hours" | "show_text"> {
-  const hours = { from: timeOf(quiet.from), until: timeOf(quiet.until), utc_offset: utcOffset };
+export function settingsFor(
+  { quiet, show_text }: Choices,
+  utcOffset: number,
+  time_zone?: string,
+): Pick<NotificationSettings, "quiet_hours" | "show_text"> {
+  const hours = { from: timeOf(quiet.from), until: timeOf(quiet.until), utc_offset: utcOffset, ...(time_zone && { time_zone }) };
   return { quiet_hours: hasHours(quiet) ? hours : null, show_text: show_text ?? false };
 }
 

@@ -2,6 +2,7 @@
 import { Refusal, type Id, type Millis, type QuietDays, type Rest, type Rookery, type Seq } from "@rookery/sdk";
 import { account, UNSENT } from "../storage/account.js";
 import { isMuted, isQuiet, isQuietDay, type QuietHours, type RoomChoice } from "./attention.js";
+import { deviceZone } from "../time/zone.js";
 import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Choices } from "./choices.js";
 import { clock } from "../time/clock.svelte.js";
 import { subscribe, unsubscribe } from "./push.js";
@@ -207,7 +208,7 @@ class Notifications {
   async #send(rest: Rest, what: Id): Promise<void> {
     // Sent by another tab, or forgotten because the user has signed out.
     if (!this.#stored.unsent.includes(what)) return;
-    const chosen = () => (what === ALL_ROOMS ? settingsFor(this.#stored, utcOffset()) : roomSettingsFor(this.#stored, what));
+    const chosen = () => (what === ALL_ROOMS ? settingsFor(this.#stored, utcOffset(), deviceZone()) : roomSettingsFor(this.#stored, what));
     const sent = chosen();
     await ("quiet_hours" in sent ? rest.setNotifications(sent) : rest.setRoomNotifications(what, sent)).catch((error: unknown) => {
       // Such as for a room that the user has left.
