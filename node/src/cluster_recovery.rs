@@ -15,7 +15,7 @@ use store::{
     StoreError,
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 use tokio::time::sleep;
@@ -36,7 +36,10 @@ struct ServerHeartbeat {
 }
 
 impl Record for ServerHeartbeat {
-    const KIND: Kind = Kind::ServerHeartbeat;
+    kind! {
+        name: "server_heartbeat", owner: Nobody, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes a server that has stopped"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(&self.node)

@@ -19,7 +19,7 @@ use store::{
     rules::{programs::integrations::RecordId, removal::erasure},
     traits::{
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
         log::{BUCKET_ROWS, RECENT_ROWS, Row},
         members::RoomRecord,
         paging::Pager,
@@ -53,7 +53,10 @@ struct ServerRun {
 }
 
 impl Record for ServerRun {
-    const KIND: Kind = Kind::ServerRun;
+    kind! {
+        name: "server_run", owner: Server, retention: Permanent, since: V0_5, other_users: Absent,
+        restore: AsInBackup("the work is checked again before it is done"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (SLOT, self.id.as_u128())
@@ -113,8 +116,9 @@ impl Crashes {
     }
 
     async fn store_run(&self, run: &ServerRun) {
-        if let Err(error) = self.runs().change(run.key(), |_| Some(run.clone())).await {
-            tracing::warn!(%error, "can't record which notifications a crash would lose");
+        match self.runs().change(run.key(), |_| Some(run.clone())).await {
+            Ok(_) | Err(StoreError::NotFinalised(_)) => {}
+            Err(error) => tracing::warn!(%error, "can't record which notifications a crash would lose"),
         }
     }
 

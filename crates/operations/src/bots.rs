@@ -120,7 +120,6 @@ impl Operations {
         if let Some(Bot { owner, .. }) = self.bot(user).await? {
             self.records::<OwnedBot>().delete(OwnedBot { owner, bot: user }.key()).await?;
         }
-        self.remove_from_user_groups(user).await?;
         Ok(ownership::delete_of_user(&*self.store, user).await?)
     }
 

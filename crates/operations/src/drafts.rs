@@ -11,7 +11,7 @@ use protocol::{Body, ErrorCode, Millis, RoomId, Seq, UserId, limits::MAX_COUNTER
 use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::integrations::RecordId,
-    traits::{documents::Record, kinds::Kind},
+    traits::{documents::Record, kinds::kind},
 };
 
 use crate::{Error, Operations, access::require_joined};
@@ -55,7 +55,10 @@ pub(crate) struct RoomDrafts {
 }
 
 impl Record for RoomDrafts {
-    const KIND: Kind = Kind::Drafts;
+    kind! {
+        name: "drafts", owner: UserAndRoom, retention: Permanent, since: V0_4, other_users: IdsStay,
+        restore: Mirror("drafts"), archive: Omitted("drafts"),
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.user, self.room)

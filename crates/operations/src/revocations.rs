@@ -5,19 +5,19 @@
 //!
 //! * what is repeated: this file for the server's own documents; `accounts` for users and bots; `rooms` for messages and webhooks;
 //!   `members` for the members and settings of a room, on top of `logs`; `withdrawals` for profiles and reports; `imports` for lost and undone imports;
-//!   `team` for user groups, emoji and drafts;
+//!   `documents` for what follows from the declarations of their kinds;
 //! * what is reported: `differences`, between the `facts` of both databases;
 //! * `single_use`: what is left to do if there is no replaced database.
 
 mod accounts;
 mod differences;
+mod documents;
 mod facts;
 mod imports;
 mod logs;
 mod members;
 mod rooms;
 mod single_use;
-mod team;
 mod withdrawals;
 
 use std::{
@@ -28,11 +28,10 @@ use std::{
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use store::{
     Store,
-    rules::programs::{backends::Backend, bots::is_bot, feed::FeedWebhook},
+    rules::{notifications::fcm::FcmCredentials, programs::{backends::Backend, bots::is_bot, feed::FeedWebhook}},
     traits::{
         accounts::SERVER_INVITES,
         documents::{Record, Records},
-        kinds::Kind,
         members::InviteRecord,
         notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY, SIGN_IN_KEY},
         paging::Pager,
@@ -98,7 +97,7 @@ impl Operations {
         comparison.check_origin().await?;
         comparison.repeat_on_server().await?;
         Box::pin(comparison.prepare_accounts()).await?;
-        Box::pin(comparison.repeat_for_team()).await?;
+        Box::pin(comparison.mirror_server_documents()).await?;
         // Before the erasures, which visit the rooms of their users.
         Box::pin(comparison.repeat_in_rooms()).await?;
         Box::pin(comparison.repeat_for_accounts()).await?;
@@ -177,7 +176,7 @@ impl Comparison<'_> {
         })
         .await?;
         for backend in self.restored.records::<Backend>().list(0).await? {
-            self.mirror("fcm_credentials", Kind::FcmCredentials, backend.key()).await?;
+            self.mirror("fcm_credentials", FcmCredentials::KIND, backend.key()).await?;
         }
         self.repeat_administration().await
     }

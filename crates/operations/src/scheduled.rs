@@ -25,7 +25,7 @@ use store::{
         notifications::inbox::states::{self, Change},
         programs::integrations::RecordId,
     },
-    traits::{documents::Record, kinds::Kind},
+    traits::{documents::Record, kinds::kind},
 };
 
 use crate::{
@@ -71,7 +71,10 @@ pub struct Scheduled {
 }
 
 impl Record for Scheduled {
-    const KIND: Kind = Kind::Scheduled;
+    kind! {
+        name: "scheduled", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("accounts"), archive: Omitted("scheduled messages and reminders"),
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.user, self.id)

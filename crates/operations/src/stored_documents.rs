@@ -76,7 +76,7 @@ fn is_unchanged<R: Record>(line: &str) -> bool {
             .and_then(|(start, rest)| Some((start, rest.split_once(']')?.1)));
         let line = dropped.map_or_else(|| line.to_owned(), |(start, end)| format!("{start}{end}"));
         let ((parent, id), content) = (record.key(), serde_json::to_string(&record).unwrap());
-        format!("{} {parent:032x} {id:032x} {content}", R::KIND.name()) == line
+        format!("{} {parent:032x} {id:032x} {content}", R::KIND.name) == line
     })
 }
 

@@ -391,7 +391,7 @@ async fn neither_an_erased_user_of_a_lost_import_nor_an_ended_streamed_message_c
     server.admin(&["restore", "backup.db", "--replaced", "replaced"], "");
 
     let unfinished = [server.folder().join("backup.db"), server.data().join("rookery.db")].map(|file| {
-        let (database, kind) = (rusqlite::Connection::open(file).unwrap(), Kind::UnfinishedMessage.name());
+        let (database, kind) = (rusqlite::Connection::open(file).unwrap(), "unfinished_message");
         database.query_row("SELECT count(*) FROM document WHERE kind = ?1", [kind], |row| row.get(0))
     });
     assert_eq!(unfinished, [Ok(1), Ok(0)]);

@@ -9,6 +9,7 @@ use protocol::{RoomId, ServerFrame};
 use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
+use operations as _;
 use store::traits::kinds::Kind;
 use tokio::time::sleep;
 
@@ -37,7 +38,7 @@ const ROUNDS: usize = 3;
 /// The tables that servers read and write by their own timers.
 const TIMER_TABLES: &[&str] = &[" schema_lock ", " server_key ", " signing_key ", " file_check ", " digest "];
 /// The same for the kinds of documents.
-const TIMER_DOCUMENTS: &[Kind] = &[Kind::Job, Kind::ListedHook, Kind::ServerHeartbeat];
+const TIMER_DOCUMENTS: &[&str] = &["job", "listed_hook", "server_heartbeat"];
 /// Rooms stay loaded, and clients stay on their server.
 const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600"), ("CLUSTER__REBALANCE", "false")];
 
@@ -53,7 +54,7 @@ impl Meter {
         let has = |value: &[u8]| values.iter().any(|one| one == value);
         TIMER_TABLES.iter().any(|table| statement.contains(table))
             || (statement.contains(" document ")
-                && TIMER_DOCUMENTS.iter().any(|kind| has(kind.name().as_bytes())))
+                && TIMER_DOCUMENTS.iter().any(|kind| has(kind.as_bytes())))
             || (statement.contains(" FROM room ") && !self.rooms.iter().any(|room| has(&room.to_bytes())))
     }
 
@@ -93,8 +94,8 @@ impl Meter {
 
 /// The statement of a request, with the kind of its document if it has one.
 fn describe(SeenRequest { statement, values, .. }: &SeenRequest) -> String {
-    let kind = Kind::ALL.iter().find(|kind| values.iter().any(|value| value == kind.name().as_bytes()));
-    format!("{statement}{}", kind.map(|kind| format!(" ({})", kind.name())).unwrap_or_default())
+    let kind = Kind::all().iter().find(|kind| values.iter().any(|value| value == kind.name.as_bytes()));
+    format!("{statement}{}", kind.map(|kind| format!(" ({})", kind.name)).unwrap_or_default())
 }
 
 /// Gives Ada her rooms, each with a message. The direct rooms come first, and then one of everybody.

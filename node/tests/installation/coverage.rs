@@ -15,12 +15,8 @@ const EXCEPTIONS: &[&str] = &[
     "document preview_picture",
     // Only a restore that loses an import writes it, which `black_box/import/corrections.rs` tests.
     "document import_exclusion",
-    // Only the servers of a cluster write it.
-    "document server_heartbeat",
     // It exists only between a stop and the next start, which `cluster/notifications.rs` tests.
     "document unsent_notifications",
-    // It exists only while a server runs, and after a crash, which `black_box/push.rs` tests.
-    "document server_run",
     // It exists only until its mail is sent, which `black_box/mail.rs` tests.
     "document stored_mail",
     // It has rows only during a migration and while a cluster runs.
@@ -36,7 +32,7 @@ impl Coverage {
         for (table, rows) in dump {
             *self.0.entry(format!("{engine:?} table {table}")).or_default() |= !rows.is_empty();
         }
-        for kind in Kind::ALL.iter().map(|kind| kind.name()) {
+        for kind in Kind::all().iter().map(|kind| kind.name) {
             let is_filled = dump["document"].iter().any(|row| row.get("kind") == kind);
             *self.0.entry(format!("document {kind}")).or_default() |= is_filled;
         }

@@ -19,6 +19,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
+// Links the kinds of documents that these crates declare.
+extern crate operations as _;
+extern crate push as _;
+
 mod accounts;
 mod archives;
 mod coverage;

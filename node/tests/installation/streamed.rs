@@ -22,7 +22,7 @@ impl Installation {
     /// The backup's answer has ended since, and may have been deleted. From a checkpoint, the server would post it again.
     pub(crate) async fn check_no_answer_is_unfinished(&self) {
         let dump = self.storage.dump().await;
-        if dump["document"].iter().any(|row| row.get("kind") == Kind::UnfinishedMessage.name()) {
+        if dump["document"].iter().any(|row| row.get("kind") == "unfinished_message") {
             self.violations.add("a restore brings back the checkpoint of an ended answer".to_owned());
         }
     }

@@ -14,7 +14,7 @@ use crate::{
     rules::programs::{backends::BackendId, integrations::RecordId},
     traits::{
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
         members::{MemberRecord, MemberState, RoomRecord},
     },
 };
@@ -43,7 +43,10 @@ pub struct KeyOwner {
 }
 
 impl Record for KeyOwner {
-    const KIND: Kind = Kind::KeyOwner;
+    kind! {
+        name: "key_owner", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("readers skip an entry whose subject is gone"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128() % SLOTS, self.user.as_u128())
@@ -60,7 +63,10 @@ pub struct OwedKeys {
 }
 
 impl Record for OwedKeys {
-    const KIND: Kind = Kind::OwedKeys;
+    kind! {
+        name: "owed_keys", owner: UserAndRoom, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.room.as_u128())
@@ -87,7 +93,10 @@ pub enum CheckSubject {
 }
 
 impl Record for KeyCheck {
-    const KIND: Kind = Kind::KeyCheck;
+    kind! {
+        name: "key_check", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("the work is checked again before it is done"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128() % SLOTS, self.id.as_u128())

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use crate::{
     Store, StoreError,
     backoff::Backoff,
-    traits::kinds::{Kind, SLOTS},
+    traits::{kinds::{Kind, SLOTS}, updates::{Release, require_finalised}},
 };
 
 /// Most documents that are listed at once.
@@ -102,7 +102,7 @@ pub trait Documents: Send + Sync {
 
 /// A type that is stored as a document. Its JSON is a stored format: fields may only be added, with defaults.
 pub trait Record: Serialize + DeserializeOwned + Clone + Send + Sync {
-    /// Its kind.
+    /// Its kind, which [`kind!`](crate::traits::kinds::kind) declares.
     const KIND: Kind;
 
     /// The parent and the id in its key.
@@ -111,6 +111,13 @@ pub trait Record: Serialize + DeserializeOwned + Clone + Send + Sync {
     /// For how long it is kept. Default: until it is deleted.
     fn lifetime(&self) -> Option<Lifetime> {
         None
+    }
+}
+
+impl dyn Store + '_ {
+    /// The records of one type.
+    pub fn records<R: Record>(&self) -> Records<'_, R> {
+        Records::new(self)
     }
 }
 
@@ -138,13 +145,13 @@ impl<'a, R: Record> Records<'a, R> {
 
     /// All records of a parent, however many.
     pub async fn list_all(&self, parent: u128) -> Result<Vec<R>, StoreError> {
-        let found = self.store.documents_of_parent(R::KIND.name(), parent).await?;
+        let found = self.store.documents_of_parent(R::KIND.name, parent).await?;
         found.iter().map(|json| Self::decode(json)).collect()
     }
 
     /// All records of a kind that is spread over the [`SLOTS`], by key.
     pub async fn list_slots(&self) -> Result<Vec<R>, StoreError> {
-        let found = self.store.documents_in_slots(R::KIND.name()).await?;
+        let found = self.store.documents_in_slots(R::KIND.name).await?;
         let mut records = found.iter().map(|json| Self::decode(json)).collect::<Result<Vec<R>, _>>()?;
         records.sort_by_cached_key(R::key);
         Ok(records)
@@ -162,7 +169,7 @@ impl<'a, R: Record> Records<'a, R> {
         ids: (u128, u128),
         limit: usize,
     ) -> Result<Vec<R>, StoreError> {
-        let found = self.store.document_range(R::KIND.name(), parent, ids, limit).await?;
+        let found = self.store.document_range(R::KIND.name, parent, ids, limit).await?;
         found.iter().map(|(_, json)| Self::decode(json)).collect()
     }
 
@@ -187,7 +194,7 @@ impl<'a, R: Record> Records<'a, R> {
             }
             backoff.wait().await;
         }
-        Err(StoreError::Unavailable(format!("too many concurrent changes of a {}", R::KIND.name())))
+        Err(StoreError::Unavailable(format!("too many concurrent changes of a {}", R::KIND.name)))
     }
 
     /// Deletes a record; `false` if there was none.
@@ -207,6 +214,9 @@ impl<'a, R: Record> Records<'a, R> {
     }
 
     async fn replace(&self, old: Option<&str>, new: &R) -> Result<bool, StoreError> {
+        if R::KIND.since > Release::PREVIOUS {
+            require_finalised(self.store, R::KIND.since, "storing this").await?;
+        }
         let (key, json) = Self::encode(new);
         self.store.replace_document(key, old, &json, new.lifetime()).await
     }
@@ -217,12 +227,12 @@ impl<'a, R: Record> Records<'a, R> {
     }
 
     fn named((parent, id): (u128, u128)) -> DocumentKey {
-        DocumentKey { kind: R::KIND.name(), parent, id }
+        DocumentKey { kind: R::KIND.name, parent, id }
     }
 
     fn decode(json: &str) -> Result<R, StoreError> {
         // Without the parser's message, which may quote a secret.
         serde_json::from_str(json)
-            .map_err(|_| StoreError::Corrupt(format!("a {} can't be read", R::KIND.name())))
+            .map_err(|_| StoreError::Corrupt(format!("a {} can't be read", R::KIND.name)))
     }
 }

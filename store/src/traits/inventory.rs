@@ -58,7 +58,7 @@ pub trait Inventory: Send + Sync {
 
 /// The key of a stored document.
 pub(crate) fn document_key(kind: &str, parent: u128, id: u128) -> Result<DocumentKey, StoreError> {
-    let known = Kind::ALL.iter().map(|known| known.name()).find(|known| *known == kind);
+    let known = Kind::named(kind).map(|known| known.name);
     let kind = known
         .ok_or_else(|| StoreError::Invalid(format!("documents of the kind {kind:?} need a newer program")))?;
     Ok(DocumentKey { kind, parent, id })

@@ -1,5 +1,15 @@
-//! All kinds of [documents](crate::traits::documents), and who owns them. Erasing a user and deleting a room follow from
-//! this table: see [`crate::rules::removal::ownership`]. A [`Record`](crate::traits::documents::Record) can't be stored without a line in it.
+//! What each kind of [document](crate::traits::documents) declares about its whole life.
+//!
+//! A [`Record`] needs a declaration, and [`kind!`] adds each one to [`Kind::all`]. Erasure, restore, export and the deletion of a room walk
+//! that list. It has the kinds of all crates that the program links.
+
+use std::{collections::BTreeSet, sync::LazyLock};
+
+#[doc(hidden)]
+pub use inventory::submit;
+use protocol::UserId;
+
+use crate::traits::{documents::Record, updates::Release};
 
 /// Lists of the whole server are spread over so many parents, from 0.
 pub const SLOTS: u128 = 16;
@@ -34,143 +44,140 @@ pub enum Retention {
     Expiring,
 }
 
-macro_rules! kinds {
-    ($($kind:ident = $name:literal, $owner:ident, $retention:ident;)*) => {
-        /// A kind of document.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Kind {
-            $(#[doc = concat!("Stored as `", $name, "`.")] $kind,)*
-        }
+/// What becomes of users whom a document names besides its owner, when they are erased, or lost in a restore.
+#[derive(Debug, Clone, Copy)]
+pub enum OtherUsers {
+    /// It names none.
+    Absent,
+    /// It has their ids, which then lead to an erased account.
+    IdsStay,
+    /// This function removes them: see [`forget`]. Only for documents of the [server](Owner::Server) with the parent 0.
+    Removed(fn(&str, &BTreeSet<UserId>) -> Option<String>),
+    /// The erasure has a step of its own for them.
+    RemovedByErasure,
+}
 
-        impl Kind {
-            /// All kinds.
-            pub const ALL: &[Self] = &[$(Self::$kind),*];
+/// What a restore does with the documents of a backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Restore {
+    /// They become those of the replaced database, if the backup has their owner. The report counts the changes under this name.
+    Mirror(&'static str),
+    /// The same for documents that are a part of others, which are counted instead.
+    MirrorUncounted,
+    /// They are deleted unless the replaced database has them unchanged. Without one, the report counts them under this name.
+    SingleUse(&'static str),
+    /// They are deleted if the replaced database lacks them.
+    UnlessDeleted,
+    /// They depend on other data, so this module of the restore decides.
+    Custom(&'static str),
+    /// They stay as they are, for this reason.
+    AsInBackup(&'static str),
+}
 
-            /// The name in the database. It is a stored format.
-            pub const fn name(self) -> &'static str {
-                match self { $(Self::$kind => $name,)* }
-            }
+/// Whether an export has the documents.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Archive {
+    /// The archive's format has a record or a field for them.
+    Carried,
+    /// They are left out, and the report says so in these words.
+    Omitted(&'static str),
+    /// They are a server's own bookkeeping, which means nothing elsewhere.
+    Internal,
+}
 
-            /// Who owns the documents.
-            pub const fn owner(self) -> Owner {
-                match self { $(Self::$kind => Owner::$owner,)* }
-            }
+/// A kind of document. Only [`kind!`] creates one.
+#[derive(Debug, Clone, Copy)]
+pub struct Kind {
+    /// The name in the database. It is a stored format.
+    pub name: &'static str,
+    /// The documents are deleted with their owner.
+    pub owner: Owner,
+    /// How long they are kept otherwise.
+    pub retention: Retention,
+    /// The release that has introduced the kind, or 0.3.0 for an earlier one. None is stored until the update to it is finalised.
+    pub since: Release,
+    /// How they forget a user.
+    pub other_users: OtherUsers,
+    /// What a restore does with them.
+    pub restore: Restore,
+    /// Whether an export has them.
+    pub archive: Archive,
+    #[doc(hidden)]
+    pub __listed: (),
+}
 
-            /// How long the documents are kept.
-            pub const fn retention(self) -> Retention {
-                match self { $(Self::$kind => Retention::$retention,)* }
-            }
-        }
+inventory::collect!(Kind);
+
+impl Kind {
+    /// All kinds, by name.
+    pub fn all() -> &'static [Self] {
+        static ALL: LazyLock<Vec<Kind>> = LazyLock::new(|| {
+            let mut all = Vec::from_iter(inventory::iter::<Kind>.into_iter().copied());
+            all.sort_by_key(|kind| kind.name);
+            all
+        });
+        &ALL
+    }
+
+    /// The kind with this name, if this program has it.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::all().iter().find(|kind| kind.name == name).copied()
+    }
+}
+
+/// Declares the [`Kind`] of a [`Record`], in its `impl`, and adds it to [`Kind::all`]. Every field is required.
+#[macro_export]
+macro_rules! kind {
+    (
+        name: $name:literal, owner: $owner:ident, retention: $retention:ident, since: $since:ident,
+        other_users: $users:ident $(($forget:expr))?, restore: $restore:ident $(($how:expr))?, archive: $archive:ident $(($what:expr))?,
+    ) => {
+        const KIND: $crate::traits::kinds::Kind = {
+            use $crate::traits::{kinds, updates};
+            const DECLARED: kinds::Kind = kinds::Kind {
+                name: $name,
+                owner: kinds::Owner::$owner,
+                retention: kinds::Retention::$retention,
+                since: updates::Release::$since,
+                other_users: kinds::OtherUsers::$users $(($forget))?,
+                restore: kinds::Restore::$restore $(($how))?,
+                archive: kinds::Archive::$archive $(($what))?,
+                __listed: (),
+            };
+            const _: () = DECLARED.check();
+            kinds::submit!(DECLARED);
+            DECLARED
+        };
     };
 }
+pub use kind;
 
-kinds! {
-    Bot = "bot", User, Permanent;
-    OwnedBot = "owned_bot", User, Permanent;
-    DeletedBot = "deleted_bot", User, Permanent;
-    BotToken = "bot_token", User, Permanent;
-    Exemption = "exemption", User, Permanent;
-    Position = "position", UserAndRoom, Permanent;
-    UnfinishedMessage = "unfinished_message", Nobody, Expiring;
-    Scheduled = "scheduled", User, Permanent;
-    Drafts = "drafts", UserAndRoom, Permanent;
-    QuietTimes = "quiet_times", User, Permanent;
-    ProfileDetails = "profile_details", User, Permanent;
-    InboxEntry = "inbox_entry", User, Expiring;
-    InboxStates = "inbox_states", UserAndRoom, Expiring;
-    ReceiptConsent = "receipt_consent", ListedUser, Permanent;
-    ErasedMessages = "erased_messages", Room, Permanent;
-
-    IncomingHook = "incoming_hook", Room, Permanent;
-    OutgoingHook = "outgoing_hook", Room, Permanent;
-    ListedHook = "listed_hook", Server, Permanent;
-    Command = "command", Room, Permanent;
-    CommandRun = "command_run", Nobody, Expiring;
-    ArchiveLock = "archive_lock", Room, Permanent;
-    OwnArchival = "own_archival", Room, Permanent;
-    PreviewSetting = "preview_setting", Room, Permanent;
-    Preview = "preview", Nobody, Expiring;
-    PreviewPicture = "preview_picture", Nobody, Expiring;
-
-    KeyBox = "key_box", User, Permanent;
-    KeyOwner = "key_owner", ListedUser, Permanent;
-    KeyPackages = "key_packages", User, Permanent;
-    KeyApproval = "key_approval", User, Expiring;
-    KeyBackup = "key_backup", RoomAndUser, Permanent;
-    KeyCheck = "key_check", Server, Permanent;
-    OwedKeys = "owed_keys", UserAndRoom, Permanent;
-    Commit = "commit", Commit, Permanent;
-    CommitGroup = "commit_group", Commit, Permanent;
-    CommitSummary = "commit_summary", Commit, Permanent;
-    ReportedKeys = "reported_keys", Room, Expiring;
-    ReportedFiles = "reported_files", Nobody, Expiring;
-
-    Backend = "backend", Server, Permanent;
-    Staff = "staff", ListedUser, Permanent;
-    ExternalIdentity = "external_identity", User, Permanent;
-    IdentityOwner = "identity_owner", Server, Permanent;
-    ProviderAccess = "provider_access", ListedUser, Permanent;
-    ProviderUptime = "provider_uptime", Server, Permanent;
-    SecondFactors = "second_factors", User, Permanent;
-    Confirmation = "confirmation", User, Expiring;
-    DeviceCodeGuesses = "device_code_guesses", User, Expiring;
-    PendingSignIn = "pending_sign_in", Nobody, Expiring;
-    UserDetails = "user_details", User, Permanent;
-    RoomDetails = "room_details", Room, Permanent;
-    FeedRoom = "feed_room", Server, Permanent;
-    FeedPage = "feed_page", Nobody, Expiring;
-    ReportReason = "report_reason", User, Expiring;
-    FeedEnd = "feed_end", Server, Permanent;
-    FeedCursors = "feed_cursors", Server, Permanent;
-    FeedWebhook = "feed_webhook", Server, Permanent;
-    FcmCredentials = "fcm_credentials", Server, Permanent;
-    PushDevices = "push_devices", User, Expiring;
-    PushDeviceOwner = "push_device_owner", Nobody, Expiring;
-
-    ServerHeartbeat = "server_heartbeat", Nobody, Expiring;
-    ServerRun = "server_run", Server, Permanent;
-    Job = "job", Server, Permanent;
-    UnsentNotifications = "unsent_notifications", Server, Expiring;
-    StoredMail = "stored_mail", Server, Expiring;
-    PendingPurge = "pending_purge", Server, Permanent;
-    Restore = "restore", Server, Permanent;
-    ResumedSession = "resumed_session", Server, Permanent;
-    Administration = "administration", Server, Permanent;
-    InviteDetails = "invite_details", Server, Permanent;
-    ResetLink = "reset_link", ListedUser, Permanent;
-    ListedBot = "listed_bot", ListedUser, Permanent;
-    DailyUsage = "daily_usage", Server, Expiring;
-    StorageUsage = "storage_usage", Server, Permanent;
-    UserGroup = "user_group", Server, Permanent;
-    CustomEmoji = "custom_emoji", Server, Permanent;
-    EmojiPicture = "emoji_picture", Server, Permanent;
-
-    ImportedId = "imported_id", Server, Permanent;
-    UnclaimedAccount = "unclaimed_account", ListedUser, Permanent;
-    ImportedUser = "imported_user", User, Permanent;
-    ImportedAddress = "imported_address", Server, Permanent;
-    ImportExclusion = "import_exclusion", Room, Permanent;
+impl Kind {
+    /// Refuses, at compile time, a declaration that the walks over all kinds can't follow.
+    #[doc(hidden)]
+    pub const fn check(&self) {
+        let is_permanent = matches!(self.retention, Retention::Permanent);
+        let is_mirrored = matches!(self.restore, Restore::Mirror(_) | Restore::MirrorUncounted);
+        assert!(!is_permanent || !matches!(self.owner, Owner::Nobody), "a document without an owner has to expire");
+        assert!(
+            !is_mirrored || is_permanent && !matches!(self.owner, Owner::RoomAndUser | Owner::Commit),
+            "a restore mirrors only permanent documents of the server, a user or a room"
+        );
+        assert!(
+            !matches!(self.other_users, OtherUsers::Removed(_)) || is_permanent && matches!(self.owner, Owner::Server),
+            "users are removed only from permanent documents of the server"
+        );
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
+/// A record that lists users.
+pub trait ListsUsers: Record {
+    /// Removes these users, and returns whether it had any.
+    fn remove(&mut self, users: &BTreeSet<UserId>) -> bool;
+}
 
-    use super::*;
-
-    #[test]
-    fn every_stored_kind_is_declared_once() {
-        let names: BTreeSet<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-        assert_eq!(names.len(), Kind::ALL.len());
-        for line in include_str!("../../fixtures/bf25a94f/documents.txt").lines() {
-            assert!(names.contains(line.split_once(' ').unwrap().0), "{line}");
-        }
-    }
-
-    #[test]
-    fn documents_without_an_owner_expire() {
-        for kind in Kind::ALL.iter().filter(|kind| kind.owner() == Owner::Nobody) {
-            assert_eq!(kind.retention(), Retention::Expiring, "{kind:?}");
-        }
-    }
+/// For [`OtherUsers::Removed`]: a document without these users. `None` if it has none of them, or can't be read.
+pub fn forget<R: ListsUsers>(json: &str, users: &BTreeSet<UserId>) -> Option<String> {
+    let mut record: R = serde_json::from_str(json).ok()?;
+    record.remove(users).then(|| serde_json::to_string(&record).expect("a record has a JSON form"))
 }

@@ -32,7 +32,7 @@ pub(crate) async fn records_are_listed_by_parent_and_deleted(store: Arc<dyn Stor
     assert!(!positions.create(&position(ALICE, 1, 9)).await.unwrap());
     assert_eq!(positions.list(ALICE.as_u128()).await.unwrap(), [first.clone(), last.clone()]);
     for (ids, limit) in [((1, u128::MAX), 1), ((1, 1), 2)] {
-        let found = store.document_range(Position::KIND.name(), ALICE.as_u128(), ids, limit).await.unwrap();
+        let found = store.document_range(Position::KIND.name, ALICE.as_u128(), ids, limit).await.unwrap();
         assert!(matches!(found[..], [(1, _)]), "{found:?}");
     }
     assert_eq!(Records::<OwnedBot>::new(&*store).list(ALICE.as_u128()).await.unwrap(), []);

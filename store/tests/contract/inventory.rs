@@ -15,7 +15,6 @@ use rookery_store::{
     traits::{
         accounts::{AccountKind, AccountState, UserRecord},
         documents::{DocumentKey, Lifetime},
-        kinds::Kind,
         paging::Pager,
     },
 };
@@ -65,7 +64,7 @@ pub(super) async fn a_copied_document_keeps_its_remaining_time(store: Arc<dyn St
     let (source, back): (&dyn Store, _) = (&MemoryStore::new(), MemoryStore::new());
     for id in 0..102 {
         let (key, until) = (
-            DocumentKey { kind: Kind::FeedPage.name(), parent: id % 3, id },
+            DocumentKey { kind: "feed_page", parent: id % 3, id },
             if id == 0 { DAY } else { 30 * DAY },
         );
         source.replace_document(key, None, "{}", Some(Lifetime { from: 0, until })).await.unwrap();

@@ -21,7 +21,7 @@ use crate::support::{BOB, ROOM, record};
 pub(crate) fn one_of_each() -> Vec<(Kind, DocumentKey)> {
     let (user, room) = (BOB.as_u128(), ROOM.as_u128());
     let document = |&kind: &Kind| {
-        let (parent, id) = match kind.owner() {
+        let (parent, id) = match kind.owner {
             Owner::User => (user, 1),
             Owner::Room => (room, 1),
             Owner::UserAndRoom => (user, room),
@@ -30,14 +30,14 @@ pub(crate) fn one_of_each() -> Vec<(Kind, DocumentKey)> {
             Owner::ListedUser => (user % SLOTS, user),
             Owner::Server | Owner::Nobody => (SLOTS - 1, 1),
         };
-        (kind, DocumentKey { kind: kind.name(), parent, id })
+        (kind, DocumentKey { kind: kind.name, parent, id })
     };
-    Kind::ALL.iter().map(document).collect()
+    Kind::all().iter().map(document).collect()
 }
 
 /// Whether a copy of a store without encrypted rooms has this kind.
 pub(crate) fn is_copied(kind: Kind) -> bool {
-    kind.retention() == Retention::Permanent && kind.owner() != Owner::Commit
+    kind.retention == Retention::Permanent && kind.owner != Owner::Commit
 }
 
 pub(crate) async fn documents_are_deleted_with_their_user_or_room(store: Arc<dyn Store>) {
@@ -60,7 +60,7 @@ pub(crate) async fn documents_are_deleted_with_their_user_or_room(store: Arc<dyn
         for (kind, key) in one_of_each() {
             assert_eq!(
                 store.document(key).await.unwrap().is_none(),
-                owners.contains(&kind.owner()),
+                owners.contains(&kind.owner),
                 "{kind:?}"
             );
         }

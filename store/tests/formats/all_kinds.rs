@@ -71,8 +71,8 @@ fn documents() -> Vec<(DocumentKey, &'static str)> {
 }
 
 fn lifetime(key: DocumentKey) -> Option<Lifetime> {
-    let kind = Kind::ALL.iter().find(|kind| kind.name() == key.kind).unwrap();
-    (kind.retention() == Retention::Expiring).then_some(Lifetime { from: NOW, until: NOW + 86_400_000 })
+    let kind = Kind::all().iter().find(|kind| kind.name == key.kind).unwrap();
+    (kind.retention == Retention::Expiring).then_some(Lifetime { from: NOW, until: NOW + 86_400_000 })
 }
 
 fn notes() -> BTreeMap<&'static str, &'static str> {
@@ -131,7 +131,7 @@ pub(crate) async fn go_on(store: &dyn Store) {
 #[tokio::test]
 async fn push_devices_are_read_and_written_as_in_their_release() {
     let (released, today) = (MemoryStore::new(), MemoryStore::new());
-    let kinds = [Kind::PushDevices.name(), Kind::PushDeviceOwner.name()];
+    let kinds = ["push_devices", "push_device_owner"];
     let documents: Vec<_> = released_documents().filter(|(key, _)| kinds.contains(&key.kind)).collect();
     for (key, content) in &documents {
         assert_eq!(released.replace_document(*key, None, content, None).await, Ok(true));

@@ -5,6 +5,8 @@ pub(crate) mod database;
 pub(crate) mod keyspaces;
 pub(crate) mod talk;
 
+mod foreign_kinds;
+
 use protocol::{
     Body, Kind, RoomId, Seq, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},

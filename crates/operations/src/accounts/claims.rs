@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use store::traits::{
     accounts::UserRecord,
     documents::Record,
-    kinds::{Kind, SLOTS},
+    kinds::{kind, SLOTS},
 };
 
 use crate::{
@@ -67,7 +67,10 @@ const fn key_of(user: UserId) -> (u128, u128) {
 }
 
 impl Record for UnclaimedAccount {
-    const KIND: Kind = Kind::UnclaimedAccount;
+    kind! {
+        name: "unclaimed_account", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("claim_links"), archive: Omitted("invitation links and reset links"),
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.user)

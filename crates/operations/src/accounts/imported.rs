@@ -9,7 +9,7 @@ use store::{
         accounts::UserRecord,
         documents::Record,
         emails::email_key,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -32,7 +32,10 @@ fn key_of(email: &str) -> (u128, u128) {
 }
 
 impl Record for ImportedAddress {
-    const KIND: Kind = Kind::ImportedAddress;
+    kind! {
+        name: "imported_address", owner: Server, retention: Permanent, since: V0_4, other_users: RemovedByErasure,
+        restore: AsInBackup("readers skip an entry whose subject is gone"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.hash.as_u128() % SLOTS, self.hash.as_u128())

@@ -4,7 +4,7 @@ use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use store::{
     rules::calendar::Zone,
-    traits::{documents::Record, kinds::Kind},
+    traits::{documents::Record, kinds::kind},
 };
 
 use crate::{context::Operations, error::Error, validate::Validator};
@@ -26,7 +26,10 @@ impl ProfileDetails {
 }
 
 impl Record for ProfileDetails {
-    const KIND: Kind = Kind::ProfileDetails;
+    kind! {
+        name: "profile_details", owner: User, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: Mirror("profiles"), archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use store::traits::{
     accounts::SERVER_INVITES,
     documents::Record,
-    kinds::Kind,
+    kinds::kind,
     members::{InviteRecord, MAX_INVITES},
 };
 
@@ -74,7 +74,10 @@ pub struct InviteDetails {
 }
 
 impl Record for InviteDetails {
-    const KIND: Kind = Kind::InviteDetails;
+    kind! {
+        name: "invite_details", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("readers skip an entry whose subject is gone"), archive: Omitted("invitation links and reset links"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, self.invite.as_u128())

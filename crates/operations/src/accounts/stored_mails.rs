@@ -9,11 +9,12 @@ use actors::PeerId;
 use protocol::{InviteId, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
+    StoreError,
     rules::programs::integrations::RecordId,
     traits::{
         accounts::SERVER_INVITES,
         documents::{Lifetime, Record},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 use tokio::time::sleep;
@@ -56,7 +57,10 @@ struct StoredMail {
 }
 
 impl Record for StoredMail {
-    const KIND: Kind = Kind::StoredMail;
+    kind! {
+        name: "stored_mail", owner: Server, retention: Expiring, since: V0_5, other_users: IdsStay,
+        restore: AsInBackup("the work is checked again before it is done"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (SLOT, self.id.as_u128())
@@ -68,7 +72,7 @@ impl Record for StoredMail {
 }
 
 impl Operations {
-    /// Stores a mail, and queues it.
+    /// Queues a mail, and stores it unless servers of 0.4.0 may still run.
     pub(crate) async fn send_stored(&self, link: MailedLink, mail: Mail) -> Result<(), Error> {
         let content =
             self.auth.vault().await?.seal(OPERATOR, &(&mail.to, &mail.subject, &mail.text), &*self.random);
@@ -76,7 +80,13 @@ impl Operations {
         let stored = StoredMail { id, link, content, stored_at, holder: self.rooms.this_node() };
         // First, so that the search for abandoned mails leaves it alone.
         self.mailer()?.held().insert(id);
-        self.records().create(&stored).await.inspect_err(|_| self.release_mail(id))?;
+        match self.records().create(&stored).await {
+            Ok(_) | Err(StoreError::NotFinalised(_)) => {}
+            Err(error) => {
+                self.release_mail(id);
+                return Err(error.into());
+            }
+        }
         self.queue_stored(stored, mail)
     }
 

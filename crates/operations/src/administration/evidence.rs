@@ -21,7 +21,7 @@ use store::{
     },
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds,
+        kinds::kind,
         log_index::MAX_EDITS,
         paging::Pager,
         people::{Report, SERVER_REPORTS, first_report_of, report_lifetime},
@@ -56,7 +56,10 @@ pub(crate) struct ReportedKeys {
 }
 
 impl Record for ReportedKeys {
-    const KIND: kinds::Kind = kinds::Kind::ReportedKeys;
+    kind! {
+        name: "reported_keys", owner: Room, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: Custom("withdrawals"), archive: Omitted("reports of messages, and the activity log"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.seq.into())

@@ -7,7 +7,7 @@ use store::{
     traits::{
         documents::Record,
         emails::{LinkPurpose, MailLink, confirmed_email},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -39,7 +39,10 @@ pub struct ResetLink {
 }
 
 impl Record for ResetLink {
-    const KIND: Kind = Kind::ResetLink;
+    kind! {
+        name: "reset_link", owner: ListedUser, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Mirror("reset_links"), archive: Omitted("invitation links and reset links"),
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.user)

@@ -12,7 +12,7 @@ use store::{
     rules::removal::retention::RetentionPolicy,
     traits::{
         documents::Record,
-        kinds::Kind,
+        kinds::kind,
         members::{MemberRecord, MemberState, RoomRecord, revoke_invites_of},
         paging::{Pager, visible_page},
     },
@@ -46,7 +46,10 @@ pub(crate) struct ArchiveLock {
 }
 
 impl Record for ArchiveLock {
-    const KIND: Kind = Kind::ArchiveLock;
+    kind! {
+        name: "archive_lock", owner: Room, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("archive_locks"), archive: Omitted("who may make an archived room writable"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), 0)

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use store::traits::{
     documents::Record,
     files::{FileOwner, FileSpace},
-    kinds::Kind,
+    kinds::kind,
     paging::Pager,
 };
 
@@ -46,7 +46,10 @@ pub struct UserStorage {
 }
 
 impl Record for StorageUsage {
-    const KIND: Kind = Kind::StorageUsage;
+    kind! {
+        name: "storage_usage", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it is a measurement"), archive: Omitted("statistics of usage"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, 0)

@@ -6,7 +6,7 @@ use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use store::traits::{
     documents::{Lifetime, Record},
-    kinds::Kind,
+    kinds::kind,
 };
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -45,7 +45,10 @@ pub(crate) struct DailyUsage {
 }
 
 impl Record for DailyUsage {
-    const KIND: Kind = Kind::DailyUsage;
+    kind! {
+        name: "daily_usage", owner: Server, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it is a measurement"), archive: Omitted("statistics of usage"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, self.day.into())

@@ -8,7 +8,7 @@ use store::{
     rules::{programs::backends::BackendId, reading::reader::current_room},
     traits::{
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
         paging::Pager,
     },
 };
@@ -31,7 +31,10 @@ const fn key_of(room: RoomId) -> (u128, u128) {
 }
 
 impl Record for PendingPurge {
-    const KIND: Kind = Kind::PendingPurge;
+    kind! {
+        name: "pending_purge", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("rooms"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.room)

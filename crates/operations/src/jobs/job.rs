@@ -11,7 +11,7 @@ use store::{
     },
     traits::{
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
         updates::Conversion,
     },
 };
@@ -191,7 +191,10 @@ pub(crate) struct StoredJob {
 }
 
 impl Record for StoredJob {
-    const KIND: Kind = Kind::Job;
+    kind! {
+        name: "job", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("the work is checked again before it is done"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         JobHandle { id: self.id, shared_key: self.shared_key }.key()

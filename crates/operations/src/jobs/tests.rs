@@ -11,7 +11,7 @@ use store::{
     drivers::memory::MemoryStore,
     rules::encryption::{CheckSubject, KeyCheck},
     traits::{
-        kinds::{Kind, SLOTS},
+        kinds::{SLOTS},
         updates::{Conversion, Release},
     },
 };
@@ -161,7 +161,7 @@ async fn key_checks_of_release_8844b0a6_are_carried_out_and_jobs_of_later_ones_a
     let check = KeyCheck { id: RecordId::from_u128(77), subject: CheckSubject::Room(room) };
     let checks = Records::new(&*cluster.store);
     checks.create(&check).await.unwrap();
-    let key = store::traits::documents::DocumentKey { kind: Kind::Job.name(), parent: 5, id: 5 };
+    let key = store::traits::documents::DocumentKey { kind: "job", parent: 5, id: 5 };
     let unknown = r#"{"id":"00000000000000000000000000000005","job":{"type":"remind","at":1},"due_at":0,"failures":0,"version":1}"#;
     let store: &dyn Store = &*cluster.store;
     store.replace_document(key, None, unknown, None).await.unwrap();

@@ -12,7 +12,7 @@ use store::{
     rules::encryption::{commit_parent, summary_parent},
     traits::{
         documents::{Lifetime, Record},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -32,7 +32,11 @@ pub(crate) struct UserKeys {
 }
 
 impl Record for UserKeys {
-    const KIND: Kind = Kind::KeyBox;
+    kind! {
+        name: "key_box", owner: User, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("devices store their newer keys again"),
+        archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)
@@ -48,7 +52,11 @@ pub(crate) struct DevicePackages {
 }
 
 impl Record for DevicePackages {
-    const KIND: Kind = Kind::KeyPackages;
+    kind! {
+        name: "key_packages", owner: User, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("devices store their newer keys again"),
+        archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.device.as_u128())
@@ -64,7 +72,10 @@ pub(crate) struct PendingApproval {
 }
 
 impl Record for PendingApproval {
-    const KIND: Kind = Kind::KeyApproval;
+    kind! {
+        name: "key_approval", owner: User, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it ends within minutes"), archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.approval.keys.device.as_u128())
@@ -84,7 +95,11 @@ pub(crate) struct RoomBackup {
 }
 
 impl Record for RoomBackup {
-    const KIND: Kind = Kind::KeyBackup;
+    kind! {
+        name: "key_backup", owner: RoomAndUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("devices store their newer keys again"),
+        archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.user.as_u128())
@@ -115,7 +130,10 @@ pub(crate) struct CommitRecord {
 }
 
 impl Record for CommitRecord {
-    const KIND: Kind = Kind::Commit;
+    kind! {
+        name: "commit", owner: Commit, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         self.name.key()
@@ -130,7 +148,10 @@ pub(crate) struct GroupRecord {
 }
 
 impl Record for GroupRecord {
-    const KIND: Kind = Kind::CommitGroup;
+    kind! {
+        name: "commit_group", owner: Commit, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         self.name.key()
@@ -154,7 +175,10 @@ impl SummaryRecord {
 }
 
 impl Record for SummaryRecord {
-    const KIND: Kind = Kind::CommitSummary;
+    kind! {
+        name: "commit_summary", owner: Commit, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("encryption keys, and that a room is encrypted"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.name.room, self.name.number)

@@ -11,7 +11,8 @@ use store::{
         notifications::devices::Devices,
         programs::{
             backends::{BackendId, ExternalIdentity},
-            bots::{OwnedBot, is_bot, owner_of},
+            integrations::RecordId,
+            bots::{Bot, BotToken, DeletedBot, OwnedBot, is_bot, owner_of},
         },
         read_marks::receipts::{self, ReceiptConsent},
     },
@@ -19,8 +20,7 @@ use store::{
         accounts::{AccountKind, AccountState, SignIn, UserRecord},
         documents::{DocumentKey, Record, Records},
         emails::confirmed_email,
-        inventory::StoredDocument,
-        kinds::{Kind, SLOTS},
+        kinds::SLOTS,
         paging::Pager,
     },
 };
@@ -28,10 +28,10 @@ use store::{
 use super::{Comparison, PAGE};
 use crate::{
     audit::Action, deletion::erasure::is_being_erased, error::Error, principal::Principal::Operator,
-    scheduled::Scheduled, sign_in::sso::identities::IdentityOwner,
+    scheduled::Scheduled, sign_in::{second_factor::SecondFactors, sso::{access::ProviderAccess, identities::IdentityOwner}},
 };
 
-/// The fields of a [`Kind::ProviderAccess`] that say which role and rooms a user has only because of their groups.
+/// The fields of a [`ProviderAccess`] that say which role and rooms a user has only because of their groups.
 const GRANTS: [&str; 4] = ["wanted", "applied", "owned", "profiles"];
 
 impl Comparison<'_> {
@@ -49,7 +49,7 @@ impl Comparison<'_> {
                 if owner_of(self.replaced, account.user).await?.is_some()
                     && !self.keeps_its_owner(account.user).await?
                 {
-                    self.mirror("bots", Kind::Bot, (account.user.as_u128(), 0)).await?;
+                    self.mirror("bots", Bot::KIND, (account.user.as_u128(), 0)).await?;
                 }
             }
         }
@@ -68,7 +68,7 @@ impl Comparison<'_> {
                 if !later.is_erased() {
                     Box::pin(self.replace_credentials(&account, &later)).await?;
                     self.repeat_sign_outs(account.user).await?;
-                    self.mirror_drafts(account.user).await?;
+                    Box::pin(self.mirror_user_documents(account.user)).await?;
                     Box::pin(self.repeat_in_profile(&account, &later)).await?;
                 }
                 let is_erased = matches!(later.state, AccountState::Erasing | AccountState::Erased);
@@ -217,9 +217,6 @@ impl Comparison<'_> {
             store.change_state(user, account.state, later.state).await?;
             self.count("suspended_users");
         }
-        for key in self.keys_in_either(Kind::Exemption, user.as_u128()).await? {
-            self.mirror("exemptions", Kind::Exemption, key).await?;
-        }
         // Whoever has the old address could reset the password.
         let email = confirmed_email(self.replaced, later).await?;
         if email != confirmed_email(store, account).await? {
@@ -243,21 +240,18 @@ impl Comparison<'_> {
         }
         // What was changed or cancelled must not be sent as it was.
         self.update("scheduled_items", user.as_u128(), |_, later: Scheduled| later).await?;
-        self.restored.enqueue_scheduled_again(user).await?;
-        self.mirror("staff", Kind::Staff, (user.as_u128() % SLOTS, user.as_u128())).await?;
-        self.mirror("claim_links", Kind::UnclaimedAccount, (user.as_u128() % SLOTS, user.as_u128())).await?;
-        self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
+        self.restored.enqueue_scheduled_again(user).await
     }
 
     async fn replace_sign_in_methods(&mut self, user: UserId) -> Result<(), Error> {
         let id = user.as_u128();
         for store in [&*self.restored.store, self.replaced] {
             for ExternalIdentity { issuer, subject, .. } in Records::new(store).list(id).await? {
-                self.mirror("sign_in_methods", Kind::IdentityOwner, IdentityOwner::key_of(&issuer, &subject))
+                self.mirror("sign_in_methods", IdentityOwner::KIND, IdentityOwner::key_of(&issuer, &subject))
                     .await?;
             }
         }
-        for kind in [Kind::SecondFactors, Kind::ExternalIdentity] {
+        for kind in [SecondFactors::KIND, ExternalIdentity::KIND] {
             for key in self.keys_in_either(kind, id).await? {
                 self.mirror("sign_in_methods", kind, key).await?;
             }
@@ -269,7 +263,7 @@ impl Comparison<'_> {
     /// A role or a room that a group has granted since the backup must still be taken away with that group.
     async fn mirror_grants(&self, id: u128) -> Result<(), Error> {
         let store = &*self.restored.store;
-        let key = DocumentKey { kind: Kind::ProviderAccess.name(), parent: id % SLOTS, id };
+        let key = DocumentKey { kind: ProviderAccess::KIND.name, parent: id % SLOTS, id };
         let parse = |json: &str| serde_json::from_str::<Map<String, Value>>(json).ok();
         let Some(mut later) = self.replaced.document(key).await?.as_deref().and_then(parse) else {
             return Ok(());
@@ -347,7 +341,7 @@ impl Comparison<'_> {
             for token in later.values() {
                 store.create_sign_in(token).await?;
             }
-            for kind in [Kind::Bot, Kind::BotToken] {
+            for kind in [Bot::KIND, BotToken::KIND] {
                 for key in self.keys_in_either(kind, user.as_u128()).await? {
                     self.mirror("bots", kind, key).await?;
                 }
@@ -359,7 +353,7 @@ impl Comparison<'_> {
     /// A user who stays as in the backup loses their devices, which may have other users by now.
     async fn mirror_push_devices(&mut self, user: UserId) -> Result<(), Error> {
         if BackendId::of_user(user).is_none() {
-            return Ok(());
+            return self.end_taken_subscriptions(user).await;
         }
         let (devices, now) = (Devices(&*self.restored.store), self.restored.clock.now());
         let mut later = Devices(self.replaced).of(user, now).await?;
@@ -374,8 +368,20 @@ impl Comparison<'_> {
         Ok(())
     }
 
+    /// A browser that another user has registered since the backup must not get this user's notifications again.
+    async fn end_taken_subscriptions(&mut self, user: UserId) -> Result<(), Error> {
+        let store = &*self.restored.store;
+        for old in store.push_subscriptions(user).await? {
+            if Devices(self.replaced).is_taken_from(user, RecordId::from_bytes(old.id)).await? {
+                store.delete_push_subscription(user, old.device, old.id).await?;
+                self.count("push_devices");
+            }
+        }
+        Ok(())
+    }
+
     async fn mirror_bots_of(&mut self, owner: UserId) -> Result<(), Error> {
-        for kind in [Kind::OwnedBot, Kind::DeletedBot] {
+        for kind in [OwnedBot::KIND, DeletedBot::KIND] {
             for key @ (_, bot) in self.keys_in_either(kind, owner.as_u128()).await? {
                 let is_known = self.restored.store.user(UserId::from_u128(bot)).await?.is_some();
                 if is_known
@@ -407,58 +413,6 @@ impl Comparison<'_> {
             }
         }
         Ok(())
-    }
-
-    /// The steps of a sign-in and the answers to a command are used up. A streamed message that has ended may have been deleted since.
-    async fn delete_what_has_ended(&self) -> Result<(), Error> {
-        let (store, mut pager) = (&*self.restored.store, Pager::default());
-        while pager.has_more() {
-            for StoredDocument { key, json, .. } in
-                pager.advance(store.all_documents(pager.cursor(), 0).await?)
-            {
-                let has_ended = if [Kind::PendingSignIn, Kind::CommandRun].map(Kind::name).contains(&key.kind)
-                {
-                    self.replaced.document(key).await? != Some(json)
-                } else {
-                    key.kind == Kind::UnfinishedMessage.name() && self.replaced.document(key).await?.is_none()
-                };
-                if has_ended {
-                    store.delete_document(key).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// The keys of a parent's documents in either database.
-    pub(super) async fn keys_in_either(&self, kind: Kind, parent: u128) -> Result<Vec<(u128, u128)>, Error> {
-        let mut documents = self.restored.store.documents(kind.name(), parent, 0).await?;
-        documents.extend(self.replaced.documents(kind.name(), parent, 0).await?);
-        Ok(documents.into_iter().map(|(id, _)| (parent, id)).collect())
-    }
-
-    /// Makes a permanent document what it is in the replaced database, or deletes it.
-    pub(super) async fn mirror(
-        &mut self,
-        what: &'static str,
-        kind: Kind,
-        key: (u128, u128),
-    ) -> Result<(), Error> {
-        if self.copy_document(kind, key).await? {
-            self.count(what);
-        }
-        Ok(())
-    }
-
-    /// The same without counting it. Returns whether it has changed.
-    pub(super) async fn copy_document(&self, kind: Kind, (parent, id): (u128, u128)) -> Result<bool, Error> {
-        let (store, key) = (&*self.restored.store, DocumentKey { kind: kind.name(), parent, id });
-        match (store.document(key).await?, self.replaced.document(key).await?) {
-            (old, new) if old == new => return Ok(false),
-            (old, Some(new)) => store.replace_document(key, old.as_deref(), &new, None).await?,
-            (_, None) => store.delete_document(key).await?,
-        };
-        Ok(true)
     }
 }
 

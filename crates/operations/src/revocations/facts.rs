@@ -19,6 +19,7 @@ use store::{
             integrations::{Command, HookState, IncomingHook, OutgoingHook, PreviewSetting},
             staff::Staff,
         },
+        read_marks::receipts::ReceiptConsent,
         reading::reader::RoomMembers,
     },
     traits::{
@@ -36,6 +37,8 @@ use super::{
     uses_left,
 };
 use crate::{
+    accounts::claims::UnclaimedAccount,
+    administration::rooms::ArchiveLock,
     error::Error,
     principal::OPERATOR,
     server::settings::{Administration, Settings},
@@ -183,8 +186,8 @@ impl<'a> Database<'a> {
         facts.set(user, "email", confirmed_email(self.store, account).await?);
         let factors = self.records::<SecondFactors>().get((id, 0)).await?;
         facts.set(user, "second_factor", factors.filter(SecondFactors::has_any).map(fingerprint));
-        facts.set(user, "claim_link", self.document(Kind::UnclaimedAccount, (id % SLOTS, id)).await?);
-        let consent = self.document(Kind::ReceiptConsent, (id % SLOTS, id)).await?;
+        facts.set(user, "claim_link", self.document(UnclaimedAccount::KIND, (id % SLOTS, id)).await?);
+        let consent = self.document(ReceiptConsent::KIND, (id % SLOTS, id)).await?;
         facts.set(user, "read_receipts", consent.is_some());
         for identity in self.records::<ExternalIdentity>().list(id).await? {
             facts.item(user, "identity", identity.issuer, identity.subject);
@@ -230,7 +233,7 @@ impl<'a> Database<'a> {
         facts.set(None, "permissions", record.permissions);
         facts.set(None, "slow_mode_s", record.slow_mode_s);
         facts.set(None, "encrypted", record.encryption.is_some());
-        let is_locked = self.document(Kind::ArchiveLock, key).await?.is_some();
+        let is_locked = self.document(ArchiveLock::KIND, key).await?.is_some();
         let archived = if is_locked { "by_administrator" } else { "by_member" };
         facts.set(None, "archived", record.archived.then_some(archived));
         let previews = self.records::<PreviewSetting>().get(key).await?;
@@ -306,7 +309,7 @@ impl<'a> Database<'a> {
 
     /// The fingerprint of a document.
     async fn document(self, kind: Kind, (parent, id): (u128, u128)) -> Result<Option<String>, Error> {
-        Ok(self.store.document(DocumentKey { kind: kind.name(), parent, id }).await?.map(fingerprint))
+        Ok(self.store.document(DocumentKey { kind: kind.name, parent, id }).await?.map(fingerprint))
     }
 
     fn records<R: Record>(self) -> Records<'a, R> {

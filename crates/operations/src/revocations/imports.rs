@@ -9,7 +9,7 @@ use protocol::{
 use store::traits::{
     accounts::{AccountKind, AccountState, NewUser, UserRecord},
     documents::{Record, Records},
-    kinds::{Kind, SLOTS},
+    kinds::{SLOTS},
     members::{MemberState, RoomRecord},
     paging::Pager,
 };
@@ -45,7 +45,7 @@ impl Comparison<'_> {
                 }
             }
             for key in keys {
-                self.copy_document(Kind::ImportedId, key).await?;
+                self.mirror_as(None, ImportedId::KIND, key).await?;
             }
         }
         let mut pager = Pager::default();

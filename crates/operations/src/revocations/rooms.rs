@@ -9,7 +9,7 @@ use store::{
         programs::integrations::{Command, IncomingHook, OutgoingHook},
         reading::reader::RoomMembers,
     },
-    traits::{kinds::Kind, members::RoomRecord, paging::Pager},
+    traits::{members::RoomRecord, paging::Pager},
 };
 
 use super::{
@@ -71,10 +71,7 @@ impl Comparison<'_> {
             self.count("retention_policies");
         }
         self.repeat_for_integrations(room).await?;
-        self.mirror("link_previews", Kind::PreviewSetting, (room.as_u128(), 0)).await?;
-        self.mirror("archive_locks", Kind::ArchiveLock, (room.as_u128(), 0)).await?;
-        self.mirror("archive_locks", Kind::OwnArchival, (room.as_u128(), 0)).await?;
-        self.mirror("backend_data", Kind::RoomDetails, (room.as_u128(), 0)).await?;
+        self.mirror_room_documents(room).await?;
         self.close_reports(room).await?;
         self.delete_messages(room, shared).await?;
         if later.room.encryption.is_some() && roster.room.encryption.is_none() {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use protocol::RoomId;
-use store::traits::{accounts::SERVER_INVITES, kinds::Kind, paging::Pager};
+use store::{rules::notifications::devices::{DeviceOwner, PushDevices}, traits::{accounts::SERVER_INVITES, documents::Record, kinds::{Kind, Restore}, paging::Pager}};
 
 use super::{PAGE, uses_left};
 use crate::{context::Operations, error::Error, scheduled::HoldCause};
@@ -19,13 +19,16 @@ impl Operations {
             ("claim_links", self.revoke_claim_links().await?),
             ("reset_and_confirmation_links", self.end_mail_links().await?),
             ("setup_links", self.end_setup_link().await?),
-            ("sign_in_steps", self.delete_all(Kind::PendingSignIn).await?),
-            ("command_runs", self.delete_all(Kind::CommandRun).await?),
             ("invitations", self.end_invites_for_one_use().await?),
             ("scheduled_messages", self.hold_overdue_messages().await?),
             // A device may have another user by now.
             ("push_devices", self.end_push_devices().await?),
         ]);
+        for kind in Kind::all() {
+            if let Restore::SingleUse(what) = kind.restore {
+                ended.insert(what, self.delete_all(*kind).await?);
+            }
+        }
         ended.retain(|_, count| *count > 0);
         Ok(ended)
     }
@@ -51,15 +54,15 @@ impl Operations {
     }
 
     async fn end_push_devices(&self) -> Result<u64, Error> {
-        self.delete_all(Kind::PushDevices).await?;
-        self.delete_all(Kind::PushDeviceOwner).await
+        self.delete_all(PushDevices::KIND).await?;
+        self.delete_all(DeviceOwner::KIND).await
     }
 
     async fn delete_all(&self, kind: Kind) -> Result<u64, Error> {
         let (mut count, mut pager) = (0, Pager::default());
         while pager.has_more() {
             for document in pager.advance(self.store.all_documents(pager.cursor(), 0).await?) {
-                if document.key.kind == kind.name() {
+                if document.key.kind == kind.name {
                     count += u64::from(self.store.delete_document(document.key).await?);
                 }
             }

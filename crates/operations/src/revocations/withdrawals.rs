@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use protocol::RoomId;
 use store::traits::{
     accounts::{ProfileChange, UserRecord},
-    kinds::Kind,
     paging::Pager,
     people::{Report, SERVER_REPORTS, first_report_to},
 };
@@ -54,10 +53,7 @@ impl Comparison<'_> {
         if has_changed {
             self.count("profiles");
         }
-        for kind in [Kind::QuietTimes, Kind::ProfileDetails] {
-            self.mirror("profiles", kind, (user.as_u128(), 0)).await?;
-        }
-        self.mirror("backend_data", Kind::UserDetails, (user.as_u128(), 0)).await
+        Ok(())
     }
 
     /// For the administrators of a room, or those of [`SERVER_REPORTS`].

@@ -5,7 +5,7 @@ use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::backends::BackendId,
-    traits::{documents::Record, kinds::Kind, members::RoomRecord},
+    traits::{documents::Record, kinds::kind, members::RoomRecord},
 };
 
 use crate::{Error, Operations, SignedIn, access::RoomAccess, audit::Action};
@@ -18,7 +18,10 @@ pub(crate) struct OwnArchival {
 }
 
 impl Record for OwnArchival {
-    const KIND: Kind = Kind::OwnArchival;
+    kind! {
+        name: "own_archival", owner: Room, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("archive_locks"), archive: Omitted("who may make an archived room writable"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), 0)

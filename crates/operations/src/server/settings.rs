@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::traits::{accounts::AccountKind, documents::Record, kinds::Kind};
+use store::traits::{accounts::AccountKind, documents::Record, kinds::kind};
 
 /// Who may create an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -131,7 +131,10 @@ impl Administration {
 }
 
 impl Record for Administration {
-    const KIND: Kind = Kind::Administration;
+    kind! {
+        name: "administration", owner: Server, retention: Permanent, since: V0_3, other_users: RemovedByErasure,
+        restore: Custom("server"), archive: Omitted("the server's settings, name and logo"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::KEY

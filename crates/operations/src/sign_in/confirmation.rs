@@ -5,7 +5,7 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::traits::{
     documents::{Lifetime, Record},
-    kinds::Kind,
+    kinds::kind,
 };
 
 use crate::{
@@ -26,7 +26,10 @@ pub(crate) struct Confirmation {
 }
 
 impl Record for Confirmation {
-    const KIND: Kind = Kind::Confirmation;
+    kind! {
+        name: "confirmation", owner: User, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it ends within minutes"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.device.as_u128())

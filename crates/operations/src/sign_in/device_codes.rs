@@ -12,7 +12,7 @@ use protocol::{DeviceId, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::traits::{
     documents::{Lifetime, Record},
-    kinds::Kind,
+    kinds::kind,
 };
 
 use crate::{
@@ -69,7 +69,10 @@ pub(crate) struct UserGuesses {
 }
 
 impl Record for UserGuesses {
-    const KIND: Kind = Kind::DeviceCodeGuesses;
+    kind! {
+        name: "device_code_guesses", owner: User, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it ends within minutes"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)

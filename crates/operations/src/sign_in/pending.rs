@@ -5,7 +5,7 @@ use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use store::traits::{
     documents::{Lifetime, Record},
-    kinds::Kind,
+    kinds::kind,
 };
 
 use crate::{auth::secret::RandomSecret, context::Operations, error::Error};
@@ -44,7 +44,10 @@ impl<T: Step> Pending<T> {
 }
 
 impl<T: Step> Record for Pending<T> {
-    const KIND: Kind = Kind::PendingSignIn;
+    kind! {
+        name: "pending_sign_in", owner: Nobody, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: SingleUse("sign_in_steps"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         self.key

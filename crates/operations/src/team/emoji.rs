@@ -11,7 +11,7 @@ use store::{
     rules::programs::integrations::RecordId,
     traits::{
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -35,7 +35,10 @@ pub struct CustomEmoji {
 }
 
 impl Record for CustomEmoji {
-    const KIND: Kind = Kind::CustomEmoji;
+    kind! {
+        name: "custom_emoji", owner: Server, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: Mirror("custom_emoji"), archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(&self.name)
@@ -43,10 +46,6 @@ impl Record for CustomEmoji {
 }
 
 impl CustomEmoji {
-    pub(crate) fn picture_key(&self) -> (u128, u128) {
-        picture_key(self.picture)
-    }
-
     /// A name in lower case. Webhooks and imports replace the names of standard emoji, so those could not show a picture.
     pub(crate) fn checked_name(name: &str) -> Result<String, Error> {
         let name = name.to_ascii_lowercase();
@@ -72,7 +71,10 @@ pub struct EmojiPicture {
 }
 
 impl Record for EmojiPicture {
-    const KIND: Kind = Kind::EmojiPicture;
+    kind! {
+        name: "emoji_picture", owner: Server, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: MirrorUncounted, archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         picture_key(self.id)
@@ -158,7 +160,7 @@ impl Operations {
     }
 
     async fn remove_emoji(&self, emoji: &CustomEmoji) -> Result<(), Error> {
-        self.records::<EmojiPicture>().delete(emoji.picture_key()).await?;
+        self.records::<EmojiPicture>().delete(picture_key(emoji.picture)).await?;
         self.records().delete_if(emoji.key(), |stored: CustomEmoji| stored == *emoji).await?;
         Ok(())
     }

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use protocol::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
-    rules::programs::{backends::BackendId, bots::is_bot},
     traits::{
         accounts::{AccountKind, UserRecord},
         documents::Record,
-        kinds::Kind,
+        kinds::{ListsUsers, forget, kind},
     },
 };
 
@@ -39,10 +38,19 @@ pub struct UserGroup {
 }
 
 impl Record for UserGroup {
-    const KIND: Kind = Kind::UserGroup;
+    kind! {
+        name: "user_group", owner: Server, retention: Permanent, since: V0_4, other_users: Removed(forget::<UserGroup>),
+        restore: Mirror("user_groups"), archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(&self.name)
+    }
+}
+
+impl ListsUsers for UserGroup {
+    fn remove(&mut self, users: &BTreeSet<UserId>) -> bool {
+        self.members.extract_if(.., |member| users.contains(member)).count() > 0
     }
 }
 
@@ -120,21 +128,5 @@ impl Operations {
             return Err(Error::new(ErrorCode::NotFound, "no such user group"));
         }
         self.try_audit(by.action(Action::UserGroupDeleted, name)).await
-    }
-
-    pub(crate) async fn remove_from_user_groups(&self, user: UserId) -> Result<(), Error> {
-        if is_bot(user) || BackendId::of_user(user).is_some() {
-            return Ok(());
-        }
-        let without = |group: Option<UserGroup>| {
-            let mut group = group?;
-            group.members.remove(&user).then_some(group)
-        };
-        for group in self.user_groups().await? {
-            if group.members.contains(&user) {
-                self.records().change(group.key(), without).await?;
-            }
-        }
-        Ok(())
     }
 }

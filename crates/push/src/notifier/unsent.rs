@@ -12,7 +12,7 @@ use store::{
     rules::programs::integrations::RecordId,
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 use tokio::time::{Instant, sleep};
@@ -44,7 +44,10 @@ enum Work {
 }
 
 impl Record for UnsentNotifications {
-    const KIND: Kind = Kind::UnsentNotifications;
+    kind! {
+        name: "unsent_notifications", owner: Server, retention: Expiring, since: V0_4, other_users: IdsStay,
+        restore: AsInBackup("the work is checked again before it is done"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (SLOT, self.id.as_u128())

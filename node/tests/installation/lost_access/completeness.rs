@@ -47,88 +47,89 @@ const fn issued_as(issued: Issued) -> &'static [Holding] {
 }
 
 /// The holdings through which a document grants access.
-const fn granted_by(kind: Kind) -> &'static [Holding] {
-    match kind {
-        Kind::Bot | Kind::OwnedBot | Kind::BotToken => &[Holding::BotToken],
-        Kind::Staff => &[Holding::Assignment, Holding::CustomerRoom],
-        Kind::Scheduled => &[Holding::ScheduledMessage],
-        Kind::PushDevices | Kind::PushDeviceOwner => &[Holding::PushSubscription, Holding::PushApp],
-        Kind::UnfinishedMessage => &[Holding::BotStream],
-        Kind::Exemption => &[Holding::ExemptBotToken, Holding::ExemptWebhook, Holding::ExemptCommand],
-        Kind::IncomingHook => &[Holding::IncomingWebhook],
-        Kind::OutgoingHook => &[Holding::OutgoingWebhook],
-        Kind::Command => &[Holding::Command],
-        Kind::CommandRun => &[Holding::LateAnswer],
-        Kind::ExternalIdentity | Kind::IdentityOwner | Kind::SecondFactors | Kind::Backend => {
+fn granted_by(kind: &Kind) -> &'static [Holding] {
+    match kind.name {
+        "bot" | "owned_bot" | "bot_token" => &[Holding::BotToken],
+        "staff" => &[Holding::Assignment, Holding::CustomerRoom],
+        "scheduled" => &[Holding::ScheduledMessage],
+        "push_devices" | "push_device_owner" => &[Holding::PushSubscription, Holding::PushApp],
+        "unfinished_message" => &[Holding::BotStream],
+        "exemption" => &[Holding::ExemptBotToken, Holding::ExemptWebhook, Holding::ExemptCommand],
+        "incoming_hook" => &[Holding::IncomingWebhook],
+        "outgoing_hook" => &[Holding::OutgoingWebhook],
+        "command" => &[Holding::Command],
+        "command_run" => &[Holding::LateAnswer],
+        "external_identity" | "identity_owner" | "second_factors" | "backend" => {
             &[Holding::Login]
         }
-        Kind::ProviderAccess | Kind::Confirmation | Kind::ResumedSession => {
+        "provider_access" | "confirmation" | "resumed_session" => {
             &[Holding::AccessToken, Holding::RefreshToken]
         }
-        Kind::PendingSignIn => {
+        "pending_sign_in" => {
             &[Holding::ApprovedDeviceCode, Holding::SetupToken, Holding::SignInLink, Holding::ExportLink]
         }
-        Kind::Administration => &[Holding::AdministratorRole],
-        Kind::InviteDetails => &[Holding::ServerInvitation],
-        Kind::ResetLink => &[Holding::IssuedResetLink, Holding::ReceivedResetLink],
+        "administration" => &[Holding::AdministratorRole],
+        "invite_details" => &[Holding::ServerInvitation],
+        "reset_link" => &[Holding::IssuedResetLink, Holding::ReceivedResetLink],
         // Its user has never had access. `black_box/import.rs` tests when its link ends.
-        Kind::UnclaimedAccount => &[],
+        "unclaimed_account" => &[],
         // These grant no access to a user.
-        Kind::DeletedBot
-        | Kind::Position
-        | Kind::InboxEntry
-        | Kind::InboxStates
-        | Kind::Drafts
-        | Kind::QuietTimes
-        | Kind::ProfileDetails
-        | Kind::UnsentNotifications
-        | Kind::ServerRun
-        | Kind::StoredMail
-        | Kind::ListedHook
-        | Kind::ArchiveLock
-        | Kind::OwnArchival
-        | Kind::ReceiptConsent
-        | Kind::ReportReason
-        | Kind::ErasedMessages
-        | Kind::PreviewSetting
-        | Kind::Preview
-        | Kind::PreviewPicture
-        | Kind::KeyBox
-        | Kind::KeyOwner
-        | Kind::KeyPackages
-        | Kind::KeyApproval
-        | Kind::KeyBackup
-        | Kind::KeyCheck
-        | Kind::OwedKeys
-        | Kind::Commit
-        | Kind::CommitGroup
-        | Kind::CommitSummary
-        | Kind::ReportedKeys
-        | Kind::ReportedFiles
-        | Kind::ProviderUptime
-        | Kind::DeviceCodeGuesses
-        | Kind::UserDetails
-        | Kind::RoomDetails
-        | Kind::UserGroup
-        | Kind::CustomEmoji
-        | Kind::EmojiPicture
-        | Kind::FeedRoom
-        | Kind::FeedPage
-        | Kind::FeedEnd
-        | Kind::FeedCursors
-        | Kind::FeedWebhook
-        | Kind::FcmCredentials
-        | Kind::ServerHeartbeat
-        | Kind::Job
-        | Kind::PendingPurge
-        | Kind::Restore
-        | Kind::ImportedId
-        | Kind::ImportedUser
-        | Kind::ImportedAddress
-        | Kind::ImportExclusion
-        | Kind::ListedBot
-        | Kind::DailyUsage
-        | Kind::StorageUsage => &[],
+        "deleted_bot"
+        | "position"
+        | "inbox_entry"
+        | "inbox_states"
+        | "drafts"
+        | "quiet_times"
+        | "profile_details"
+        | "unsent_notifications"
+        | "server_run"
+        | "stored_mail"
+        | "listed_hook"
+        | "archive_lock"
+        | "own_archival"
+        | "receipt_consent"
+        | "report_reason"
+        | "erased_messages"
+        | "preview_setting"
+        | "preview"
+        | "preview_picture"
+        | "key_box"
+        | "key_owner"
+        | "key_packages"
+        | "key_approval"
+        | "key_backup"
+        | "key_check"
+        | "owed_keys"
+        | "commit"
+        | "commit_group"
+        | "commit_summary"
+        | "reported_keys"
+        | "reported_files"
+        | "provider_uptime"
+        | "device_code_guesses"
+        | "user_details"
+        | "room_details"
+        | "user_group"
+        | "custom_emoji"
+        | "emoji_picture"
+        | "feed_room"
+        | "feed_page"
+        | "feed_end"
+        | "feed_cursors"
+        | "feed_webhook"
+        | "fcm_credentials"
+        | "server_heartbeat"
+        | "job"
+        | "pending_purge"
+        | "restore"
+        | "imported_id"
+        | "imported_user"
+        | "imported_address"
+        | "import_exclusion"
+        | "listed_bot"
+        | "daily_usage"
+        | "storage_usage" => &[],
+        other => panic!("say here whether a document of the kind {other} grants access"),
     }
 }
 
@@ -150,7 +151,7 @@ fn everything_issued_pauses_during_a_suspension() {
 
 #[test]
 fn all_access_that_a_document_grants_can_be_lost() {
-    for &holding in Kind::ALL.iter().copied().flat_map(granted_by) {
+    for &holding in Kind::all().iter().flat_map(granted_by) {
         assert!(Loss::ALL.iter().any(|&loss| expected(loss, holding) == Some(false)), "{holding:?}");
     }
 }

@@ -10,6 +10,7 @@ use super::{
     retention::DELETED_UPTO,
     write_buffer::{LastAppend, with_buffered_rows},
 };
+use crate::{rules::read_marks::unread::erased::ErasedMessages, traits::documents::Record};
 use crate::traits::log::{Append, BucketHeader, CasOutcome, Row, WriterMark, bucket_of};
 
 /// A sequence number for comparisons. Callers pass very large ones for "no limit", which would become negative.
@@ -25,9 +26,9 @@ pub(super) fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result
 /// Whether a message after this entry may be erased.
 pub(super) fn has_erasures(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
     let (kind, bucket) =
-        (crate::traits::kinds::Kind::ErasedMessages, u128::from(crate::traits::log::bucket_of(after + 1)));
+        (ErasedMessages::KIND, u128::from(crate::traits::log::bucket_of(after + 1)));
     let sql = "SELECT 1 FROM document WHERE kind = ?1 AND parent = ?2 AND id >= ?3";
-    db.exists(sql, (kind.name(), room.as_u128().to_be_bytes(), bucket.to_be_bytes()))
+    db.exists(sql, (kind.name, room.as_u128().to_be_bytes(), bucket.to_be_bytes()))
 }
 
 /// As [`rows_after`], followed by the buffered rows with these ids.

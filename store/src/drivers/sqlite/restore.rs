@@ -249,7 +249,7 @@ fn note_restore(copy: &Connection, restore: &Restore) -> Result<(), SqliteError>
         let ((parent, id), json) =
             (restore.key(), serde_json::to_string(restore).expect("it has a JSON form"));
         let sql = "INSERT OR IGNORE INTO document (kind, parent, id, content) VALUES (?1, ?2, ?3, ?4)";
-        copy.execute(sql, (Restore::KIND.name(), parent.to_be_bytes(), id.to_be_bytes(), json))?;
+        copy.execute(sql, (Restore::KIND.name, parent.to_be_bytes(), id.to_be_bytes(), json))?;
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ use crate::{
     rules::programs::{backends::KeyId, integrations::RecordId},
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::Kind,
+        kinds::kind,
         notifications::MAX_BROWSERS,
     },
 };
@@ -89,14 +89,18 @@ pub struct AppOptions {
 
 /// The devices of a user.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct PushDevices {
+pub struct PushDevices {
     user: UserId,
     /// The most recently registered first; at most [`MAX_BROWSERS`].
     devices: Vec<PushDevice>,
 }
 
 impl Record for PushDevices {
-    const KIND: Kind = Kind::PushDevices;
+    kind! {
+        name: "push_devices", owner: User, retention: Expiring, since: V0_4, other_users: Absent,
+        restore: Custom("accounts"),
+        archive: Omitted("backends' credentials for push notifications, and the devices of their users"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)
@@ -109,14 +113,18 @@ impl Record for PushDevices {
 
 /// The user who has registered a device last.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-struct DeviceOwner {
+pub struct DeviceOwner {
     device: RecordId,
     user: UserId,
     registered_at: Millis,
 }
 
 impl Record for DeviceOwner {
-    const KIND: Kind = Kind::PushDeviceOwner;
+    kind! {
+        name: "push_device_owner", owner: Nobody, retention: Expiring, since: V0_4, other_users: IdsStay,
+        restore: Custom("accounts"),
+        archive: Omitted("backends' credentials for push notifications, and the devices of their users"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.device.as_u128(), 0)

@@ -8,7 +8,7 @@ use crate::{
         backends::{Backend, BackendId},
         integrations::RecordId,
     },
-    traits::{documents::Record, kinds::Kind},
+    traits::{documents::Record, kinds::kind},
 };
 
 /// A key of a Google service account.
@@ -33,7 +33,11 @@ pub struct FcmCredentials {
 }
 
 impl Record for FcmCredentials {
-    const KIND: Kind = Kind::FcmCredentials;
+    kind! {
+        name: "fcm_credentials", owner: Server, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: Custom("server"),
+        archive: Omitted("backends' credentials for push notifications, and the devices of their users"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Backend::key_of(self.backend)

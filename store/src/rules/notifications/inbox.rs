@@ -21,7 +21,7 @@ use crate::{
     },
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds,
+        kinds::kind,
     },
 };
 pub use crate::{
@@ -55,7 +55,10 @@ fn last_place(now: Millis) -> u128 {
 }
 
 impl Record for InboxRecord {
-    const KIND: kinds::Kind = kinds::Kind::InboxEntry;
+    kind! {
+        name: "inbox_entry", owner: User, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("inboxes, and the states of their items"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.place())

@@ -11,7 +11,7 @@ use crate::{
     rules::calendar::{Weekday, Zone},
     traits::{
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
         notifications::QuietHours,
     },
 };
@@ -39,7 +39,11 @@ pub struct QuietDays {
 }
 
 impl Record for QuietTimes {
-    const KIND: Kind = Kind::QuietTimes;
+    kind! {
+        name: "quiet_times", owner: User, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: Mirror("profiles"),
+        archive: Omitted("settings of notifications, push subscriptions and mails about unread messages"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)

@@ -11,7 +11,7 @@ use crate::{
     traits::{
         accounts::{AccountKind, AccountState, UserRecord},
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -96,7 +96,10 @@ pub struct Exemption {
 }
 
 impl Record for Exemption {
-    const KIND: Kind = Kind::Exemption;
+    kind! {
+        name: "exemption", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Mirror("exemptions"), archive: Omitted("the owners, tokens and positions of bots"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.id.as_u128())

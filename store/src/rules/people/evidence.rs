@@ -9,7 +9,7 @@ use crate::{
     traits::{
         documents::{Lifetime, Record, Records},
         files::FileRecord,
-        kinds::Kind,
+        kinds::kind,
         people::first_report_of,
     },
 };
@@ -38,7 +38,10 @@ impl ReportedFiles {
 }
 
 impl Record for ReportedFiles {
-    const KIND: Kind = Kind::ReportedFiles;
+    kind! {
+        name: "reported_files", owner: Nobody, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: Custom("withdrawals"), archive: Omitted("reports of messages, and the activity log"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.seq.into())

@@ -20,7 +20,7 @@ use crate::{
     },
     traits::{
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -226,7 +226,10 @@ impl Backend {
 }
 
 impl Record for Backend {
-    const KIND: Kind = Kind::Backend;
+    kind! {
+        name: "backend", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("server"), archive: Omitted("the API keys, staff, hooks and feeds of backends"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.id)
@@ -327,7 +330,10 @@ impl ExternalIdentity {
 }
 
 impl Record for ExternalIdentity {
-    const KIND: Kind = Kind::ExternalIdentity;
+    kind! {
+        name: "external_identity", owner: User, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("accounts"), archive: Omitted("links to identity providers"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.user, &self.issuer)
@@ -390,7 +396,10 @@ impl UserDetails {
 }
 
 impl Record for UserDetails {
-    const KIND: Kind = Kind::UserDetails;
+    kind! {
+        name: "user_details", owner: User, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("backend_data"), archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)
@@ -438,7 +447,10 @@ impl RoomDetails {
 }
 
 impl Record for RoomDetails {
-    const KIND: Kind = Kind::RoomDetails;
+    kind! {
+        name: "room_details", owner: Room, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Mirror("backend_data"), archive: Carried,
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.room)

@@ -9,7 +9,7 @@ use crate::{
     Store, StoreError,
     traits::{
         documents::{Record, Records},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -28,7 +28,10 @@ pub struct Bot {
 }
 
 impl Record for Bot {
-    const KIND: Kind = Kind::Bot;
+    kind! {
+        name: "bot", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("accounts"), archive: Omitted("the owners, tokens and positions of bots"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)
@@ -45,7 +48,10 @@ pub struct OwnedBot {
 }
 
 impl Record for OwnedBot {
-    const KIND: Kind = Kind::OwnedBot;
+    kind! {
+        name: "owned_bot", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("accounts"), archive: Omitted("the owners, tokens and positions of bots"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.bot.as_u128())
@@ -60,7 +66,10 @@ pub struct ListedBot {
 }
 
 impl Record for ListedBot {
-    const KIND: Kind = Kind::ListedBot;
+    kind! {
+        name: "listed_bot", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("readers skip an entry whose subject is gone"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.bot.as_u128() % SLOTS, self.bot.as_u128())
@@ -79,7 +88,10 @@ pub struct DeletedBot {
 }
 
 impl Record for DeletedBot {
-    const KIND: Kind = Kind::DeletedBot;
+    kind! {
+        name: "deleted_bot", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("accounts"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.bot.as_u128())
@@ -147,7 +159,10 @@ pub struct BotToken {
 }
 
 impl Record for BotToken {
-    const KIND: Kind = Kind::BotToken;
+    kind! {
+        name: "bot_token", owner: User, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("accounts"), archive: Omitted("the owners, tokens and positions of bots"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.bot.as_u128(), self.id.as_u128())
@@ -189,7 +204,10 @@ impl Position {
 }
 
 impl Record for Position {
-    const KIND: Kind = Kind::Position;
+    kind! {
+        name: "position", owner: UserAndRoom, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("the owners, tokens and positions of bots"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.room.as_u128())

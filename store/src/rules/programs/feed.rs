@@ -23,7 +23,7 @@ use crate::{
     },
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -54,7 +54,10 @@ impl FeedRoom {
 }
 
 impl Record for FeedRoom {
-    const KIND: Kind = Kind::FeedRoom;
+    kind! {
+        name: "feed_room", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.room)
@@ -106,7 +109,11 @@ const fn page_key(backend: BackendId, number: u64) -> (u128, u128) {
 }
 
 impl Record for FeedPage {
-    const KIND: Kind = Kind::FeedPage;
+    kind! {
+        name: "feed_page", owner: Nobody, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("it describes the restored log"),
+        archive: Omitted("the API keys, staff, hooks and feeds of backends"),
+    }
 
     fn key(&self) -> (u128, u128) {
         page_key(self.backend, self.number)
@@ -125,7 +132,10 @@ pub struct FeedEnd {
 }
 
 impl Record for FeedEnd {
-    const KIND: Kind = Kind::FeedEnd;
+    kind! {
+        name: "feed_end", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         Backend::key_of(self.backend)
@@ -221,7 +231,10 @@ impl StoredCursors {
 }
 
 impl Record for StoredCursors {
-    const KIND: Kind = Kind::FeedCursors;
+    kind! {
+        name: "feed_cursors", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         Backend::key_of(self.backend)
@@ -247,7 +260,10 @@ pub struct FeedWebhook {
 }
 
 impl Record for FeedWebhook {
-    const KIND: Kind = Kind::FeedWebhook;
+    kind! {
+        name: "feed_webhook", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("server"), archive: Omitted("the API keys, staff, hooks and feeds of backends"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Backend::key_of(self.backend)

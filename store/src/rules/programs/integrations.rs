@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::traits::{
     documents::{Lifetime, Record},
-    kinds,
+    kinds::kind,
 };
 
 /// The random id of a record. It has the form of all ids.
@@ -35,7 +35,10 @@ pub struct IncomingHook {
 }
 
 impl Record for IncomingHook {
-    const KIND: kinds::Kind = kinds::Kind::IncomingHook;
+    kind! {
+        name: "incoming_hook", owner: Room, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("rooms"), archive: Omitted("webhooks and commands"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.bot.as_u128())
@@ -103,7 +106,10 @@ pub struct OutgoingHook {
 }
 
 impl Record for OutgoingHook {
-    const KIND: kinds::Kind = kinds::Kind::OutgoingHook;
+    kind! {
+        name: "outgoing_hook", owner: Room, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("rooms"), archive: Omitted("webhooks and commands"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.id.as_u128())
@@ -173,7 +179,10 @@ impl ListedHook {
 }
 
 impl Record for ListedHook {
-    const KIND: kinds::Kind = kinds::Kind::ListedHook;
+    kind! {
+        name: "listed_hook", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: AsInBackup("readers skip an entry whose subject is gone"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, self.id.as_u128())
@@ -212,7 +221,10 @@ impl Command {
 }
 
 impl Record for Command {
-    const KIND: kinds::Kind = kinds::Kind::Command;
+    kind! {
+        name: "command", owner: Room, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("rooms"), archive: Omitted("webhooks and commands"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.room, &self.name)
@@ -251,7 +263,10 @@ pub struct CommandRun {
 }
 
 impl Record for CommandRun {
-    const KIND: kinds::Kind = kinds::Kind::CommandRun;
+    kind! {
+        name: "command_run", owner: Nobody, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: SingleUse("command_runs"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), self.room.as_u128())
@@ -272,7 +287,10 @@ pub struct PreviewSetting {
 }
 
 impl Record for PreviewSetting {
-    const KIND: kinds::Kind = kinds::Kind::PreviewSetting;
+    kind! {
+        name: "preview_setting", owner: Room, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("link_previews"), archive: Omitted("link previews, and whether rooms allow them"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), 0)
@@ -298,7 +316,10 @@ impl CachedPreview {
 }
 
 impl Record for CachedPreview {
-    const KIND: kinds::Kind = kinds::Kind::Preview;
+    kind! {
+        name: "preview", owner: Nobody, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it is only a cache"), archive: Omitted("link previews, and whether rooms allow them"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)
@@ -346,7 +367,10 @@ pub struct PreviewPicture {
 }
 
 impl Record for PreviewPicture {
-    const KIND: kinds::Kind = kinds::Kind::PreviewPicture;
+    kind! {
+        name: "preview_picture", owner: Nobody, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it is only a cache"), archive: Omitted("link previews, and whether rooms allow them"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)

@@ -12,7 +12,7 @@ use crate::{
     traits::{
         accounts::UserRecord,
         documents::{Record, Records},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -110,7 +110,10 @@ impl Staff {
 }
 
 impl Record for Staff {
-    const KIND: Kind = Kind::Staff;
+    kind! {
+        name: "staff", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Mirror("staff"), archive: Omitted("the API keys, staff, hooks and feeds of backends"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128() % SLOTS, self.user.as_u128())

@@ -13,7 +13,7 @@ use crate::{
     rules::programs::backends::DataObject,
     traits::{
         documents::{Lifetime, Record},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -121,7 +121,10 @@ impl UnfinishedMessage {
 }
 
 impl Record for UnfinishedMessage {
-    const KIND: Kind = Kind::UnfinishedMessage;
+    kind! {
+        name: "unfinished_message", owner: Nobody, retention: Expiring, since: V0_3, other_users: IdsStay,
+        restore: UnlessDeleted, archive: Omitted("the text of messages that are still being streamed"),
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.room, self.id())

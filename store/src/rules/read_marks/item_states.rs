@@ -8,7 +8,7 @@ use crate::{
     Store, StoreError,
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -35,7 +35,10 @@ pub(crate) struct ItemState {
 }
 
 impl Record for ItemStates {
-    const KIND: Kind = Kind::InboxStates;
+    kind! {
+        name: "inbox_states", owner: UserAndRoom, retention: Expiring, since: V0_4, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("inboxes, and the states of their items"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.room.as_u128())

@@ -13,7 +13,7 @@ use crate::{
     },
     traits::{
         documents::{Record, Records},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
         members::{MemberRecord, MemberState},
     },
 };
@@ -35,7 +35,10 @@ pub struct ReceiptConsent {
 }
 
 impl Record for ReceiptConsent {
-    const KIND: Kind = Kind::ReceiptConsent;
+    kind! {
+        name: "receipt_consent", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("accounts"), archive: Omitted("users' consent to read receipts"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128() % SLOTS, self.user.as_u128())

@@ -12,7 +12,7 @@ use crate::{
     traits::{
         accounts::TokenFamily,
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
         paging::Pager,
         updates::repeat_conversions,
     },
@@ -36,7 +36,10 @@ pub struct Restore {
 }
 
 impl Record for Restore {
-    const KIND: Kind = Kind::Restore;
+    kind! {
+        name: "restore", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("the restore writes it itself"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, self.restored_at.into())
@@ -83,7 +86,10 @@ pub struct ResumedSession {
 }
 
 impl Record for ResumedSession {
-    const KIND: Kind = Kind::ResumedSession;
+    kind! {
+        name: "resumed_session", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("the restore writes it itself"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (0, self.device.as_u128())

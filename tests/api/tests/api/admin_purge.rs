@@ -23,7 +23,7 @@ async fn a_room_is_purged_after_30_days_and_one_that_an_earlier_release_deleted_
     let noted = async {
         while server
             .store
-            .documents(Kind::PendingPurge.name(), deleted.as_u128() % SLOTS, 0)
+            .documents("pending_purge", deleted.as_u128() % SLOTS, 0)
             .await
             .unwrap()
             .is_empty()

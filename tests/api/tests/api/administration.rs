@@ -15,11 +15,11 @@ use crate::support::rest::{RestServer, SignedInUser, lenient, server, server_on}
 const LEASE_EXPIRED: Duration = Duration::from_secs(45);
 
 /// The kinds of documents that are stored under this user or room.
-async fn kinds_under(server: &RestServer, parent: u128) -> Vec<Kind> {
+async fn kinds_under(server: &RestServer, parent: u128) -> Vec<&'static str> {
     let mut found = Vec::new();
-    for kind in Kind::ALL.iter().filter(|kind| kind.owner() != Owner::Nobody) {
-        if !server.store.documents(kind.name(), parent, 0).await.unwrap().is_empty() {
-            found.push(*kind);
+    for kind in Kind::all().iter().filter(|kind| kind.owner != Owner::Nobody) {
+        if !server.store.documents(kind.name, parent, 0).await.unwrap().is_empty() {
+            found.push(kind.name);
         }
     }
     found
@@ -72,7 +72,7 @@ async fn interrupt_erasure(server: &RestServer, user: UserId) {
 async fn an_erasure_includes_bots_tokens_and_positions() {
     let server = server().await;
     let (room, [ann, bob, bot]) = room_with_bob_and_bot(&server).await;
-    assert_eq!(kinds_under(&server, bot.id.as_u128()).await, [Kind::Bot, Kind::BotToken, Kind::Position]);
+    assert_eq!(kinds_under(&server, bot.id.as_u128()).await, ["bot", "bot_token", "position"]);
     server.operations.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
     for account in [bob.id, bot.id] {
         assert_eq!(kinds_under(&server, account.as_u128()).await, []);
@@ -122,7 +122,7 @@ async fn a_deleted_room_loses_its_commands_and_webhooks() {
     }
     assert_eq!(
         kinds_under(&server, room.as_u128()).await,
-        [Kind::IncomingHook, Kind::OutgoingHook, Kind::Command]
+        ["command", "incoming_hook", "outgoing_hook"]
     );
     server.delete(&format!("/v1/rooms/{room}")).by(&ann).send().await.expect(204);
     tokio::time::pause();

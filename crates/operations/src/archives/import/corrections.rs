@@ -9,7 +9,7 @@ use store::{
     traits::{
         accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
         documents::Record,
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -33,7 +33,10 @@ pub(crate) struct ImportedUser {
 }
 
 impl Record for ImportedUser {
-    const KIND: Kind = Kind::ImportedUser;
+    kind! {
+        name: "imported_user", owner: User, retention: Permanent, since: V0_4, other_users: Absent,
+        restore: Custom("imports"), archive: Omitted("what earlier imports remember"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.hash.as_u128())

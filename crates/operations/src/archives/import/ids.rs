@@ -6,7 +6,7 @@ use store::{
     rules::programs::integrations::RecordId,
     traits::{
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -45,7 +45,10 @@ const fn key_of(hash: u128) -> (u128, u128) {
 }
 
 impl Record for ImportedId {
-    const KIND: Kind = Kind::ImportedId;
+    kind! {
+        name: "imported_id", owner: Server, retention: Permanent, since: V0_3, other_users: IdsStay,
+        restore: Custom("imports"), archive: Omitted("what earlier imports remember"),
+    }
 
     fn key(&self) -> (u128, u128) {
         key_of(self.hash.as_u128())
@@ -76,7 +79,10 @@ pub(crate) enum Excluded {
 }
 
 impl Record for ImportExclusion {
-    const KIND: Kind = Kind::ImportExclusion;
+    kind! {
+        name: "import_exclusion", owner: Room, retention: Permanent, since: V0_4, other_users: IdsStay,
+        restore: Custom("imports"), archive: Omitted("what earlier imports remember"),
+    }
 
     fn key(&self) -> (u128, u128) {
         let id = match self.of {

@@ -7,7 +7,7 @@ use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::integrations::RecordId,
-    traits::{documents::Record, kinds::Kind},
+    traits::{documents::Record, kinds::kind},
 };
 
 use crate::{
@@ -51,7 +51,10 @@ pub struct PasskeyRecord {
 }
 
 impl Record for SecondFactors {
-    const KIND: Kind = Kind::SecondFactors;
+    kind! {
+        name: "second_factors", owner: User, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("accounts"), archive: Omitted("passkeys, authenticator apps and recovery codes"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)

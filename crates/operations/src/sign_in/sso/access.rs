@@ -11,7 +11,7 @@ use store::{
     traits::{
         accounts::{SignIn, UserRecord},
         documents::{Record, Records},
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -121,7 +121,10 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 impl Record for ProviderAccess {
-    const KIND: Kind = Kind::ProviderAccess;
+    kind! {
+        name: "provider_access", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: Custom("accounts"), archive: Omitted("links to identity providers"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128() % SLOTS, self.user.as_u128())

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use identity::oidc::{Claims, Provider};
 use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
-use store::traits::{accounts::UserRecord, documents::Record, kinds::Kind};
+use store::traits::{accounts::UserRecord, documents::Record, kinds::kind};
 use tokio::time::sleep;
 
 use super::{
@@ -33,7 +33,10 @@ pub(crate) struct ProviderUptime {
 }
 
 impl Record for ProviderUptime {
-    const KIND: Kind = Kind::ProviderUptime;
+    kind! {
+        name: "provider_uptime", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it is a measurement"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         Self::KEY

@@ -15,7 +15,7 @@ use store::{
     traits::{
         accounts::UserRecord,
         documents::Record,
-        kinds::{Kind, SLOTS},
+        kinds::{kind, SLOTS},
     },
 };
 
@@ -58,7 +58,10 @@ impl IdentityOwner {
 }
 
 impl Record for IdentityOwner {
-    const KIND: Kind = Kind::IdentityOwner;
+    kind! {
+        name: "identity_owner", owner: Server, retention: Permanent, since: V0_3, other_users: RemovedByErasure,
+        restore: Custom("accounts"), archive: Omitted("links to identity providers"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.id % SLOTS, self.id)

@@ -12,7 +12,7 @@ use crate::{
     rules::programs::{backends::RoomDetails, integrations::RecordId},
     traits::{
         documents::{Lifetime, Record},
-        kinds::Kind,
+        kinds::kind,
     },
 };
 
@@ -76,7 +76,10 @@ pub struct ReportReason {
 }
 
 impl Record for ReportReason {
-    const KIND: Kind = Kind::ReportReason;
+    kind! {
+        name: "report_reason", owner: User, retention: Expiring, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Omitted("reports of messages, and the activity log"),
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.notice.as_u128())

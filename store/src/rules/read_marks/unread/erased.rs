@@ -10,7 +10,7 @@ use crate::{
     Store, StoreError,
     traits::{
         documents::{Record, Records},
-        kinds::Kind,
+        kinds::kind,
         log::{LogCounts, MessageCounts, bucket_of},
     },
 };
@@ -30,7 +30,10 @@ pub struct ErasedMessages {
 }
 
 impl Record for ErasedMessages {
-    const KIND: Kind = Kind::ErasedMessages;
+    kind! {
+        name: "erased_messages", owner: Room, retention: Permanent, since: V0_3, other_users: Absent,
+        restore: AsInBackup("it describes the restored log"), archive: Internal,
+    }
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.bucket.into())

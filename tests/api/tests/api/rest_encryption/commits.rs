@@ -18,11 +18,11 @@ use crate::support::rest::{RestServer, server};
 
 pub(super) async fn stored(
     server: &RestServer,
-    kind: Kind,
+    kind: &'static str,
     room: RoomId,
     number: u64,
 ) -> Vec<(u128, String)> {
-    server.store.documents(kind.name(), commit_parent(room, number), 0).await.unwrap()
+    server.store.documents(kind, commit_parent(room, number), 0).await.unwrap()
 }
 
 async fn outdate_key(server: &RestServer, by: &TestDevice, room: RoomId) {
@@ -60,8 +60,8 @@ async fn one_of_two_commits_wins_and_nothing_is_left_of_the_other() {
     assert_eq!(answers.into_iter().filter_map(Result::err).collect::<Vec<_>>(), ["conflict"]);
     assert_eq!(
         (
-            stored(&server, Kind::Commit, room, 2).await.len(),
-            stored(&server, Kind::CommitGroup, room, 2).await.len()
+            stored(&server, "commit", room, 2).await.len(),
+            stored(&server, "commit_group", room, 2).await.len()
         ),
         (1, 1)
     );
@@ -74,10 +74,10 @@ async fn one_of_two_commits_wins_and_nothing_is_left_of_the_other() {
 async fn what_a_crashed_server_has_stored_of_a_commit_is_ignored_and_removed() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
-    for kind in [Kind::CommitGroup, Kind::Commit] {
+    for kind in ["commit_group", "commit"] {
         let mut left: Value = serde_json::from_str(&stored(&server, kind, room, 1).await[0].1).unwrap();
         left["name"] = json!({ "room": room, "number": 2, "id": 0 });
-        let key = DocumentKey { kind: kind.name(), parent: commit_parent(room, 2), id: 0 };
+        let key = DocumentKey { kind, parent: commit_parent(room, 2), id: 0 };
         assert!(server.store.replace_document(key, None, &left.to_string(), None).await.unwrap());
     }
     for text in ["Two", "Three"] {
@@ -87,8 +87,8 @@ async fn what_a_crashed_server_has_stored_of_a_commit_is_ignored_and_removed() {
     assert_eq!(bob.read(room).await, ["Two", "Three"]);
     assert_eq!(
         (
-            stored(&server, Kind::Commit, room, 2).await.len(),
-            stored(&server, Kind::CommitGroup, room, 2).await.len()
+            stored(&server, "commit", room, 2).await.len(),
+            stored(&server, "commit_group", room, 2).await.len()
         ),
         (1, 0)
     );

@@ -18,8 +18,8 @@ use crate::{
 /// After this time a requested check is done.
 pub(super) const CHECKED: Duration = Duration::from_secs(31);
 
-async fn ids(server: &RestServer, kind: Kind, parent: u128) -> Vec<u128> {
-    server.store.documents(kind.name(), parent, 0).await.unwrap().into_iter().map(|(id, _)| id).collect()
+async fn ids(server: &RestServer, kind: &'static str, parent: u128) -> Vec<u128> {
+    server.store.documents(kind, parent, 0).await.unwrap().into_iter().map(|(id, _)| id).collect()
 }
 
 #[tokio::test]
@@ -32,7 +32,7 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
         let lost = server.sign_in("bob").await;
         device(&server, &lost).recovered(&bob).await;
         let (sealed, other) = (ann.seal(room, way).await, server.sign_in("bob").await);
-        assert!(ids(&server, Kind::KeyPackages, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
+        assert!(ids(&server, "key_packages", bob.user.as_u128()).await.contains(&lost.device.as_u128()));
         let refresh = json!({ "refresh_token": lost.refresh });
         let password = json!({ "old_password": PASSWORD, "new_password": PASSWORD });
         let request = match way {
@@ -51,7 +51,7 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
         request.send().await;
         assert_eq!(ann.post(room, sealed).await.unwrap_err(), "stale_keys", "{way}");
         assert_eq!(ann.get("/v1/me/keys/rooms").await["rooms"][0]["needs_commit"], true);
-        assert!(!ids(&server, Kind::KeyPackages, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
+        assert!(!ids(&server, "key_packages", bob.user.as_u128()).await.contains(&lost.device.as_u128()));
         ann.say(room, way).await;
     }
     let mut back = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
@@ -97,7 +97,7 @@ async fn a_bot_reads_with_its_own_keys_until_its_token_is_revoked() {
         .expect(204);
     assert!(ann.needs_commit(room).await);
     server.delete(&format!("/v1/bots/{}", bot.user)).by(&owner).send().await.expect(204);
-    assert!(ids(&server, Kind::KeyBox, bot.user.as_u128()).await.is_empty());
+    assert!(ids(&server, "key_box", bot.user.as_u128()).await.is_empty());
 }
 
 #[tokio::test]
@@ -128,18 +128,18 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
     bob.say(room, "Hello").await;
-    assert_eq!(ids(&server, Kind::KeyBackup, room.as_u128()).await.len(), 2);
+    assert_eq!(ids(&server, "key_backup", room.as_u128()).await.len(), 2);
     server.operations.erase_user(Principal::Operator, bob.user, &()).await.unwrap();
-    for kind in [Kind::KeyBox, Kind::KeyPackages] {
+    for kind in ["key_box", "key_packages"] {
         assert!(ids(&server, kind, bob.user.as_u128()).await.is_empty(), "{kind:?}");
     }
-    assert_eq!(ids(&server, Kind::KeyBackup, room.as_u128()).await, [ann.user.as_u128()]);
+    assert_eq!(ids(&server, "key_backup", room.as_u128()).await, [ann.user.as_u128()]);
     ann.say(room, "Alone").await;
     ann.call("DELETE", &format!("/v1/rooms/{room}"), Value::Null).await.unwrap();
     let kept = async || {
-        let mut counts = vec![ids(&server, Kind::KeyBackup, room.as_u128()).await.len()];
+        let mut counts = vec![ids(&server, "key_backup", room.as_u128()).await.len()];
         for (kind, number) in
-            [(Kind::Commit, 1), (Kind::Commit, 2), (Kind::CommitGroup, 2), (Kind::CommitSummary, 1)]
+            [("commit", 1), ("commit", 2), ("commit_group", 2), ("commit_summary", 1)]
         {
             counts.push(stored(&server, kind, room, number).await.len());
         }

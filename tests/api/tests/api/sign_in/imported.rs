@@ -334,7 +334,7 @@ async fn the_addresses_of_earlier_imports_are_listed_after_the_update_and_erased
     import(&server, [user("fern", "member", false)].into_iter()).await;
     let listed = async || {
         let mut all = server.store.all_documents(None, 0).await.unwrap().items;
-        all.retain(|document| document.key.kind == Kind::ImportedAddress.name());
+        all.retain(|document| document.key.kind == "imported_address");
         all
     };
     server.store.delete_document(listed().await[0].key).await.unwrap();

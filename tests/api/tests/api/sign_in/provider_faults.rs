@@ -109,7 +109,7 @@ async fn a_new_refresh_token_survives_a_failure_of_the_store() {
     let server = nth_server(0, store.clone(), vec![provider.plain()], Policy::default()).await;
     let ann = provider.new_user(&server, "ann", &[]).await;
     let id = ann.id.as_u128();
-    let key = DocumentKey { kind: Kind::ProviderAccess.name(), parent: id % SLOTS, id };
+    let key = DocumentKey { kind: "provider_access", parent: id % SLOTS, id };
     let read = async || server.store.document(key).await.unwrap().unwrap();
     let unclaimed = read().await;
     let outage = async {

@@ -69,7 +69,7 @@ async fn each_code_works_once_and_only_with_the_password_also_after_a_reset_of_t
     let (app, added) = server.add_app(&server.setup_token(&ann).await).await;
     let recovery = added["recovery_codes"][0].as_str().unwrap();
     let stored =
-        server.store.documents(Kind::SecondFactors.name(), ann.id.as_u128(), 0).await.unwrap().remove(0).1;
+        server.store.documents("second_factors", ann.id.as_u128(), 0).await.unwrap().remove(0).1;
     assert!(
         !stored.contains(&app.text())
             && !stored.contains(&recovery.replace('-', ""))

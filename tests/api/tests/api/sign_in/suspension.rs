@@ -200,7 +200,7 @@ async fn a_job_finishes_a_suspension_that_has_failed_halfway() {
     let company = Company::start().await;
     let Company { server, boss, ann, .. } = &company;
     let bot = server.create_bot(ann, "timer", json!({ "scopes": ["read"] })).await;
-    let key = DocumentKey { kind: Kind::Exemption.name(), parent: ann.id.as_u128(), id: bot.id.as_u128() };
+    let key = DocumentKey { kind: "exemption", parent: ann.id.as_u128(), id: bot.id.as_u128() };
     server.store.replace_document(key, None, "unreadable", None).await.unwrap();
     assert!(company.act_on(ann, "suspend").await.status.is_server_error());
     server.store.delete_document(key).await.unwrap();
