@@ -4,7 +4,7 @@ use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use actors::{Clock, Rooms, SecureRandom, Users};
 use axum::Router;
-use operations::auth::Identifier;
+use operations::credentials::Identifier;
 use telemetry::Tracer;
 use tokio::sync::Semaphore;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};

@@ -42,7 +42,7 @@ use std::{
 use actors::{FrameEncoder, Notice, Session, rooms::OpenRequest, session::Refusal};
 use bytes::Bytes;
 use futures_util::{FutureExt, future::FusedFuture};
-use operations::auth::{Identity, refusals::refusal_text};
+use operations::credentials::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, Encoding, Millis, PROTOCOL_VERSION, RoomId, ServerFrame, SessionId,
     client::{Identify, Resume},

@@ -6,7 +6,7 @@ use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
 use gateway::Frames;
 use identity::oidc::Provider;
-use operations::{OperationParts, Operations, auth::Auth, mail::Mailer};
+use operations::{OperationParts, Operations, credentials::Auth, mail::Mailer};
 use rest::MessageSearch;
 use store::Store;
 use telemetry::Tracer;
@@ -98,9 +98,9 @@ impl NodeContext {
             store,
             rooms,
             users,
-            auth,
+            credentials: auth,
             mailer,
-            providers,
+            providers: providers.into(),
             indexer,
             clock,
             random,

@@ -6,7 +6,7 @@ use actors::Rooms;
 use anyhow::{Context, Result};
 use files::{FileStorage, Objects, ProcessingOptions, S3Options, ScannerAddress, StorageOptions};
 use operations::{
-    auth::Auth,
+    credentials::Auth,
     file_service::{FileAccess, FileParts, FileService, FileSettings},
 };
 use store::traits::notifications::FILES_KEY;

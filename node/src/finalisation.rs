@@ -16,8 +16,8 @@ use cluster::{Cluster, gossip::KnownNode};
 use operations::{
     Operations,
     Principal::Operator,
+    administration::problems::{UpdateState, UpdateStatus},
     audit::Action,
-    server::health::{UpdateState, UpdateStatus},
 };
 use store::drivers::scylla::{LEASE_DURATION, PendingUpdate, UpdateDecision, UpdateOutcome};
 use tokio::time::{Instant, sleep, timeout};
@@ -57,7 +57,7 @@ pub(crate) async fn finalise_offline(node: &NodeContext, operations: &Operations
     let OpenStore::Scylla(store) = &node.opened else { return Ok(()) };
     node.opened.ensure_unused(&node.config).await?;
     if store.change_update(|_| UpdateDecision::Finalise).await? == UpdateOutcome::FinalisedNow {
-        operations.try_audit(Operator.action(Action::UpdateFinalised, VERSION)).await?;
+        operations.audit.try_record(Operator.action(Action::UpdateFinalised, VERSION)).await?;
     }
     Ok(())
 }
@@ -121,7 +121,7 @@ impl Finalisation {
     pub(crate) async fn hold(&self, is_held: bool) -> Result<()> {
         self.edit(|update| update.is_held = is_held).await?;
         let action = if is_held { Action::UpdateHeld } else { Action::UpdateResumed };
-        Ok(self.operations.try_audit(Operator.action(action, VERSION)).await?)
+        Ok(self.operations.audit.try_record(Operator.action(action, VERSION)).await?)
     }
 
     /// Accepts the operator's word that a vanished server has stopped. `name` may end with a generation, as in `rookery admin nodes`.
@@ -129,7 +129,7 @@ impl Finalisation {
         let (name, mut confirmed) = (name.split_once('.').map_or(name, |(id, _)| id), Ok(()));
         self.edit(|update| confirmed = rules::confirm_stopped(update, &self.known_nodes(), name)).await?;
         confirmed?;
-        Ok(self.operations.try_audit(Operator.action(Action::NodeStopConfirmed, name)).await?)
+        Ok(self.operations.audit.try_record(Operator.action(Action::NodeStopConfirmed, name)).await?)
     }
 
     /// Stores a decision of the operator, and has the other servers read it.
@@ -160,7 +160,10 @@ impl Finalisation {
         if outcome == UpdateOutcome::FinalisedNow {
             tracing::info!("the update was finalised {how}: the previous release can no longer start");
             self.operations.rooms.servers().settings_changed();
-            self.operations.audit(Operator.action(Action::UpdateFinalised, VERSION).with_detail(how)).await;
+            self.operations
+                .audit
+                .record(Operator.action(Action::UpdateFinalised, VERSION).with_detail(how))
+                .await;
         }
         Ok(if let UpdateOutcome::Pending(update) = outcome { Some(update) } else { None })
     }

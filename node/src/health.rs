@@ -10,8 +10,8 @@ use async_trait::async_trait;
 use cluster::gossip::ClusterMember;
 use futures_util::future::join_all;
 use operations::{
+    administration::problems::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
     mail::{Mail, Mailer},
-    server::health::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
 };
 use protocol::Millis;
 use store::drivers::folder;
@@ -32,7 +32,7 @@ const LISTING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Lets the operations and the other servers ask this one, as long as `metrics` exists.
 pub(crate) fn offer(metrics: &Arc<Metrics>) {
     let weak: Weak<Metrics> = Arc::downgrade(metrics);
-    metrics.operations.set_health_source(weak.clone());
+    metrics.operations.administration.set_health_source(weak.clone());
     metrics
         .cluster
         .rooms

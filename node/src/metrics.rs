@@ -78,7 +78,7 @@ impl Metrics {
             vec![process::build(), process::clock(node.clock.trusted_now().is_some())],
             gateway::read(&meter.counters, meter.unsent()),
             gateway::read_queue(&self.read_counters),
-            vec![gateway::proofs(self.operations.auth.events())],
+            vec![gateway::proofs(self.operations.credentials.events())],
             mail::read(
                 &self.operations.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
             ),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actors::{Clock, SecureRandom};
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use operations::auth::{ServerKeyError, unreadable_keys};
+use operations::credentials::{ServerKeyError, unreadable_keys};
 use store::{
     StoreError,
     drivers::{

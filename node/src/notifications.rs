@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::Actors;
 use anyhow::{Context, Result};
-use operations::auth::Auth;
+use operations::credentials::Auth;
 use outbound::{GuardedClient, OutboundSettings};
 use push::{Fcm, Notifier, NotifierSettings, OpenKey, VapidKey, WebPush};
 use store::traits::notifications::PUSH_KEY;

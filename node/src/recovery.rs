@@ -29,7 +29,7 @@ pub(crate) async fn ensure_ready(opened: &OpenStore) -> Result<()> {
 /// Does the part of a restore that needs an open database, unless it is done.
 pub(crate) async fn finish_restore(operations: &Operations) -> Result<()> {
     if restores::is_unfinished(&*operations.store).await? {
-        let ended = Box::pin(operations.end_what_may_have_been_used()).await?;
+        let ended = Box::pin(operations.restore.end_what_may_have_been_used()).await?;
         restores::finish(&*operations.store, operations.clock.now()).await?;
         tracing::info!(
             ?ended,

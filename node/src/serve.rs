@@ -193,7 +193,7 @@ impl Server {
             read_counters: self.read_counters.clone(),
             settings: RestSettings { push_key, has_fcm, ..settings::rest(&config) },
         });
-        let (identifier, settings) = (self.operations.auth.clone(), settings::sockets(&config)?);
+        let (identifier, settings) = (self.operations.credentials.clone(), settings::sockets(&config)?);
         let parts = GatewayParts {
             rooms,
             users,
@@ -225,7 +225,7 @@ impl Server {
         node.spawn_until_stop(reload.run(
             gateway.reload_certificate(),
             link_tls,
-            self.operations.auth.clone(),
+            self.operations.credentials.clone(),
         ));
         let notifier = self.notifications.notifier.clone();
         Crashes::start(node, self.actors.rooms.clone(), cluster.clone(), notifier).await;
@@ -356,7 +356,7 @@ impl Server {
         signals: &mut StopSignals,
     ) -> Result<Duration> {
         let NodeContext { config, leaving, .. } = &self.node;
-        if let Ok(settings) = self.operations.settings().await {
+        if let Ok(settings) = self.operations.server_rights.settings().await {
             log_registration(settings.registration);
         }
         let setup_link = self.first_setup_link().await;
@@ -396,14 +396,14 @@ impl Server {
         let create = async {
             if self.cluster.is_some()
                 || !self.node.config.auth.passwords
-                || !self.operations.is_new_server().await?
+                || !self.operations.accounts.is_new_server().await?
             {
-                if !self.operations.has_administrator().await? {
+                if !self.operations.accounts.has_administrator().await? {
                     tracing::info!("this server has no administrator: run `rookery admin appoint NAME`");
                 }
                 return Ok(None);
             }
-            self.operations.create_setup_link().await.map(|(link, _)| Some(link))
+            self.operations.accounts.create_setup_link().await.map(|(link, _)| Some(link))
         };
         let created = create.await.inspect_err(
             |error| tracing::warn!(%error, "can't create a setup link: run `rookery admin setup-link`"),

@@ -11,7 +11,7 @@ use gateway::{ProxyHeader, SocketSettings, TlsFiles, limits::Rate};
 use hyper::Uri;
 use operations::{
     Allowed, Policy, Registration,
-    auth::{AuthSettings, Seal},
+    credentials::{AuthSettings, Seal},
 };
 use rest::{RestSettings, split_url};
 use store::{

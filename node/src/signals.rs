@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use cluster::link::NodeTls;
-use operations::auth::Auth;
+use operations::credentials::Auth;
 use rustix::process::Signal as Number;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 

@@ -1,53 +1,113 @@
-//! Creates accounts for the operator, and lets users change their own.
+//! Creates accounts, and lets users change their own.
 //!
-//! * [`joining`]: what every new user passes; [`registration`], with [`invitations`], [`server_invites`] and [`invite_lists`];
-//! * `emails` and `password_reset`, with `mail_links`;
-//! * [`claims`]: people take over imported accounts, with [`claim_mails`]; `imported`: keeps them from creating second ones;
-//! * [`profile_details`]: job titles and time zones;
-//! * [`guests`]: what restricted users may see;
-//! * `states`: changes the kind or the state of an account; `suspension`: for users who may have left.
+//! * [`joining`]: what every new user passes; [`registration`], with [`server_invites`] and [`invite_lists`]; `setup`: the first administrator;
+//! * `emails`, `password_reset` and `reset_links`; `stored_mails`: mails that outlast a restart;
+//! * [`claims`]: people take over imported accounts, with [`claim_mails`];
+//! * [`guests`]: what restricted users may see.
 
 pub mod claim_mails;
 pub mod claims;
 mod emails;
 pub mod guests;
-pub(crate) mod imported;
-pub mod invitations;
 pub mod invite_lists;
 pub mod joining;
-pub(crate) mod mail_links;
 mod password_reset;
-pub mod profile_details;
 pub mod registration;
+mod reset_links;
 pub mod server_invites;
-mod states;
+mod setup;
 mod stored_mails;
-mod suspension;
 
-use actors::{session::Refusal, users::SignOutScope};
-use protocol::{CloseCode, ErrorCode, UserId, limits};
-use store::traits::{
-    accounts::{AccountKind, AccountState, NewUser, ProfileChange, UserRecord},
-    people::StatusText,
-};
+use std::sync::{Arc, Weak};
 
-use self::{
-    joining::{Entrance, Newcomer},
-    profile_details::DetailsChange,
+use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
+use identity::oidc::Provider;
+use protocol::{CloseCode, InviteId, UserId, limits};
+use serde::{Deserialize, Serialize};
+use store::{
+    Store,
+    traits::{
+        accounts::{ProfileChange, UserRecord},
+        people::StatusText,
+    },
 };
+use tokio::sync::Mutex;
+use tokio_util::task::TaskTracker;
+
+use self::joining::{Entrance, Newcomer};
 use crate::{
-    audit::Action,
-    context::Operations,
-    error::{Error, FieldError, NextStep},
+    account_states::AccountStates,
+    administrators::Administrators,
+    audit::{Action, Audit},
+    credentials::Auth,
+    directory::{Directory, account_deleted},
+    error::Error,
+    jobs::JobQueue,
+    key_store::KeyService,
+    links::Links,
+    mail::Mailer,
+    notices::Notices,
+    policy::Policy,
     principal::{Principal, SignedIn},
+    profiles::{DetailsChange, Profiles},
+    rate_limits::KeyedRateLimiter,
+    server_rights::ServerRights,
+    sessions::Sessions,
+    usage::Usage,
     validate::Validator,
 };
 
-/// Avatar colours of new accounts; the account's id picks one. Dark enough for white text.
-const COLOURS: [&str; 8] =
-    ["#b3261e", "#8c4a00", "#5d6200", "#1f6b2c", "#006a6a", "#0061a4", "#4f4cb0", "#8a3d93"];
+/// What a mail has a link to.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum MailedLink {
+    Invitation(InviteId),
+    ImportedAccount(UserId),
+}
 
-impl Operations {
+/// Creates accounts, and lets users change their own.
+pub struct Accounts {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) users: Users,
+    pub(crate) credentials: Arc<Auth>,
+    pub(crate) mailer: Option<Mailer>,
+    pub(crate) providers: Arc<[Provider]>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) tasks: TaskTracker,
+    pub(crate) policy: Policy,
+    pub(crate) keys: KeyService,
+    pub(crate) jobs: Arc<JobQueue>,
+    pub(crate) audit: Arc<Audit>,
+    pub(crate) server_rights: Arc<ServerRights>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) notices: Arc<Notices>,
+    pub(crate) profiles: Arc<Profiles>,
+    pub(crate) usage: Arc<Usage>,
+    pub(crate) sessions: Arc<Sessions>,
+    pub(crate) links: Arc<Links>,
+    pub(crate) administrators: Arc<Administrators>,
+    pub(crate) account_states: Arc<AccountStates>,
+    /// For work that outlasts its request.
+    pub(crate) this: Weak<Self>,
+    /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
+    pub(crate) server_invites: Mutex<()>,
+    /// Requests for a password reset, by the client's network.
+    pub(crate) mails_by_network: KeyedRateLimiter,
+    /// Mails to confirm an e-mail address, by the user who asks.
+    pub(crate) mails_by_user: KeyedRateLimiter,
+    /// The same, by the recipient. Password resets don't count, because that would reveal whether an account has this address.
+    pub(crate) mails_to_address: KeyedRateLimiter,
+    /// Mails to reset a password, by the account.
+    pub(crate) resets_of_user: KeyedRateLimiter,
+    /// Invitations and test mails that an administrator sends, by that user.
+    pub(crate) mails_by_administrator: KeyedRateLimiter,
+    /// Links to the server, by the user who creates them. Administrators have no such limit.
+    pub(crate) invites_by_user: KeyedRateLimiter,
+}
+
+impl Accounts {
     /// Creates an account for somebody else, whoever may register.
     ///
     /// # Errors
@@ -58,12 +118,12 @@ impl Operations {
         name: &str,
         password: &str,
     ) -> Result<UserRecord, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let name = Validator::check(|rules| {
             rules.password_length("password", password);
             rules.user_name(name)
         })?;
-        let account = self.new_record(UserId::from_u128, name, password).await?;
+        let account = self.directory.new_record(UserId::from_u128, name, password).await?;
         let newcomer = Newcomer {
             account,
             entrance: Entrance::Free,
@@ -86,7 +146,7 @@ impl Operations {
             full_name: change.full_name.map(|name| rules.full_name(&name)),
             colour: change.colour.map(|colour| rules.colour(&colour)),
         })?;
-        self.change_profile_details(caller.user, details).await?;
+        self.profiles.change_profile_details(caller.user, details).await?;
         let account = self.store.update_profile(caller.user, &change).await?;
         self.users.profile_changed(caller.user);
         account.ok_or_else(account_deleted)
@@ -112,82 +172,16 @@ impl Operations {
     /// Changes the caller's password, and signs out their other devices.
     pub async fn change_password(&self, caller: SignedIn, old: &str, new: &str) -> Result<(), Error> {
         Validator::check(|rules| rules.password("new_password", new))?;
-        self.auth.check_password(&self.own_record(caller.user).await?, old, caller.device).await?;
-        if !self.store.set_password(caller.user, &self.auth.hash_password(new).await?).await? {
+        self.credentials
+            .check_password(&self.directory.own_record(caller.user).await?, old, caller.device)
+            .await?;
+        if !self.store.set_password(caller.user, &self.credentials.hash_password(new).await?).await? {
             return Err(account_deleted());
         }
-        self.revoke_sessions(caller.user, SignOutScope::AllExcept(Some(caller.device)), CloseCode::SignedOut)
+        self.sessions
+            .revoke_sessions(caller.user, SignOutScope::AllExcept(Some(caller.device)), CloseCode::SignedOut)
             .await?;
-        self.audit(caller.action(Action::AccountPasswordChanged, caller.user)).await;
+        self.audit.record(caller.action(Action::AccountPasswordChanged, caller.user)).await;
         Ok(())
     }
-
-    /// The account of a user, or `not_found`.
-    pub async fn existing_user(&self, user: UserId) -> Result<UserRecord, Error> {
-        let found = self.store.user(user).await?;
-        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))
-    }
-
-    /// The account of a signed-in user.
-    pub async fn own_record(&self, user: UserId) -> Result<UserRecord, Error> {
-        self.store.user(user).await?.ok_or_else(account_deleted)
-    }
-
-    /// The record of any new account. `id` makes its id from random bits.
-    pub(crate) async fn new_record(
-        &self,
-        id: fn(u128) -> UserId,
-        name: String,
-        password: &str,
-    ) -> Result<UserRecord, Error> {
-        let password_hash = self.auth.hash_password(password).await?;
-        Ok(UserRecord { password_hash, ..self.blank_record(id(self.random.bits()), name) })
-    }
-
-    /// The record of a new member without a password.
-    pub(crate) fn blank_record(&self, user: UserId, name: String) -> UserRecord {
-        UserRecord {
-            user,
-            display_name: name.clone(),
-            name,
-            full_name: None,
-            email: None,
-            colour: colour_of(user),
-            password_hash: String::new(),
-            kind: AccountKind::Member,
-            state: AccountState::Active,
-            protected: false,
-            created_at: self.clock.now(),
-            avatar: None,
-        }
-    }
-
-    /// Stores a new account, unless its name is taken.
-    pub(crate) async fn store_account(&self, account: &UserRecord) -> Result<(), Error> {
-        match self.store.create_user(account).await? {
-            NewUser::Created => Ok(()),
-            NewUser::NameTaken => match self.store.user_by_name(&account.name).await? {
-                Some(holder) if self.is_claimable(&holder).await? => {
-                    Err(Error::NextStep(NextStep::ClaimAccount))
-                }
-                Some(_) | None => Err(name_taken()),
-            },
-        }
-    }
-}
-
-/// The colour of a new account.
-fn colour_of(user: UserId) -> String {
-    COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned()
-}
-
-/// The refusal for a signed-in user whose account is gone.
-fn account_deleted() -> Error {
-    Error::new(ErrorCode::Unauthenticated, "this account no longer exists")
-}
-
-pub(crate) fn name_taken() -> Error {
-    let message = "this name is already taken";
-    let fields = vec![FieldError { field: "name", message: message.into() }];
-    Error::Fields { refusal: Refusal::new(ErrorCode::Taken, message), fields }
 }

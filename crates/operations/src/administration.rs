@@ -1,36 +1,63 @@
 //! What the operator and the administrators of the server do. Everybody else is refused as `forbidden`.
 //!
-//! * `setup`: the first administrator; `roles`: further ones; `settings`: what they choose for the whole server;
-//! * `people`: finds accounts; `accounts`: changes them; `reset_links`: new passwords without mail; `hand_over` and `secrets`:
-//!   when somebody leaves;
-//! * `rooms`, with `room_invites`; `reports`, with `evidence`; `integrations`: the bots, webhooks and commands of everybody;
-//! * `health`, with `storage` and `usage`; [`names`]: names for ids, in output.
+//! * `settings`: what they choose for the whole server; `health`, with its [`problems`];
+//! * `people`: finds accounts; `accounts`: changes them; `hand_over` and `secrets`: when somebody leaves;
+//! * `integrations`: the bots, webhooks and commands of everybody; [`names`]: names for ids, in output.
 
 mod accounts;
-pub(crate) mod evidence;
 mod hand_over;
 mod health;
 mod integrations;
 pub mod names;
 mod people;
-mod reports;
-pub(crate) mod reset_links;
-mod roles;
-mod room_invites;
-pub(crate) mod rooms;
+pub mod problems;
 mod secrets;
 mod settings;
-mod setup;
-pub(crate) mod storage;
-pub(crate) mod usage;
 
-pub use evidence::{Evidence, MAX_VERSIONS};
-pub use hand_over::{HandOver, KeptSecrets};
-pub use integrations::{Integration, IntegrationKind};
-pub use people::{AccountDetails, AccountSummary, PeopleFilter};
-pub use reset_links::ResetLink;
-pub use rooms::RoomSummary;
-pub use secrets::WorkingSecret;
-pub use settings::SettingsChange;
-pub use storage::{StorageUsage, UserStorage};
-pub use usage::DayOfUsage;
+use std::sync::{Arc, OnceLock, Weak};
+
+use actors::{Clock, Rooms, SecureRandom, Users};
+use identity::oidc::Provider;
+use store::Store;
+
+use self::problems::HealthSource;
+pub use self::{
+    hand_over::{HandOver, KeptSecrets},
+    integrations::{Integration, IntegrationKind},
+    people::{AccountDetails, AccountSummary, PeopleFilter},
+    secrets::WorkingSecret,
+    settings::SettingsChange,
+};
+use crate::{
+    account_states::AccountStates, accounts::Accounts, administrators::Administrators, audit::Audit,
+    bots::Bots, credentials::Auth, deletion::Deletion, directory::Directory, mail::Mailer, notices::Notices,
+    policy::Policy, provider_sessions::ProviderSessions, room_management::RoomManagement,
+    server_rights::ServerRights, sessions::Sessions, sign_in::SignIns,
+};
+
+/// What administrators do with accounts, integrations and settings.
+pub struct Administration {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) users: Users,
+    pub(crate) credentials: Arc<Auth>,
+    pub(crate) mailer: Option<Mailer>,
+    pub(crate) providers: Arc<[Provider]>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) policy: Policy,
+    pub(crate) audit: Arc<Audit>,
+    pub(crate) server_rights: Arc<ServerRights>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) notices: Arc<Notices>,
+    pub(crate) sessions: Arc<Sessions>,
+    pub(crate) provider_sessions: Arc<ProviderSessions>,
+    pub(crate) administrators: Arc<Administrators>,
+    pub(crate) account_states: Arc<AccountStates>,
+    pub(crate) deletion: Arc<Deletion>,
+    pub(crate) accounts: Arc<Accounts>,
+    pub(crate) room_management: Arc<RoomManagement>,
+    pub(crate) sign_in: Arc<SignIns>,
+    pub(crate) bots: Arc<Bots>,
+    pub(crate) health_source: OnceLock<Weak<dyn HealthSource>>,
+}

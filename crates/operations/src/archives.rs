@@ -3,22 +3,35 @@
 //! * [`import`]: adds the users, rooms and messages of an archive, as far as they are new;
 //! * [`export`]: writes the server, a room, a backend or a user's own data as an archive; `downloads`: the links for the latter.
 
-mod downloads;
+pub(crate) mod downloads;
 pub mod export;
 pub mod import;
 
 use std::sync::Arc;
 
+use actors::{Clock, Rooms, SecureRandom, Users};
 use archive::ArchiveError;
 use protocol::ErrorCode;
-use store::rules::programs::backends::Backend;
-use tokio::runtime::Handle;
-use tokio_util::sync::CancellationToken;
+use store::{Store, rules::programs::backends::Backend};
+use tokio::{runtime::Handle, sync::Semaphore};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    context::Operations,
+    account_states::AccountStates,
+    audit::Audit,
+    backends::Backends,
+    credentials::Auth,
+    deletion::Deletion,
+    directory::Directory,
     error::Error,
     file_service::{FileAccess, FileService},
+    policy::Policy,
+    profiles::Profiles,
+    rate_limits::KeyedRateLimiter,
+    room_management::RoomManagement,
+    server_rights::ServerRights,
+    sessions::Sessions,
+    team::Team,
 };
 
 /// Fields of a body that are no content: the format has its own for them, or they mean something only on the server that wrote them.
@@ -35,7 +48,33 @@ const RESERVED_FIELDS: [&str; 10] = [
     "answer_id",
 ];
 
-impl Operations {
+/// Imports and exports.
+pub struct Archives {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) users: Users,
+    pub(crate) credentials: Arc<Auth>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) tasks: TaskTracker,
+    pub(crate) policy: Policy,
+    pub(crate) audit: Arc<Audit>,
+    pub(crate) server_rights: Arc<ServerRights>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) profiles: Arc<Profiles>,
+    pub(crate) team: Arc<Team>,
+    pub(crate) sessions: Arc<Sessions>,
+    pub(crate) account_states: Arc<AccountStates>,
+    pub(crate) deletion: Arc<Deletion>,
+    pub(crate) room_management: Arc<RoomManagement>,
+    pub(crate) backends: Arc<Backends>,
+    /// A permit for each download that may run.
+    pub(crate) downloads: Arc<Semaphore>,
+    /// Downloads of a user's own data.
+    pub(crate) downloads_by_user: KeyedRateLimiter,
+}
+
+impl Archives {
     /// Runs work on a thread of its own, where it may block and compute without delaying messages. Dropping the future cancels the work
     /// at its next `await`, and the token that it gets.
     async fn on_own_thread<T: Send + 'static>(
@@ -52,7 +91,7 @@ impl Operations {
     async fn existing_backend(&self, name: &str) -> Result<Backend, Error> {
         let missing =
             || invalid(format!("there is no backend {name:?}: `rookery admin create-key` creates one"));
-        self.auth.backend_named(name).await?.ok_or_else(missing)
+        self.credentials.backend_named(name).await?.ok_or_else(missing)
     }
 }
 

@@ -2,13 +2,17 @@
 
 mod room_changes;
 
+use std::sync::Arc;
+
+use actors::{Clock, Rooms};
 use protocol::ErrorCode;
-use store::traits::audit::AuditRecord;
+use store::{Store, traits::audit::AuditRecord};
+use tokio_util::task::TaskTracker;
 
 use crate::{
-    context::Operations,
     error::Error,
     principal::{Principal, SignedIn},
+    rate_limits::KeyedRateLimiter,
 };
 
 macro_rules! actions {
@@ -173,11 +177,21 @@ impl SignedIn {
     }
 }
 
-impl Operations {
+/// Writes the activity log.
+pub struct Audit {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) tasks: TaskTracker,
+    /// Records of clients that are not signed in, all together. Further ones are only logged as a warning.
+    pub(crate) anonymous_records: KeyedRateLimiter,
+}
+
+impl Audit {
     /// Writes an entry. If that fails, the action still counts, and the failure is logged.
-    pub async fn audit(&self, entry: AuditEntry) {
+    pub async fn record(&self, entry: AuditEntry) {
         let (action, subject) = (entry.action.name(), entry.subject.clone());
-        if matches!(entry.by, Principal::Anonymous(_)) && self.rates.anonymous_audit.take(&()).is_err() {
+        if matches!(entry.by, Principal::Anonymous(_)) && self.anonymous_records.take(&()).is_err() {
             tracing::warn!(
                 action,
                 "too many actions of clients that are not signed in: one is missing from the activity log"
@@ -188,7 +202,7 @@ impl Operations {
     }
 
     /// Writes an entry for an administrator, who has to know if that fails.
-    pub async fn try_audit(&self, entry: AuditEntry) -> Result<(), Error> {
+    pub async fn try_record(&self, entry: AuditEntry) -> Result<(), Error> {
         self.store.record(&self.record_of(entry)).await.map_err(|error| {
             tracing::error!(%error, "an action is missing from the activity log");
             Error::new(

@@ -4,11 +4,10 @@
 //! made through its backend.
 //!
 //! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
-//! * `messages`, with `attachments`; `lists`: all users and rooms; `events`: what the feed says besides entries;
+//! * `messages`, with `attachments`; `lists`: all users and rooms;
 //! * `push`: devices, and credentials for notifying them.
 
 mod attachments;
-mod events;
 mod keys;
 mod lists;
 mod members;
@@ -22,15 +21,26 @@ mod users;
 
 use std::{net::IpAddr, ops::Deref, sync::Arc};
 
-pub use attachments::Attachments;
-pub use keys::{KeyWish, NewKey};
-pub use messages::{MessageChange, NewMessage};
+use actors::{Clock, Rooms, SecureRandom, Users};
 use protocol::ErrorCode;
-pub use rooms::{BackendRoom, RoomChange, UnreadRoom};
-use store::rules::programs::backends::{Backend, DataObject, KeyId};
-pub use users::{BackendUser, UserChange};
+use store::{
+    Store,
+    rules::programs::backends::{Backend, DataObject, KeyId},
+};
 
-use crate::{error::Error, principal::Principal, validate::Validator};
+pub use self::{
+    attachments::Attachments,
+    keys::{KeyWish, NewKey},
+    messages::{MessageChange, NewMessage},
+    rooms::{BackendRoom, RoomChange, UnreadRoom},
+    users::{BackendUser, UserChange},
+};
+use crate::{
+    account_states::AccountStates, audit::Audit, backend_events::BackendEvents, credentials::Auth,
+    deletion::Deletion, directory::Directory, error::Error, jobs::JobQueue, principal::Principal,
+    quotas::Quotas, room_access::AccessChecks, room_management::RoomManagement, server_rights::ServerRights,
+    usage::Usage, validate::Validator,
+};
 
 /// Most bytes of `data` and of `trusted` of a user or room, as JSON.
 const DATA_BYTES: usize = 4 * 1024;
@@ -72,4 +82,25 @@ impl Validator {
         let bytes = serde_json::to_vec(&data).map_or(usize::MAX, |json| json.len());
         self.require(bytes <= DATA_BYTES, field, "must have at most 4 KiB");
     }
+}
+
+/// What backends do with their API keys.
+pub struct Backends {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) users: Users,
+    pub(crate) credentials: Arc<Auth>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) jobs: Arc<JobQueue>,
+    pub(crate) audit: Arc<Audit>,
+    pub(crate) quotas: Arc<Quotas>,
+    pub(crate) server_rights: Arc<ServerRights>,
+    pub(crate) room_access: Arc<AccessChecks>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) usage: Arc<Usage>,
+    pub(crate) backend_events: Arc<BackendEvents>,
+    pub(crate) account_states: Arc<AccountStates>,
+    pub(crate) deletion: Arc<Deletion>,
+    pub(crate) room_management: Arc<RoomManagement>,
 }

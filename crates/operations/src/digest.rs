@@ -38,9 +38,10 @@ use tokio_util::sync::CancellationToken;
 
 use self::unread::Unread;
 use crate::{
-    auth::secret::EndSecret,
-    mail::{self, Mail, MailFailure},
-    sign_in::sso::lacks_provider_session,
+    credentials::secret::EndSecret,
+    mail,
+    mail::{Mail, MailFailure},
+    provider_sessions::lacks_provider_session,
 };
 
 /// How often a server looks for users whose next mail is due.

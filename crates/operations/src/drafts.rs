@@ -4,17 +4,22 @@
 //! A change names the version that it replaces, so no device overwrites a text that it has not seen. Leaving or encrypting a room does no
 //! work for drafts: the next read deletes them instead of returning them.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, sync::Arc};
 
+use actors::{Clock, SecureRandom, Users};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Body, ErrorCode, Millis, RoomId, Seq, UserId, limits::MAX_COUNTER, server::DraftChanged};
 use serde::{Deserialize, Serialize};
 use store::{
+    Store,
     rules::programs::integrations::RecordId,
     traits::{documents::Record, kinds::kind},
 };
 
-use crate::{Error, Operations, access::require_joined};
+use crate::{
+    error::Error,
+    room_access::{AccessChecks, require_joined},
+};
 
 /// Most rooms in which one user has drafts.
 const MAX_ROOMS: usize = 100;
@@ -88,12 +93,21 @@ impl RoomDrafts {
     }
 }
 
-impl Operations {
+/// The drafts of all users.
+pub struct Drafts {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) users: Users,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) room_access: Arc<AccessChecks>,
+}
+
+impl Drafts {
     /// A user's drafts in all rooms or in one, the newest first.
-    pub async fn drafts(&self, user: UserId, room: Option<RoomId>) -> Result<Vec<(RoomId, Draft)>, Error> {
+    pub async fn all(&self, user: UserId, room: Option<RoomId>) -> Result<Vec<(RoomId, Draft)>, Error> {
         let stored = match room {
-            Some(room) => Vec::from_iter(self.records().get(key_of(user, room)).await?),
-            None => self.records().list(user.as_u128()).await?,
+            Some(room) => Vec::from_iter(self.store.records().get(key_of(user, room)).await?),
+            None => self.store.records().list(user.as_u128()).await?,
         };
         let mut all = Vec::new();
         for RoomDrafts { room, drafts, .. } in self.discard_unusable(stored).await? {
@@ -127,13 +141,13 @@ impl Operations {
             outcome = all.put(&new, base);
             outcome.as_ref().is_ok_and(|draft| draft.version == version).then_some(all)
         };
-        if self.records().change(key_of(user, room), put).await?.is_none() {
+        if self.store.records().change(key_of(user, room), put).await?.is_none() {
             return outcome;
         }
         // Counted afterwards, so that simultaneous requests can't exceed the limit together.
         if is_first && let Err(refusal) = self.check_rooms_with_drafts(user).await {
             let is_only_this = |all: RoomDrafts| all.drafts.iter().all(|draft| draft.version == version);
-            self.records().delete_if(key_of(user, room), is_only_this).await?;
+            self.store.records().delete_if(key_of(user, room), is_only_this).await?;
             return Err(refusal);
         }
         self.users.draft_changed(user, &DraftChanged { room, thread, version: Some(version.to_string()) });
@@ -157,24 +171,24 @@ impl Operations {
             all.drafts.retain(|old| old.thread != thread);
             Some(all)
         };
-        let Some(rest) = self.records().change(key, remove).await? else {
+        let Some(rest) = self.store.records().change(key, remove).await? else {
             return if found.is_some() { Err(changed_elsewhere()) } else { Ok(()) };
         };
         self.users.draft_changed(user, &DraftChanged { room, thread, version: None });
         if rest.drafts.is_empty() {
-            self.records().delete_if(key, |stored: RoomDrafts| stored.drafts.is_empty()).await?;
+            self.store.records().delete_if(key, |stored: RoomDrafts| stored.drafts.is_empty()).await?;
         }
         Ok(())
     }
 
     async fn require_drafts_allowed(&self, user: UserId, room: RoomId) -> Result<(), Error> {
-        let access = self.access(room, user).await?;
+        let access = self.room_access.of(room, user).await?;
         require_joined(access.member.state)?;
         access.not_encrypted("drafts on the server").map(drop)
     }
 
     async fn check_rooms_with_drafts(&self, user: UserId) -> Result<(), Error> {
-        let mut stored = self.records().list(user.as_u128()).await?;
+        let mut stored = self.store.records().list(user.as_u128()).await?;
         if stored.len() > MAX_ROOMS {
             stored = self.discard_unusable(stored).await?;
         }
@@ -192,7 +206,7 @@ impl Operations {
         match self.require_drafts_allowed(drafts.user, drafts.room).await {
             Ok(()) => Ok(Some(drafts)),
             Err(Error::Refused(_)) => {
-                Ok(self.records::<RoomDrafts>().delete(drafts.key()).await.map(|_| None)?)
+                Ok(self.store.records::<RoomDrafts>().delete(drafts.key()).await.map(|_| None)?)
             }
             Err(error) => Err(error),
         }

@@ -5,7 +5,7 @@
 //! * [`avatars`]: pictures of users and rooms;
 //! * [`sharing`]: equal bytes are kept once, and a file can be forwarded without moving bytes;
 //! * [`removal`]: removes what nothing shows any more;
-//! * [`addresses`]: addresses that work without signing in; [`grants`]: when they stop working;
+//! * [`addresses`]: addresses that work without signing in;
 //! * [`transfers`]: limits uploads and downloads;
 //! * [`FileServiceError`]: what callers are told.
 //!
@@ -17,8 +17,7 @@
 
 pub mod addresses;
 mod avatars;
-mod error;
-pub mod grants;
+pub(crate) mod error;
 mod removal;
 mod sharing;
 mod space;

@@ -45,8 +45,10 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-pub(crate) use self::job::{Job, JobHandle};
-use self::{job::StoredJob, timers::Timers};
+use self::{
+    job::{Job, JobHandle, StoredJob},
+    timers::Timers,
+};
 use crate::error::Error;
 
 /// Jobs that one server runs at the same time. Further ones wait, the longest due first.
@@ -59,10 +61,8 @@ const FIRST_RETRY: Duration = Duration::from_secs(2);
 const LONGEST_WAIT: Duration = Duration::from_secs(10 * 60);
 /// A job for a chosen time gets its timer from one of the last three scans before it.
 const HORIZON: Duration = scans::IDLE_INTERVAL.saturating_mul(3);
-
 /// How often a waiting job looks whether the clock is trusted.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(15);
-
 /// The keys from which a new job chooses: 256 in each slot. The lower ones are for jobs with fixed ids.
 const SHARED_KEYS: Range<u64> = 4_096..8_192;
 /// After this many occupied keys, a job uses its id as its key.

@@ -1,73 +1,481 @@
-//! What users and operators can do, apart from sending and reading messages. Each operation exists once, as a method of [`Operations`]
-//! that is told who is acting, checks their rights, and writes the activity log. The REST API and `rookery admin` only translate: this
-//! crate knows nothing of HTTP.
+//! What users and operators can do, apart from sending and reading messages. Each operation exists once, as a method that is told who is
+//! acting, checks their rights, and writes the activity log. This crate knows nothing of HTTP.
 //!
-//! In reading order:
+//! The operations are divided into *subjects*, such as [`accounts`] or [`drafts`]. A subject is a module with one type, which holds only what it
+//! uses. [`Operations::new`] creates them from the lowest to the highest. Each can hold only those before it, so their calls run one way.
 //!
-//! * `context`: [`Operations`], and the operator's [`Policy`]; `principal`: who is acting; `error`: why an operation fails;
-//! * [`validate`]: the rules for input; [`access`]: who may see a room; [`audit`]: the activity log; [`rate_limits`];
-//! * [`server`]: its settings, health and usage; `rights`: what follows from the settings for each user;
-//! * [`accounts`]: registration, invitations, profiles and guests; [`sign_in`], on top of [`auth`] (passwords and tokens);
-//! * [`mail`]: the outgoing queue; [`digest`]: mails about unread messages; `notices`: direct messages from the server;
-//! * [`rooms`]: their settings, members and invitation links;
-//! * `bots`, with webhooks and commands; [`backends`]: the users, rooms and messages of other products;
-//! * [`streamed`]: messages that bots and backends write bit by bit; [`scheduled`]: messages and reminders for later;
-//! * [`drafts`]: unsent messages that follow a user between devices; [`quiet_times`]: pauses and days without notifications;
-//! * [`team`]: the meeting service, user groups and custom emoji;
-//! * [`file_service`]: uploaded files and pictures;
-//! * `encrypted_rooms`, on top of `key_service`: public keys and MLS commits;
-//! * [`administration`]; [`deletion`]: erasure of users, retention, and deleted rooms; `revocations`: repeats them after a restore;
-//! * [`archives`]: import and export;
-//! * [`jobs`]: the durable queue for background work; `job_runner`: what each job does.
+//! The other modules are what subjects are built from:
+//!
+//! * `policy`: what the operator has configured; `principal`: who is acting; `error`: why an operation fails; [`validate`]; [`rate_limits`];
+//! * [`credentials`]: passwords and tokens; `key_store`: public keys and MLS commits; [`file_service`]: uploaded files;
+//! * [`mail`]: the outgoing queue; [`digest`]: mails about unread messages; [`jobs`]: background work, which `job_runner` carries out.
 //!
 //! ```text
-//!   REST ──────────┐                   ┌──▶ store
-//!   rookery admin ─┼──▶ Operations ────┼──▶ rooms and users (actors)
-//!   job queue ─────┘                   └──▶ mail, search index
+//!   REST ──────────┐                 ┌──▶ store
+//!   rookery admin ─┼──▶ subjects ────┼──▶ rooms and users (actors)
+//!   job queue ─────┘                 └──▶ mail, search index
 //! ```
 
-pub mod access;
+pub mod account_states;
 pub mod accounts;
 pub mod administration;
+pub mod administrators;
 pub mod archives;
 pub mod audit;
-pub mod auth;
+pub mod backend_events;
 pub mod backends;
-mod bots;
-mod context;
+pub mod bots;
+pub mod credentials;
 pub mod deletion;
 pub mod digest;
+pub mod directory;
 pub mod drafts;
-mod encrypted_rooms;
+pub mod encrypted_rooms;
 mod error;
+pub mod file_grants;
 pub mod file_service;
 mod job_runner;
 pub mod jobs;
-mod key_service;
+mod key_store;
+pub mod links;
 pub mod mail;
-mod notices;
+pub mod notices;
+pub mod notifications;
+mod policy;
 mod principal;
+pub mod profiles;
 mod progress;
-pub mod quiet_times;
+pub mod provider_sessions;
+pub mod quotas;
 pub mod rate_limits;
-mod revocations;
-mod rights;
-pub mod rooms;
+pub mod reports;
+pub mod restore;
+pub mod room_access;
+pub mod room_management;
 pub mod scheduled;
-pub mod server;
+pub mod server_rights;
+pub mod sessions;
 pub mod sign_in;
 #[cfg(test)]
 mod stored_documents;
 pub mod streamed;
 pub mod team;
+pub mod usage;
 pub mod validate;
 
-pub use bots::room_integrations::RoomBotState;
-pub use context::{OperationParts, Operations, Policy};
-pub use error::{Error, Factor, FieldError, NextStep, SecondFactorNeeded};
-pub use notices::NOTICES_BOT;
-pub use principal::{Principal, SignedIn};
-pub use progress::Progress;
-pub use revocations::{Difference, Revocations};
-pub use rights::{AdminRole, Permissions};
-pub use server::settings::{Allowed, Registration, SecondFactorRule, Settings};
+use std::{ops::Deref, sync::Arc, time::Duration};
+
+use actors::{Clock, Rooms, SecureRandom, Users};
+use identity::{oidc::Provider, passkeys::RelyingParty};
+use search::IndexerHandle;
+use store::{
+    Store,
+    traits::documents::{Record, Records},
+};
+use tokio::sync::{Mutex, Semaphore};
+use tokio_util::task::TaskTracker;
+
+use self::{
+    account_states::AccountStates,
+    accounts::Accounts,
+    administration::Administration,
+    administrators::Administrators,
+    archives::{Archives, downloads::DOWNLOADS},
+    audit::Audit,
+    backend_events::BackendEvents,
+    backends::Backends,
+    bots::Bots,
+    credentials::Auth,
+    deletion::Deletion,
+    directory::Directory,
+    drafts::Drafts,
+    encrypted_rooms::Encryption,
+    file_grants::FileGrants,
+    jobs::JobQueue,
+    key_store::{KeyService, limits::KeyLimits},
+    links::Links,
+    mail::Mailer,
+    notices::Notices,
+    notifications::Notifications,
+    profiles::Profiles,
+    provider_sessions::ProviderSessions,
+    quotas::Quotas,
+    rate_limits::KeyedRateLimiter,
+    reports::Reports,
+    restore::Restorer,
+    room_access::AccessChecks,
+    room_management::RoomManagement,
+    scheduled::Scheduler,
+    server_rights::ServerRights,
+    sessions::Sessions,
+    sign_in::SignIns,
+    streamed::Streams,
+    team::Team,
+    usage::Usage,
+};
+pub use self::{
+    bots::room_integrations::RoomBotState,
+    error::{Error, Factor, FieldError, NextStep, SecondFactorNeeded},
+    notices::NOTICES_BOT,
+    policy::{Allowed, Policy, Registration},
+    principal::{Principal, SignedIn},
+    progress::Progress,
+    restore::{Revocations, differences::Difference},
+    server_rights::{
+        AdminRole, Permissions,
+        settings::{SecondFactorRule, Settings},
+    },
+};
+
+/// What operations work with.
+pub struct OperationParts {
+    /// The database.
+    pub store: Arc<dyn Store>,
+    /// Handle to all rooms.
+    pub rooms: Rooms,
+    /// Handle to all connected users.
+    pub users: Users,
+    /// Checks passwords, and issues tokens.
+    pub credentials: Arc<Auth>,
+    /// Queues mails to users; `None` if this server has no mail server.
+    pub mailer: Option<Mailer>,
+    /// The identity providers.
+    pub providers: Arc<[Provider]>,
+    /// Fills the search index; `None` if this server has none.
+    pub indexer: Option<IndexerHandle>,
+    /// The wall clock.
+    pub clock: Arc<dyn Clock>,
+    /// Source of ids and secrets.
+    pub random: Arc<dyn SecureRandom>,
+    /// Runs work that outlasts its request. The node waits for it before it stops.
+    pub tasks: TaskTracker,
+    /// What the operator has configured.
+    pub policy: Policy,
+}
+
+/// All subjects. A server has one. Every operation fails when the store does; its documentation names the other errors.
+#[expect(missing_docs, reason = "each subject documents itself")]
+pub struct Operations {
+    parts: OperationParts,
+    keys: KeyService,
+    pub jobs: Arc<JobQueue>,
+    pub audit: Arc<Audit>,
+    pub quotas: Arc<Quotas>,
+    pub server_rights: Arc<ServerRights>,
+    pub room_access: Arc<AccessChecks>,
+    pub directory: Arc<Directory>,
+    pub notices: Arc<Notices>,
+    pub profiles: Arc<Profiles>,
+    pub drafts: Arc<Drafts>,
+    pub notifications: Arc<Notifications>,
+    pub team: Arc<Team>,
+    pub streamed: Arc<Streams>,
+    pub scheduled: Arc<Scheduler>,
+    pub usage: Arc<Usage>,
+    pub sessions: Arc<Sessions>,
+    pub encrypted_rooms: Arc<Encryption>,
+    pub provider_sessions: Arc<ProviderSessions>,
+    pub links: Arc<Links>,
+    pub backend_events: Arc<BackendEvents>,
+    pub administrators: Arc<Administrators>,
+    pub account_states: Arc<AccountStates>,
+    pub reports: Arc<Reports>,
+    pub deletion: Arc<Deletion>,
+    pub accounts: Arc<Accounts>,
+    pub room_management: Arc<RoomManagement>,
+    pub sign_in: Arc<SignIns>,
+    pub bots: Arc<Bots>,
+    pub backends: Arc<Backends>,
+    pub file_grants: Arc<FileGrants>,
+    pub administration: Arc<Administration>,
+    pub archives: Arc<Archives>,
+    pub restore: Arc<Restorer>,
+}
+
+/// A subject with clones of the variables before the semicolon, and with the state after it.
+macro_rules! subject {
+    ($subject:ident { $($shared:ident),* $(; $($own:ident: $value:expr),*)? }) => {
+        $subject { $($shared: $shared.clone(),)* $($($own: $value,)*)? }
+    };
+}
+
+impl Operations {
+    /// Jobs are stored from now on, and carried out by [`Self::run_jobs`].
+    pub fn new(parts: OperationParts) -> Arc<Self> {
+        let OperationParts {
+            store,
+            rooms,
+            users,
+            credentials,
+            mailer,
+            providers,
+            indexer,
+            clock,
+            random,
+            tasks,
+            policy,
+        } = &parts;
+        let one_every =
+            |seconds, burst| KeyedRateLimiter::one_every(Duration::from_secs(seconds), burst, clock.clone());
+        let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
+        let jobs = Arc::new(JobQueue::new(store.clone(), clock.clone(), random.clone()));
+
+        let audit =
+            Arc::new(subject!(Audit { store, rooms, clock, tasks; anonymous_records: one_every(1, 600) }));
+        let quotas = Arc::new(subject!(Quotas { store; counting: Mutex::default() }));
+        let server_rights = Arc::new(subject!(ServerRights {
+            store, rooms, providers, policy;
+            administration_cache: Default::default(),
+            is_reachable_by_others: policy.is_reachable_by_others.into()
+        }));
+        let room_access = Arc::new(subject!(AccessChecks { store }));
+        let directory = Arc::new(subject!(Directory { store, credentials, providers, clock, random }));
+        let notices = Arc::new(subject!(Notices { store, rooms, mailer, policy, server_rights, directory }));
+        let profiles = Arc::new(subject!(Profiles { store }));
+        let drafts = Arc::new(subject!(Drafts { store, users, clock, random, room_access }));
+        let notifications = Arc::new(subject!(Notifications { store, users, clock, profiles }));
+        let team = Arc::new(subject!(Team { store, random, audit, quotas, server_rights }));
+        let streamed = Arc::new(subject!(Streams { store, rooms, clock, jobs }));
+        let scheduled = Arc::new(subject!(Scheduler {
+            store,
+            rooms,
+            users,
+            clock,
+            random,
+            jobs,
+            quotas,
+            room_access,
+            directory,
+            notices
+        }));
+        let usage = Arc::new(
+            subject!(Usage { store, rooms, clock, audit, server_rights; counter: Default::default() }),
+        );
+        let sessions = Arc::new(subject!(Sessions {
+            store,
+            users,
+            credentials,
+            clock,
+            random,
+            keys,
+            jobs,
+            audit,
+            directory,
+            scheduled
+        }));
+        let encrypted_rooms = Arc::new(subject!(Encryption {
+            store, rooms, users, clock, random, keys, audit, quotas, room_access, sessions;
+            key_limits: KeyLimits::new(clock)
+        }));
+        let provider_sessions = Arc::new(subject!(ProviderSessions {
+            store, credentials, providers, clock, random, directory, sessions;
+            provider_observations: Default::default()
+        }));
+        let links = Arc::new(subject!(Links {
+            store,
+            mailer,
+            clock,
+            random,
+            policy,
+            server_rights,
+            directory,
+            sessions
+        }));
+        let backend_events =
+            Arc::new(subject!(BackendEvents { store, rooms, credentials, clock, random, directory }));
+        let administrators = Arc::new(subject!(Administrators {
+            store,
+            users,
+            providers,
+            clock,
+            policy,
+            audit,
+            server_rights,
+            directory,
+            provider_sessions,
+            links
+        }));
+        let account_states = Arc::new(subject!(AccountStates {
+            store,
+            rooms,
+            users,
+            random,
+            keys,
+            jobs,
+            audit,
+            server_rights,
+            directory,
+            notices,
+            sessions,
+            provider_sessions,
+            links,
+            backend_events,
+            administrators
+        }));
+        let reports = Arc::new(subject!(Reports {
+            store,
+            rooms,
+            clock,
+            random,
+            policy,
+            jobs,
+            audit,
+            server_rights,
+            notices
+        }));
+        let deletion = Arc::new(subject!(Deletion {
+            store,
+            rooms,
+            users,
+            indexer,
+            clock,
+            policy,
+            jobs,
+            audit,
+            server_rights,
+            directory,
+            backend_events,
+            administrators,
+            account_states,
+            reports
+        }));
+        let accounts = Arc::new_cyclic(|this| {
+            subject!(Accounts {
+                store, rooms, users, credentials, mailer, providers, clock, random, tasks, policy, keys, jobs, audit, server_rights,
+                directory, notices, profiles, usage, sessions, links, administrators, account_states;
+                this: this.clone(),
+                server_invites: Mutex::default(),
+                mails_by_network: one_every(60, 10),
+                mails_by_user: one_every(600, 5),
+                mails_to_address: one_every(600, 3),
+                resets_of_user: one_every(600, 3),
+                mails_by_administrator: one_every(10, 500),
+                invites_by_user: one_every(60 * 60, 20)
+            })
+        });
+        let room_management = Arc::new(subject!(RoomManagement {
+            store,
+            rooms,
+            users,
+            clock,
+            random,
+            audit,
+            server_rights,
+            directory,
+            links,
+            backend_events,
+            deletion,
+            accounts
+        }));
+        let sign_in = Arc::new(subject!(SignIns {
+            store, rooms, users, credentials, providers, clock, random, policy, keys, audit, server_rights, directory, notices,
+            scheduled, usage, sessions, provider_sessions, links, administrators, account_states, accounts;
+            relying_party: RelyingParty::at(&policy.public_url),
+            possibly_without_provider: Mutex::default()
+        }));
+        let bots = Arc::new(subject!(Bots {
+            store, rooms, users, credentials, clock, random, audit, quotas, server_rights, room_access, directory, sessions,
+            account_states;
+            integrations_by_user: one_every(24 * 60 * 60 / 200, 200)
+        }));
+        let backends = Arc::new(subject!(Backends {
+            store,
+            rooms,
+            users,
+            credentials,
+            clock,
+            random,
+            jobs,
+            audit,
+            quotas,
+            server_rights,
+            room_access,
+            directory,
+            usage,
+            backend_events,
+            account_states,
+            deletion,
+            room_management
+        }));
+        let file_grants = Arc::new(subject!(FileGrants { store, credentials, server_rights, room_access }));
+        let administration = Arc::new(subject!(Administration {
+            store, rooms, users, credentials, mailer, providers, clock, random, policy, audit, server_rights, directory, notices,
+            sessions, provider_sessions, administrators, account_states, deletion, accounts, room_management, sign_in, bots;
+            health_source: Default::default()
+        }));
+        let archives = Arc::new(subject!(Archives {
+            store, rooms, users, credentials, clock, random, tasks, policy, audit, server_rights, directory, profiles, team,
+            sessions, account_states, deletion, room_management, backends;
+            downloads: Arc::new(Semaphore::new(DOWNLOADS)),
+            downloads_by_user: one_every(60 * 60, 3)
+        }));
+        let restore = Arc::new(subject!(Restorer {
+            store,
+            rooms,
+            clock,
+            random,
+            server_rights,
+            directory,
+            scheduled,
+            sessions,
+            provider_sessions,
+            links,
+            account_states,
+            reports,
+            deletion,
+            administration,
+            archives
+        }));
+
+        audit.observe_rooms();
+        Arc::new(Self {
+            parts,
+            keys,
+            jobs,
+            audit,
+            quotas,
+            server_rights,
+            room_access,
+            directory,
+            notices,
+            profiles,
+            drafts,
+            notifications,
+            team,
+            streamed,
+            scheduled,
+            usage,
+            sessions,
+            encrypted_rooms,
+            provider_sessions,
+            links,
+            backend_events,
+            administrators,
+            account_states,
+            reports,
+            deletion,
+            accounts,
+            room_management,
+            sign_in,
+            bots,
+            backends,
+            file_grants,
+            administration,
+            archives,
+            restore,
+        })
+    }
+
+    /// The stored records of one type.
+    pub fn records<R: Record>(&self) -> Records<'_, R> {
+        self.store.records()
+    }
+}
+
+impl Deref for Operations {
+    type Target = OperationParts;
+
+    fn deref(&self) -> &OperationParts {
+        &self.parts
+    }
+}

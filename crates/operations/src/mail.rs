@@ -3,7 +3,7 @@
 //! Except for mails about unread messages, the texts hold nothing that users choose freely: only the names of accounts and of the
 //! server, which have no line breaks, and links to this server.
 
-mod address;
+pub(crate) mod address;
 pub(crate) mod recipients;
 
 use std::{

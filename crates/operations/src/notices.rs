@@ -1,6 +1,11 @@
 //! Notices: direct messages from the server. As ordinary messages, they reach every client, and cause notifications and mails.
 
-use actors::rooms::{NewEntry, NewRoom, RoomCommand, direct_room};
+use std::sync::Arc;
+
+use actors::{
+    Rooms,
+    rooms::{NewEntry, NewRoom, RoomCommand, direct_room},
+};
 use protocol::{
     Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
@@ -8,6 +13,7 @@ use protocol::{
 use serde::Serialize;
 use serde_json::json;
 use store::{
+    Store,
     rules::programs::{bots::bot_id, integrations::RecordId},
     traits::{
         accounts::{AccountKind, UserRecord},
@@ -18,18 +24,19 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
-    context::Operations,
+    directory::Directory,
     error::{Error, may_succeed_later},
     mail,
-    principal::Principal,
+    mail::Mailer,
+    policy::Policy,
+    server_rights::ServerRights,
+    validate::DISPLAY_NAMES,
 };
 
 /// The author of all notices. Clients trust the field `notice` only in its messages.
 pub const NOTICES_BOT: UserId = bot_id(0);
 /// No user can choose a name with a colon.
 const BOT_NAME: &str = "rookery:notices";
-/// Its display name, and what the web client shows in German. No other account can have these.
-pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];
 
 /// The field `notice` of the message, from which clients write the text in their own language. `by` is the name of an administrator,
 /// and absent for the operator. An erasure deletes the notices that name its user in `by`, `to` or `user`.
@@ -235,7 +242,17 @@ impl Notice {
     }
 }
 
-impl Operations {
+/// Sends direct messages from the server.
+pub struct Notices {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) mailer: Option<Mailer>,
+    pub(crate) policy: Policy,
+    pub(crate) server_rights: Arc<ServerRights>,
+    pub(crate) directory: Arc<Directory>,
+}
+
+impl Notices {
     /// Sends a notice, once for each `id`.
     pub(crate) async fn send_notice(&self, to: UserId, id: u128, notice: &Notice) -> Result<(), Error> {
         self.post_notice(to, id, notice).await.map(drop)
@@ -311,7 +328,7 @@ impl Operations {
         id: u128,
         notice: &Notice,
     ) -> Result<(), Error> {
-        for &administrator in &self.administration().await?.administrators {
+        for &administrator in &self.server_rights.administration().await?.administrators {
             if administrator != user {
                 self.send_notice(administrator, id, notice).await?;
             }
@@ -330,16 +347,14 @@ impl Operations {
         self.tell_user(account, id, notice).await
     }
 
-    /// The user name of an administrator; `None` for the operator.
-    pub(crate) async fn name_of(&self, who: Principal) -> Result<Option<String>, Error> {
-        Ok(self.store.user(who.author()).await?.map(|account| account.name))
-    }
-
     pub(crate) async fn create_notices_bot(&self) -> Result<(), Error> {
         if self.store.user(NOTICES_BOT).await?.is_some() {
             return Ok(());
         }
-        let account = self.new_bot_account(BOT_NAME.to_owned(), DISPLAY_NAMES[0].to_owned()).await?;
-        self.store_account(&UserRecord { user: NOTICES_BOT, kind: AccountKind::System, ..account }).await
+        let account =
+            self.directory.new_bot_account(BOT_NAME.to_owned(), DISPLAY_NAMES[0].to_owned()).await?;
+        self.directory
+            .store_account(&UserRecord { user: NOTICES_BOT, kind: AccountKind::System, ..account })
+            .await
     }
 }

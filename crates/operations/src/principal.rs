@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use protocol::{DeviceId, UserId};
 
-use crate::auth::Rights;
+use crate::credentials::rights::Rights;
 
 pub(crate) const OPERATOR: UserId = UserId::from_u128(0);
 

@@ -11,7 +11,9 @@
 
 mod sending;
 
-use actors::users::SignOutScope;
+use std::sync::Arc;
+
+use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
 use protocol::{
     Body, DeviceId, ErrorCode, Kind as EntryKind, Millis, RoomId, Seq, UserId, WriterId,
     entry::Durability,
@@ -20,30 +22,34 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
+    Store,
     rules::{
         calendar::{Every, Series, Zone},
-        notifications::inbox::states::{self, Change},
+        notifications::inbox::{states, states::Change},
         programs::integrations::RecordId,
     },
     traits::{documents::Record, kinds::kind},
 };
 
 use crate::{
-    Error, Operations, SignedIn,
-    deletion::erasure::is_being_erased,
-    jobs::{Job, JobHandle},
-    notices::Notice,
+    directory::{Directory, is_being_erased},
+    error::Error,
+    jobs::{
+        JobQueue,
+        job::{Job, JobHandle},
+    },
+    notices::{Notice, Notices},
+    principal::SignedIn,
+    quotas::Quotas,
+    room_access::AccessChecks,
 };
 
 /// Most items of one user, in all states.
 const MAX_ITEMS: usize = 200;
-
 /// How far ahead an item can be.
 const MAX_AHEAD: Millis = 366 * 24 * 60 * 60_000;
-
 /// Most characters of a reminder's note.
 const NOTE_CHARS: usize = 256;
-
 /// By how much the clocks of servers may differ.
 const CLOCK_MARGIN: Millis = 60_000;
 
@@ -153,10 +159,24 @@ pub(crate) enum HoldCause {
     Restored,
 }
 
-impl Operations {
+/// Scheduled messages and reminders.
+pub struct Scheduler {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) users: Users,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) jobs: Arc<JobQueue>,
+    pub(crate) quotas: Arc<Quotas>,
+    pub(crate) room_access: Arc<AccessChecks>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) notices: Arc<Notices>,
+}
+
+impl Scheduler {
     /// A user's items, in the order in which they are sent.
-    pub async fn scheduled(&self, user: UserId) -> Result<Vec<Scheduled>, Error> {
-        let mut items = self.records::<Scheduled>().list(user.as_u128()).await?;
+    pub async fn items(&self, user: UserId) -> Result<Vec<Scheduled>, Error> {
+        let mut items = self.store.records::<Scheduled>().list(user.as_u128()).await?;
         items.sort_by_key(|item| (item.plan.at, item.rank));
         Ok(items)
     }
@@ -167,13 +187,14 @@ impl Operations {
     /// `invalid`, `too_many`, `encrypted`, the refusals of a user who may not send or read now, and `conflict` if the id is in use.
     pub async fn schedule(&self, caller: SignedIn, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
         let user = caller.user;
-        if self.records::<Scheduled>().get(key_of(user, id)).await?.is_none() {
+        if self.store.records::<Scheduled>().get(key_of(user, id)).await?.is_none() {
             if plan.at <= self.clock.now() {
                 return Err(Error::field("at", "must be in the future, in milliseconds since 1970"));
             }
             let new = self.waiting_item(caller, id, plan.clone()).await?;
             let rule = format!("you can have {MAX_ITEMS} scheduled messages and reminders");
-            match self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_ITEMS, rule)).await {
+            match self.quotas.create_within_limit(&new, |all| Error::limit(all.len(), MAX_ITEMS, rule)).await
+            {
                 Ok(true) => return self.announce_stored(new).await,
                 // It may be stored, and then needs its job.
                 Err(Error::Store(error)) => return Err(error.into()),
@@ -183,8 +204,12 @@ impl Operations {
                 }
             }
         }
-        let earlier =
-            self.records::<Scheduled>().get(key_of(user, id)).await?.filter(|earlier| earlier.plan == plan);
+        let earlier = self
+            .store
+            .records::<Scheduled>()
+            .get(key_of(user, id))
+            .await?
+            .filter(|earlier| earlier.plan == plan);
         earlier.ok_or_else(|| Error::new(ErrorCode::Conflict, "another item has this id"))
     }
 
@@ -218,6 +243,7 @@ impl Operations {
             Scheduled { plan, device: Some(caller.device), ..old.clone() }
         };
         let stored = self
+            .store
             .records()
             .change(old.key(), |stored| (stored.as_ref() == Some(&old)).then(|| new.clone()))
             .await?;
@@ -234,7 +260,7 @@ impl Operations {
     pub async fn cancel_scheduled(&self, caller: SignedIn, id: RecordId) -> Result<(), Error> {
         let old = self.changeable_item(caller.user, id).await?;
         self.finish_notice(&old).await?;
-        if !self.records().delete_if(old.key(), |stored: Scheduled| stored == old).await? {
+        if !self.store.records().delete_if(old.key(), |stored: Scheduled| stored == old).await? {
             return Err(changed_meanwhile());
         }
         self.jobs.cancel(old.job).await;
@@ -252,7 +278,7 @@ impl Operations {
 
     /// After a restore, an item may have a newer time than its job.
     pub(crate) async fn enqueue_scheduled_again(&self, user: UserId) -> Result<(), Error> {
-        for item in self.records::<Scheduled>().list(user.as_u128()).await? {
+        for item in self.store.records::<Scheduled>().list(user.as_u128()).await? {
             self.enqueue_sending(user, item.id, item.plan.at).await?;
         }
         Ok(())
@@ -287,12 +313,12 @@ impl Operations {
         let is_affected = |item: &Scheduled| {
             matches!(item.plan.content, Content::Message(_)) && sending::is_pending(item) && is_chosen(item)
         };
-        let mut items = self.scheduled(user).await?;
+        let mut items = self.items(user).await?;
         items.retain(is_affected);
         if items.is_empty() {
             return Ok(0);
         }
-        let account = self.existing_user(user).await?;
+        let account = self.directory.existing_user(user).await?;
         let (code, reason) = match cause {
             HoldCause::SignedOut if account.is_closed() => (ErrorCode::Disabled, "your account was disabled"),
             HoldCause::SignedOut => {
@@ -306,13 +332,13 @@ impl Operations {
             let hold = |stored: Option<Scheduled>| {
                 Some(Scheduled { state: state.clone(), ..stored.filter(is_affected)? })
             };
-            held.extend(self.records().change(item.key(), hold).await?);
+            held.extend(self.store.records().change(item.key(), hold).await?);
         }
         self.users.preferences_changed(user);
         for Scheduled { id, plan, job, .. } in held.iter().filter(|_| !is_being_erased(&account)) {
             // A failure must not interrupt a revocation. The user's list shows the message anyway.
             let notice = Notice::NotSent { room: plan.room, id: *id, code };
-            if let Err(error) = Box::pin(self.send_notice(user, job.id.as_u128(), &notice)).await {
+            if let Err(error) = Box::pin(self.notices.send_notice(user, job.id.as_u128(), &notice)).await {
                 tracing::warn!(%error, %user, "can't tell a user that their scheduled messages are held");
                 break;
             }
@@ -324,7 +350,7 @@ impl Operations {
     async fn waiting_item(&self, caller: SignedIn, id: RecordId, plan: Plan) -> Result<Scheduled, Error> {
         let user = caller.user;
         self.check_plan(user, &plan).await?;
-        let rank = self.scheduled(user).await?.iter().map(|item| item.rank + 1).max().unwrap_or(0);
+        let rank = self.items(user).await?.iter().map(|item| item.rank + 1).max().unwrap_or(0);
         let job = self.enqueue_sending(user, id, plan.at).await?;
         Ok(Scheduled {
             user,
@@ -359,7 +385,7 @@ impl Operations {
     }
 
     async fn changeable_item(&self, user: UserId, id: RecordId) -> Result<Scheduled, Error> {
-        match self.records::<Scheduled>().get(key_of(user, id)).await? {
+        match self.store.records::<Scheduled>().get(key_of(user, id)).await? {
             None => Err(Error::new(ErrorCode::NotFound, "no such item: it may have been sent")),
             Some(item) if item.state == ScheduledState::Sending => Err(changed_meanwhile()),
             Some(item) => Ok(item),
@@ -374,7 +400,7 @@ impl Operations {
         if plan.series.is_some() && matches!(plan.content, Content::Message(_)) {
             return Err(Error::field("repeat", "is only for reminders"));
         }
-        let access = self.access(plan.room, user).await?.may_read()?;
+        let access = self.room_access.of(plan.room, user).await?.may_read()?;
         match &plan.content {
             Content::Reminder(note) if note.is_empty() => Ok(()),
             Content::Reminder(note) if note.chars().count() > NOTE_CHARS => {

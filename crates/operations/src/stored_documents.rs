@@ -23,36 +23,38 @@ use store::{
 };
 
 use crate::{
-    accounts::{
-        claims::UnclaimedAccount, imported::ImportedAddress, profile_details::ProfileDetails,
-        server_invites::InviteDetails,
-    },
-    administration::{
-        evidence::ReportedKeys, reset_links::ResetLink, rooms::ArchiveLock, storage::StorageUsage,
-        usage::DailyUsage,
-    },
-    archives::import::{
-        corrections::ImportedUser,
-        ids::{ImportExclusion, ImportedId},
-    },
+    accounts::server_invites::InviteDetails,
+    archives::import::ids::{ImportExclusion, ImportedId},
     deletion::purge::PendingPurge,
+    directory::{
+        identities::IdentityOwner,
+        imported::{ImportedAddress, ImportedUser},
+        unclaimed::UnclaimedAccount,
+    },
     drafts::RoomDrafts,
     jobs::job::StoredJob,
-    key_service::records::{
+    key_store::records::{
         CommitRecord, DevicePackages, GroupRecord, PendingApproval, RoomBackup, SummaryRecord, UserKeys,
     },
-    rooms::archive::OwnArchival,
+    links::resets::ResetLink,
+    profiles::ProfileDetails,
+    provider_sessions::{ProviderAccess, uptime::ProviderUptime},
+    reports::evidence::ReportedKeys,
+    room_management::{archive::OwnArchival, by_administrators::ArchiveLock},
     scheduled::Scheduled,
-    server::settings::Administration,
+    server_rights::settings::AdministrationRecord,
+    sessions::{confirmation::Confirmation, pending::Pending},
     sign_in::{
-        confirmation::Confirmation,
         device_codes::{DeviceRequest, UserGuesses},
-        pending::Pending,
         second_factor::{passkeys::Challenge, record::SecondFactors, setup::Setup},
-        sso::{Authorization, access::ProviderAccess, grace::ProviderUptime, identities::IdentityOwner},
+        sso::Authorization,
         tokens::SignInToken,
     },
-    team::{CustomEmoji, EmojiPicture, UserGroup},
+    team::{
+        emoji::{CustomEmoji, EmojiPicture},
+        groups::UserGroup,
+    },
+    usage::{DailyUsage, storage::StorageUsage},
 };
 
 /// A line for each document: its kind, parent, id and content.
@@ -62,7 +64,6 @@ const DOCUMENTS: [&str; 4] = [
     include_str!("../../../store/fixtures/bf25a94f/documents.txt"),
     include_str!("../../../store/fixtures/652ede7e/documents.txt"),
 ];
-
 /// The kinds whose types are private to other crates, which test them: `rookery`, `rookery-push` and `rookery-store`.
 const TESTED_ELSEWHERE: [&str; 4] =
     ["server_heartbeat", "unsent_notifications", "push_devices", "push_device_owner"];
@@ -83,7 +84,7 @@ fn is_unchanged<R: Record>(line: &str) -> bool {
 #[test]
 fn released_documents_keep_their_keys_and_contents() {
     let types = [
-        is_unchanged::<Administration>,
+        is_unchanged::<AdministrationRecord>,
         is_unchanged::<ArchiveLock>,
         is_unchanged::<Backend>,
         is_unchanged::<Bot>,

@@ -7,14 +7,18 @@
 //!
 //! The job exists before the checkpoint, and is renewed until the checkpoint is gone. So every message ends, whichever step fails.
 
-use actors::streamed::{
-    Addition, INTERRUPTED_AFTER, StreamedReply, StreamedRequest, WriteAccess, final_entry,
+use std::sync::Arc;
+
+use actors::{
+    Clock, Rooms,
+    streamed::{Addition, INTERRUPTED_AFTER, StreamedReply, StreamedRequest, WriteAccess, final_entry},
 };
 use protocol::{
     Body, Entry, ErrorCode, LeaseId, RoomId, Seq, StreamedId, UserId,
     streamed::{EndReason, StreamedMark},
 };
 use store::{
+    Store,
     rules::{
         programs::{
             backends::{DataObject, is_system_user},
@@ -27,9 +31,8 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
-    context::Operations,
     error::{Error, may_succeed_later},
-    jobs::Job,
+    jobs::{JobQueue, job::Job},
 };
 
 /// A message to start.
@@ -67,7 +70,15 @@ pub enum StreamState {
     Ended(Option<Seq>),
 }
 
-impl Operations {
+/// Messages that are being written.
+pub struct Streams {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) rooms: Rooms,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) jobs: Arc<JobQueue>,
+}
+
+impl Streams {
     /// Starts a message, or takes it over from a silent writer. The caller has checked the author's account.
     ///
     /// # Errors
@@ -179,7 +190,7 @@ impl Operations {
         }
         self.jobs.enqueue(Job::ExpireStream { room, id }, INTERRUPTED_AFTER).await?;
         // Of two writers that start at once, the one whose checkpoint is stored holds the message.
-        if self.records().create(&message).await? {
+        if self.store.records().create(&message).await? {
             self.count_checkpoint(&message);
             self.rooms.streamed(room, StreamedRequest::Restore(Box::new(message))).await?;
         }
@@ -211,7 +222,7 @@ impl Operations {
         is_outdated: impl Fn(&UnfinishedMessage) -> bool + Sync,
     ) -> Result<(), Error> {
         let change = |stored: Option<UnfinishedMessage>| stored.filter(&is_outdated).map(|_| new.clone());
-        if let Some(stored) = self.records().change(new.key(), change).await? {
+        if let Some(stored) = self.store.records().change(new.key(), change).await? {
             self.count_checkpoint(&stored);
         }
         Ok(())
@@ -225,7 +236,7 @@ impl Operations {
     }
 
     async fn checkpoint(&self, room: RoomId, id: StreamedId) -> Result<Option<UnfinishedMessage>, Error> {
-        Ok(self.records().get(UnfinishedMessage::key_of(room, id)).await?)
+        Ok(self.store.records().get(UnfinishedMessage::key_of(room, id)).await?)
     }
 
     /// A message that neither the room nor the store knows counts as discarded.
@@ -323,7 +334,7 @@ impl Operations {
         if let Some(refusal) = removed.err().filter(may_succeed_later) {
             return Err(refusal.into());
         }
-        self.records::<UnfinishedMessage>().delete(UnfinishedMessage::key_of(room, id)).await?;
+        self.store.records::<UnfinishedMessage>().delete(UnfinishedMessage::key_of(room, id)).await?;
         Ok(())
     }
 }

@@ -7,10 +7,9 @@ use store::{fold, rules::calendar::Zone, traits::accounts::ERASED_NAME};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{
-    auth::common_passwords,
+    credentials::common_passwords,
     error::{Error, FieldError},
-    mail::{MailAddress, Mailer},
-    notices,
+    mail::{Mailer, address::MailAddress},
 };
 
 /// The minimum length of a user name, in characters.
@@ -21,7 +20,6 @@ const LABEL_CHARS: usize = 64;
 const STATUS_CHARS: usize = 100;
 /// The maximum length of a job title, in characters.
 const TITLE_CHARS: usize = 64;
-
 /// The maximum length of a file's name, in characters. With four bytes each, a message still has space for ten of them.
 const FILE_NAME_CHARS: usize = 150;
 /// The maximum length of what is taken for the extension of a long name.
@@ -87,7 +85,7 @@ impl Validator {
         let name = self.line("display_name", name, limits::DISPLAY_NAME_CHARS);
         self.require(!name.is_empty(), "display_name", "must not be empty");
         self.require(name != ERASED_NAME, "display_name", "is reserved for erased accounts");
-        let is_of_notices = notices::DISPLAY_NAMES.iter().any(|reserved| fold(reserved) == fold(&name));
+        let is_of_notices = DISPLAY_NAMES.iter().any(|reserved| fold(reserved) == fold(&name));
         self.require(!is_of_notices, "display_name", "is reserved for the server");
         name
     }
@@ -316,3 +314,6 @@ mod tests {
         assert_eq!(Validator::label(Some(&"x\u{7}".repeat(80)), None).chars().count(), 64);
     }
 }
+
+/// Its display name, and what the web client shows in German. No other account can have these.
+pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];

@@ -8,7 +8,7 @@ use axum::{
 };
 use gateway::ClientAddress;
 use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
-use operations::{SignedIn, auth::Identity, backends::BackendCaller, rate_limits::network_of};
+use operations::{SignedIn, backends::BackendCaller, credentials::Identity, rate_limits::network_of};
 use protocol::{ErrorCode, input, limits};
 use serde::{
     Deserialize, Deserializer,

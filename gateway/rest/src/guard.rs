@@ -13,8 +13,8 @@ use axum::{
 use gateway::{admission::Place, request::UndeclaredProxy};
 use http::{HeaderMap, HeaderValue, Method, header};
 use operations::{
-    auth::{Credential, Identity, api_keys::is_api_key, refusals::refusal_text},
     backends::BackendCaller,
+    credentials::{Credential, Identity, api_keys::is_api_key, refusals::refusal_text},
     rate_limits::network_of,
 };
 use protocol::{ErrorCode, UserId};
@@ -48,7 +48,7 @@ pub(crate) async fn authenticate(
         return Err(Problem::new(ErrorCode::Internal, "the server has no access rule for this route"));
     };
     if request.extensions().get::<UndeclaredProxy>().is_some() {
-        rest.note_proxied_request();
+        rest.server_rights.note_proxied_request();
     }
     // Held until the handler has responded.
     let _place = match route.access.permission {
@@ -82,9 +82,9 @@ async fn admit_user(
     if is_api_key(token) {
         return Err(Problem::new(ErrorCode::Unauthenticated, "an API key works only under /v1/backend"));
     }
-    let proven = rest.auth.begin_identify(Credential::Token(token)).await.map_err(not_identified)?;
+    let proven = rest.credentials.begin_identify(Credential::Token(token)).await.map_err(not_identified)?;
     let place = if route.is_queued() { Some(wait_to_read(rest, proven.user()).await?) } else { None };
-    let identity = rest.auth.finish_identify(proven).await.map_err(not_identified)?;
+    let identity = rest.credentials.finish_identify(proven).await.map_err(not_identified)?;
     let (user, permission) = (identity.user, route.access.permission);
     rest.rates.users.take(&user)?;
     if is_bot(user) {
@@ -95,7 +95,7 @@ async fn admit_user(
         if let Some(room) = route.room_in(path) {
             let room =
                 room.parse().map_err(|_| Problem::new(ErrorCode::Invalid, "this is no id of a room"))?;
-            rest.require_own_room(user, room, permission == Permission::Leave).await?;
+            rest.accounts.require_own_room(user, room, permission == Permission::Leave).await?;
         }
     }
     Ok((identity, place))
@@ -119,7 +119,7 @@ async fn admit_backend(
 ) -> Result<BackendCaller, Problem> {
     let text =
         bearer(headers).ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the API key is missing"))?;
-    let (backend, key) = rest.auth.identify_backend(text).await?;
+    let (backend, key) = rest.credentials.identify_backend(text).await?;
     if let Some(scope) = scopes.into_iter().flatten().find(|scope| !key.scopes.contains(scope)) {
         return Err(Problem::new(
             ErrorCode::Forbidden,

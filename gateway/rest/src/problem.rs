@@ -10,7 +10,7 @@ use axum::{
 use files::FileError;
 use http::{HeaderValue, StatusCode, header};
 use operations::{
-    Factor, FieldError, NextStep, auth::refusals::store_failed, file_service::FileServiceError,
+    Factor, FieldError, NextStep, credentials::refusals::store_failed, file_service::FileServiceError,
     rate_limits::RateLimited,
 };
 use protocol::{ErrorCode, Seq};

@@ -5,7 +5,7 @@ use actors::session::Refusal;
 use axum::{extract::Request, handler::Handler, response::Response};
 use futures_util::future::BoxFuture;
 use http::Method;
-use operations::auth::Rights;
+use operations::credentials::Rights;
 use protocol::{
     ErrorCode, UserId,
     moderation::{Permitted, RoomPermissions},
@@ -152,7 +152,7 @@ impl Access {
         Self { in_all_rooms: true, ..self }
     }
 
-    /// The operation makes the final check, so the handler receives only a [`DeferredRoom`](operations::access::DeferredRoom).
+    /// The operation makes the final check, so the handler receives only a [`DeferredRoom`](operations::room_access::DeferredRoom).
     pub(crate) const fn deferred(self) -> Self {
         Self { is_deferred: true, ..self }
     }

@@ -113,14 +113,14 @@ struct StreamResult {
 pub(super) async fn start(rest: &Rest, new: NewStream) -> Result<StartedStream, Problem> {
     let room = new.room;
     let named = StartedStream { stream: format!("{room}.{}", new.access.writer), ..StartedStream::default() };
-    Ok(match rest.start_stream(new).await? {
+    Ok(match rest.streamed.start_stream(new).await? {
         StreamState::Open { length, capacity } => {
             StartedStream { state: "open", length: Some(length), capacity: Some(capacity), ..named }
         }
         StreamState::Held | StreamState::Vacant => StartedStream { state: "held", ..named },
         StreamState::Ended(None) => return Err(changed_meanwhile().into()),
         StreamState::Ended(Some(seq)) => {
-            let (end, text) = rest.ended_stream(room, seq).await?.unzip();
+            let (end, text) = rest.streamed.ended_stream(room, seq).await?.unzip();
             let text = text.filter(|_| end == Some(EndReason::Continued));
             StartedStream { state: "ended", seq: Some(seq), end, text, ..named }
         }
@@ -164,7 +164,7 @@ async fn add_one(
     let operations = Arc::clone(&rest.operations);
     let work = async move {
         let _permit = permit;
-        operations.add_to_stream(room, access, addition, last_fields).await
+        operations.streamed.add_to_stream(room, access, addition, last_fields).await
     };
     match timeout(deadline, rest.tasks.spawn(work.in_current_span())).await {
         Ok(done) => Ok(done??),

@@ -261,7 +261,7 @@ impl RestContext {
         if profile.bot || profile.external {
             return Ok(profile);
         }
-        let details = self.profile_details(profile.id).await?;
+        let details = self.profiles.profile_details(profile.id).await?;
         Ok(Profile { title: details.title, time_zone: details.zone.map(String::from), ..profile })
     }
 }
@@ -295,7 +295,7 @@ impl RestContext {
     /// A user's own profile, with what they want others to know now.
     pub(crate) async fn own_profile(&self, user: UserRecord) -> Result<OwnProfile, Problem> {
         let complete = unfiltered_profiles(&*self.store, vec![user.clone()], self.clock.now()).await?.pop();
-        let (_, permissions) = self.displayed_settings(user.user).await;
+        let (_, permissions) = self.server_rights.displayed_settings(user.user).await;
         let own = OwnProfile::new(user, permissions);
         Ok(OwnProfile { profile: self.with_details(complete.unwrap_or(own.profile)).await?, ..own })
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::{Clock, FlushScheduler, Rooms, SecureRandom, Users};
-use operations::auth::Identifier;
+use operations::credentials::Identifier;
 
 use super::{messages::Now, registry::SessionRegistry};
 use crate::{

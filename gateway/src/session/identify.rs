@@ -1,7 +1,7 @@
 //! Identifies the client of a new socket. Until then the socket accepts no other frame and costs almost nothing.
 
 use actors::session::Refusal;
-use operations::auth::{Credential, Identifier, Identity, refusals::refusal_text};
+use operations::credentials::{Credential, Identifier, Identity, refusals::refusal_text};
 use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
 use store::rules::programs::bots::Scope;
 

@@ -3,7 +3,7 @@
 use std::{future::Future, pin::Pin, time::Duration};
 
 use actors::session::Refusal;
-use operations::auth::Credential;
+use operations::credentials::Credential;
 use protocol::{ErrorCode, client::History, limits};
 
 use super::{

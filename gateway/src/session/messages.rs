@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 pub(super) use actors::Now;
 use actors::{Notice, rooms::CheckedPosition, session::Refusal, users::Allowance};
-use operations::auth::Identity;
+use operations::credentials::Identity;
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
     client::{Authors, History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},

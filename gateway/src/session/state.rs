@@ -16,7 +16,7 @@ mod tests;
 use std::{sync::Arc, time::Duration};
 
 use actors::{Notice, session::Refusal};
-use operations::auth::{Identity, Rights};
+use operations::credentials::{Identity, Rights};
 use protocol::{
     ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
     UserId,

@@ -10,7 +10,7 @@ use actors::{Actors, ClusterHandler, Environment, Rooms, environment::ActorSetti
 use async_trait::async_trait;
 use bytes::Bytes;
 use cluster::NodeName;
-use operations::auth::{Credential, Identifier, Identity};
+use operations::credentials::{Credential, Identifier, Identity};
 use protocol::{DeviceId, Encoding, ErrorCode, Millis, UserId};
 use rookery_test_fakes::START;
 use rookery_test_support::Random;
@@ -64,7 +64,7 @@ impl Identifier for Tokens {
             user,
             device,
             expires_at: START + Millis::from(u32::MAX),
-            rights: operations::auth::Rights::default(),
+            rights: operations::credentials::Rights::default(),
         })
     }
 

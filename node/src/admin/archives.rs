@@ -78,14 +78,16 @@ impl AdminService {
             ImportProgress { done, total: Some(total), .. } => format!("{done} of {total} messages"),
         };
         if undo {
-            let (notes, totals) =
-                self.watched(self.operations.undo_import(options, sender), describe, output).await??;
+            let (notes, totals) = self
+                .watched(self.operations.archives.undo_import(options, sender), describe, output)
+                .await??;
             send_report(notes, json!(totals), output).await?;
             ensure!(yes || dry_run, "nothing was changed: to do this permanently, confirm with --yes");
             return Ok(());
         }
-        let ImportReport { notes, totals, plan } =
-            self.watched(self.operations.import(options, &self.files, sender), describe, output).await??;
+        let ImportReport { notes, totals, plan } = self
+            .watched(self.operations.archives.import(options, &self.files, sender), describe, output)
+            .await??;
         for chunk in plan.iter().flat_map(|plan| plan.chunks(PLAN_CHUNK_BYTES)) {
             output.send(OutputLine::Bytes(BASE64.encode(chunk))).await?;
         }
@@ -97,8 +99,10 @@ impl AdminService {
         for name in names {
             users.push(self.find(name).await?.user);
         }
-        let mails =
-            self.mail_claim_links(Operator, Some(&users[..]).filter(|users| !users.is_empty())).await?;
+        let mails = self
+            .accounts
+            .mail_claim_links(Operator, Some(&users[..]).filter(|users| !users.is_empty()))
+            .await?;
         if mails.is_empty() {
             let text = "everybody has a link from a mail, or has claimed their account: name a user to send them a new one";
             output.send(OutputLine::Progress(text.to_owned())).await?;
@@ -112,7 +116,8 @@ impl AdminService {
     }
 
     pub(super) async fn claim_links(&self, users: &[String], output: &OutputSender) -> Result<()> {
-        let waiting = if users.is_empty() { self.waiting_accounts(Operator).await? } else { Vec::new() };
+        let waiting =
+            if users.is_empty() { self.accounts.waiting_accounts(Operator).await? } else { Vec::new() };
         let mut accounts = Vec::from_iter(
             waiting.into_iter().filter(|one| one.link_expires_at.is_none()).map(|one| one.account),
         );
@@ -127,7 +132,7 @@ impl AdminService {
                 .await?;
         }
         for account in accounts {
-            let (url, expires_at) = self.create_claim_link(&account).await?;
+            let (url, expires_at) = self.accounts.create_claim_link(&account).await?;
             let line = json!({
                 "user": account.user, "name": account.name, "display_name": account.display_name, "email": account.email,
                 "url": url, "expires_at": expires_at,
@@ -144,7 +149,7 @@ impl AdminService {
     ) -> Result<()> {
         let scope = match &arguments {
             ExportArguments { room: Some(room), .. } => ExportScope::Room(*room),
-            ExportArguments { backend: Some(name), .. } => self.backend_scope(name).await?,
+            ExportArguments { backend: Some(name), .. } => self.archives.backend_scope(name).await?,
             ExportArguments { user: Some(user), .. } => ExportScope::User(self.find(user).await?.user),
             ExportArguments { .. } => ExportScope::Server,
         };
@@ -158,7 +163,7 @@ impl AdminService {
         };
         let work = async {
             let (report, saved) = tokio::join!(
-                self.operations.export(scope, &self.files, sender),
+                self.operations.archives.export(scope, &self.files, sender),
                 save(chunks, file, output, counter)
             );
             saved.with_context(|| format!("can't write {}", path.display()))?;

@@ -2,7 +2,7 @@
 
 use actors::{Clock, SecureRandom};
 use anyhow::{Result, bail, ensure};
-use operations::auth::{SECRET_KEYS, replace_key, replace_signing_keys, unreadable_keys};
+use operations::credentials::{SECRET_KEYS, replace_key, replace_signing_keys, unreadable_keys};
 use push::VapidKey;
 use serde_json::json;
 use store::traits::notifications::{BACKENDS_KEY, FILES_KEY, PUSH_KEY};

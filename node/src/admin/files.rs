@@ -9,9 +9,10 @@ use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage, StoredContent};
 use operations::{
     Principal::Operator,
-    administration::{StorageUsage, UserStorage, names::Names},
+    administration::names::Names,
     audit::Action,
     file_service::key_of,
+    usage::{StorageUsage, UserStorage},
 };
 use serde_json::json;
 use store::traits::{
@@ -27,7 +28,8 @@ const SETTLED: u64 = 2 * 24 * 60 * 60_000;
 impl AdminService {
     /// Sends the users whose files take most, and at last the totals. Equal files are counted for each user.
     pub(super) async fn files(&self, limit: usize, output: &OutputSender) -> Result<()> {
-        let StorageUsage { users, files, bytes, largest, .. } = self.count_files(Operator, limit).await?;
+        let StorageUsage { users, files, bytes, largest, .. } =
+            self.usage.count_files(Operator, limit).await?;
         let names = Names::of(&*self.store, largest.iter().map(|one| one.user).collect(), [].into()).await?;
         for UserStorage { user, files, bytes } in largest {
             send_item(
@@ -73,7 +75,7 @@ impl AdminService {
             storage.delete(content.key).await?;
             (removed, bytes) = (removed + 1, bytes + content.size);
         }
-        self.try_audit(Operator.action(Action::FilesCleaned, removed)).await?;
+        self.audit.try_record(Operator.action(Action::FilesCleaned, removed)).await?;
         send_item(output, json!({ "stored": stored.len(), "removed": removed, "removed_bytes": bytes })).await
     }
 

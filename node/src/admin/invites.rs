@@ -26,14 +26,14 @@ impl AdminService {
             email: None,
             guest,
         };
-        let (invite, url) = self.create_server_invite(Operator, wish).await?;
+        let (invite, url) = self.accounts.create_server_invite(Operator, wish).await?;
         let mut line = shown(&invite);
         line["url"] = url.into();
         send_item(output, line).await
     }
 
     pub(super) async fn list_invites(&self, output: &OutputSender) -> Result<()> {
-        let invites = self.server_invites(Operator).await?.into_iter();
+        let invites = self.accounts.server_invites(Operator).await?.into_iter();
         for invite in invites.filter(|invite| invite.max_uses.is_none_or(|most| invite.uses < most)) {
             send_item(output, shown(&invite)).await?;
         }

@@ -21,7 +21,7 @@ impl AdminService {
     ) -> Result<()> {
         let (scopes, replaces) = (serde_json::from_value(json!(scopes))?, replaces.map(key_id).transpose()?);
         let NewKey { key, text } =
-            self.create_key(Operator, backend, KeyWish { scopes, display_name, replaces }).await?;
+            self.backends.create_key(Operator, backend, KeyWish { scopes, display_name, replaces }).await?;
         let mut line = shown(&backend.trim().to_ascii_lowercase(), &key);
         line["key"] = text.into();
         send_item(output, line).await
@@ -33,7 +33,7 @@ impl AdminService {
         key: &str,
         output: &OutputSender,
     ) -> Result<()> {
-        if self.revoke_key(Operator, backend, key_id(key)?).await? {
+        if self.backends.revoke_key(Operator, backend, key_id(key)?).await? {
             let warning = "the webhook or message hook that this key may have set is paused: let the backend set it again";
             send_item(output, json!({ "warning": warning })).await?;
         }
@@ -41,7 +41,7 @@ impl AdminService {
     }
 
     pub(super) async fn list_keys(&self, output: &OutputSender) -> Result<()> {
-        for (backend, _) in self.backends(Operator).await? {
+        for (backend, _) in self.backends.all(Operator).await? {
             for key in &backend.keys {
                 send_item(output, shown(&backend.name, key)).await?;
             }

@@ -5,7 +5,7 @@ use integrations::receivers::host_of;
 use operations::{
     Principal::Operator,
     administration::{HandOver, Integration, IntegrationKind, KeptSecrets},
-    deletion::erasure::is_being_erased,
+    directory::is_being_erased,
 };
 use protocol::{RoomId, UserId};
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ impl AdminService {
         let kept =
             KeptSecrets { readers: keep_secrets && !replace_secrets, urls: keep_secrets && !renew_urls };
         let HandOver { rooms, bots, webhooks, skipped, renewed } =
-            self.hand_over(Operator, from, recipient, kept).await?;
+            self.administration.hand_over(Operator, from, recipient, kept).await?;
         let skipped: Vec<RoomId> = skipped.iter().map(|room| room.room).collect();
         for (hook, url) in renewed {
             let mut line = described(&hook);
@@ -44,7 +44,7 @@ impl AdminService {
 
     pub(super) async fn disable_user(&self, user: &str, output: &OutputSender) -> Result<()> {
         let id = self.find(user).await?.user;
-        self.disable_account(Operator, id).await?;
+        self.administration.disable_account(Operator, id).await?;
         let working = self
             .working_integrations(id)
             .await
@@ -58,7 +58,7 @@ impl AdminService {
 
     pub(super) async fn enable_user(&self, user: &str, output: &OutputSender) -> Result<()> {
         let account = self.find(user).await?;
-        self.enable_account(Operator, account.user).await?;
+        self.administration.enable_account(Operator, account.user).await?;
         if !is_being_erased(&account) {
             return Ok(());
         }
@@ -72,6 +72,7 @@ impl AdminService {
 
     async fn working_integrations(&self, user: UserId) -> Result<Vec<Integration>> {
         Ok(self
+            .administration
             .working_secrets_of(Operator, user)
             .await?
             .into_iter()

@@ -82,11 +82,12 @@ impl AdminService {
             only_me(node, snapshot.me())?;
         }
         let name = snapshot.me().map(NodeName::to_string);
-        self.try_audit(Operator.action(
-            Action::NodeDrained,
-            name.as_deref().unwrap_or("this server, which belongs to no cluster"),
-        ))
-        .await?;
+        self.audit
+            .try_record(Operator.action(
+                Action::NodeDrained,
+                name.as_deref().unwrap_or("this server, which belongs to no cluster"),
+            ))
+            .await?;
         send_item(output, json!({ "node": name, "state": "draining" })).await?;
         cluster.stop.cancel();
         Ok(())

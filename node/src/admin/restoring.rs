@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use operations::{Operations, Principal::Operator, Revocations, auth::unreadable_keys};
+use operations::{Operations, Principal::Operator, Revocations, credentials::unreadable_keys};
 use protocol::UserId;
 use serde_json::{Value, json};
 use store::{
@@ -104,8 +104,8 @@ impl Replaced {
             );
         }
         let except = Vec::from_iter(self.except.iter().map(|id| id.as_u128()));
-        let revocations = Box::pin(restored.repeat_revocations(&*replaced.store(), &except)).await?;
-        Ok(Outcome { revocations: Some(revocations), bots: restored.bots_needing_tokens().await? })
+        let revocations = Box::pin(restored.restore.repeat_revocations(&*replaced.store(), &except)).await?;
+        Ok(Outcome { revocations: Some(revocations), bots: restored.restore.bots_needing_tokens().await? })
     }
 }
 
@@ -134,7 +134,8 @@ pub(super) async fn compare(config: &Config, staged: &Config, folder: &Path) -> 
     let except = users_and_rooms(&*later.store.store()).await?;
     let (revocations, opened) =
         offline::run(&copy, Access::Restore { needs_index: false }, async |service| {
-            let revocations = Box::pin(service.repeat_revocations(&*later.store.store(), &except)).await?;
+            let revocations =
+                Box::pin(service.restore.repeat_revocations(&*later.store.store(), &except)).await?;
             Ok((revocations, service.node.opened.clone()))
         })
         .await?;
@@ -226,12 +227,12 @@ pub(super) async fn expire_sessions(config: &Config, replaced: &Replaced) -> Res
             ensure_distinct(&*opened.store(), &*service.store).await?;
         }
         marks::note_use(&*service.store).await?;
-        let mut line = json!({ "expired": service.expire_sessions(Operator).await? });
+        let mut line = json!({ "expired": service.administration.expire_sessions(Operator).await? });
         let outcome = match &opened {
             Some(opened) => replaced.repeat(service, opened).await?,
             None => {
-                line["ended"] = json!(Box::pin(service.end_what_may_have_been_used()).await?);
-                Outcome { revocations: None, bots: service.bots_needing_tokens().await? }
+                line["ended"] = json!(Box::pin(service.restore.end_what_may_have_been_used()).await?);
+                Outcome { revocations: None, bots: service.restore.bots_needing_tokens().await? }
             }
         };
         restores::finish(&*service.store, service.clock.now()).await?;

@@ -78,66 +78,80 @@ impl AdminService {
 
     async fn carry_out(&self, request: AdminRequest, output: &OutputSender) -> Result<()> {
         match request {
-            AdminRequest::SetupLink => send_link(output, self.create_setup_link().await?).await,
+            AdminRequest::SetupLink => send_link(output, self.accounts.create_setup_link().await?).await,
             AdminRequest::Appoint { user } => {
-                Ok(self.appoint(Operator, self.find(&user).await?.user).await?)
+                Ok(self.administrators.appoint(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::RemoveAdministrator { user } => {
-                Ok(self.remove_administrator(Operator, self.find(&user).await?.user).await?)
+                Ok(self.administrators.remove_administrator(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListAdministrators => self.list_administrators(output).await,
             AdminRequest::ResetLink { user } => {
-                send_link(output, self.create_reset_link(Operator, self.find(&user).await?.user).await?).await
+                send_link(
+                    output,
+                    self.accounts.create_reset_link(Operator, self.find(&user).await?.user).await?,
+                )
+                .await
             }
             AdminRequest::SignInLink { user } => {
-                send_link(output, self.create_sign_in_link(self.find(&user).await?.user).await?).await
+                send_link(output, self.sign_in.create_sign_in_link(self.find(&user).await?.user).await?).await
             }
             AdminRequest::ResetSecondFactor { user } => {
-                Ok(self.reset_second_factor(Operator, self.find(&user).await?.user).await?)
+                Ok(self.sign_in.reset_second_factor(Operator, self.find(&user).await?.user).await?)
             }
-            AdminRequest::Unlink { user } => Ok(self.unlink(Operator, self.find(&user).await?.user).await?),
+            AdminRequest::Unlink { user } => {
+                Ok(self.sign_in.unlink(Operator, self.find(&user).await?.user).await?)
+            }
             AdminRequest::Rename { user, name, display_name } => {
                 let (user, name, display_name) =
                     (self.find(&user).await?.user, name.as_deref(), display_name.as_deref());
-                send_item(output, shown(&self.rename_account(Operator, user, name, display_name).await?))
-                    .await
+                send_item(
+                    output,
+                    shown(&self.administration.rename_account(Operator, user, name, display_name).await?),
+                )
+                .await
             }
             AdminRequest::HandOver(arguments) => self.hand_over_to(arguments, output).await,
             AdminRequest::TransferRoom { room, user } => {
-                Ok(self.transfer_room(Operator, room, self.find(&user).await?.user).await?)
+                Ok(self.room_management.transfer_room(Operator, room, self.find(&user).await?.user).await?)
             }
             AdminRequest::AddMember { room, user } => {
-                Ok(self.add_member(Operator, room, self.find(&user).await?.user).await?)
+                Ok(self.room_management.add_member(Operator, room, self.find(&user).await?.user).await?)
             }
-            AdminRequest::ArchiveRoom { room, undo } => Ok(self.set_archived(Operator, room, !undo).await?),
+            AdminRequest::ArchiveRoom { room, undo } => {
+                Ok(self.room_management.set_archived(Operator, room, !undo).await?)
+            }
             AdminRequest::DeleteRoom { room, yes: false } => {
                 bail!("this permanently deletes room {room}: confirm with --yes")
             }
-            AdminRequest::DeleteRoom { room, yes: true } => Ok(self.delete_any_room(Operator, room).await?),
+            AdminRequest::DeleteRoom { room, yes: true } => {
+                Ok(self.deletion.delete_any_room(Operator, room).await?)
+            }
             AdminRequest::PurgeRooms { yes: false, .. } => {
                 bail!("afterwards, export-room can't print the messages: confirm with --yes")
             }
             AdminRequest::PurgeRooms { room, yes: true } => {
-                send_item(output, json!({ "purged": self.purge_rooms(Operator, room).await? })).await
+                send_item(output, json!({ "purged": self.deletion.purge_rooms(Operator, room).await? })).await
             }
             AdminRequest::CreateUser { name, password } => {
-                let mut line = shown(&self.create_account(Operator, &name, &password.0).await?);
+                let mut line = shown(&self.accounts.create_account(Operator, &name, &password.0).await?);
                 if !self.policy.passwords {
                     line["warning"] =
                         "passwords are off: `rookery admin sign-in-link` lets this user in".into();
                 }
                 send_item(output, line).await
             }
-            AdminRequest::ResetPassword { user, password } => {
-                Ok(self.set_password(Operator, self.find(&user).await?.user, &password.0).await?)
-            }
+            AdminRequest::ResetPassword { user, password } => Ok(self
+                .administration
+                .set_password(Operator, self.find(&user).await?.user, &password.0)
+                .await?),
             AdminRequest::Disable { user } => self.disable_user(&user, output).await,
             AdminRequest::Suspend { user } => {
-                Ok(self.suspend_account(Operator, self.find(&user).await?.user).await?)
+                Ok(self.account_states.suspend_account(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::Enable { user } => self.enable_user(&user, output).await,
             AdminRequest::Revoke { user } => {
-                Ok(self.revoke_account(Operator, self.find(&user).await?.user).await?)
+                Ok(self.administration.revoke_account(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListUsers { prefix } => self.list_users(&prefix, output).await,
             AdminRequest::CreateInvite { max_uses, days, rooms, guest } => {
@@ -145,10 +159,10 @@ impl AdminService {
             }
             AdminRequest::ListInvites => self.list_invites(output).await,
             AdminRequest::RevokeInvite { invite } => {
-                Ok(self.revoke_any_invite(Operator, SERVER_INVITES, invite).await?)
+                Ok(self.accounts.revoke_any_invite(Operator, SERVER_INVITES, invite).await?)
             }
             AdminRequest::MakeGuest { user, undo } => {
-                Ok(self.set_guest(Operator, self.find(&user).await?.user, !undo).await?)
+                Ok(self.accounts.set_guest(Operator, self.find(&user).await?.user, !undo).await?)
             }
             AdminRequest::CreateKey { backend, display_name, scopes, replaces } => {
                 self.print_new_key(&backend, display_name, scopes, replaces.as_deref(), output).await
@@ -156,13 +170,13 @@ impl AdminService {
             AdminRequest::ListKeys => self.list_keys(output).await,
             AdminRequest::RevokeKey { backend, key } => self.revoke_named_key(&backend, &key, output).await,
             AdminRequest::DeleteHooks { backend } => {
-                Ok(self.delete_backend_hooks(Operator, &backend).await?)
+                Ok(self.backends.delete_backend_hooks(Operator, &backend).await?)
             }
             AdminRequest::AddStaff { backend, user } => {
-                Ok(self.add_staff(Operator, &backend, self.find(&user).await?.user).await?)
+                Ok(self.backends.add_staff(Operator, &backend, self.find(&user).await?.user).await?)
             }
             AdminRequest::RemoveStaff { backend, user } => {
-                Ok(self.remove_staff(Operator, &backend, self.find(&user).await?.user).await?)
+                Ok(self.backends.remove_staff(Operator, &backend, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
@@ -172,7 +186,7 @@ impl AdminService {
                 self.change_retention(room, policy, output).await
             }
             AdminRequest::Retain { room } => {
-                Ok(self.apply_retention(Operator, room, &Printed(output)).await?)
+                Ok(self.deletion.apply_retention(Operator, room, &Printed(output)).await?)
             }
             AdminRequest::ConfirmTime { today } => self.confirm_time(&today, output).await,
             AdminRequest::EraseUser { user, yes } => self.erase(&user, yes, output).await,
@@ -219,7 +233,9 @@ impl AdminService {
     }
 
     async fn list_administrators(&self, output: &OutputSender) -> Result<()> {
-        for summary in self.summarise_accounts(self.administrators(Operator).await?).await? {
+        for summary in
+            self.administration.summarise_accounts(self.administrators.all(Operator).await?).await?
+        {
             let mut line = shown(&summary.account);
             line["role"] = json!(summary.role);
             send_item(output, line).await?;
@@ -229,7 +245,7 @@ impl AdminService {
 
     async fn set_owner(&self, room: RoomId, user: &str, output: &OutputSender) -> Result<()> {
         let user = self.find(user).await?;
-        self.set_room_owner(Operator, room, user.user).await?;
+        self.room_management.set_room_owner(Operator, room, user.user).await?;
         send_item(output, json!({ "room": room, "owner": user.user, "name": user.name })).await
     }
 
@@ -239,7 +255,7 @@ impl AdminService {
         policy: Option<RetentionPolicy>,
         output: &OutputSender,
     ) -> Result<()> {
-        self.set_retention(Operator, room, policy).await?;
+        self.deletion.set_retention(Operator, room, policy).await?;
         let chosen = policy.map(|RetentionPolicy { max_age_days, max_entries }| {
             json!({ "max_age_days": max_age_days, "max_entries": max_entries })
         });
@@ -248,7 +264,7 @@ impl AdminService {
 
     async fn confirm_time(&self, today: &str, output: &OutputSender) -> Result<()> {
         self.clock_check.confirm(today).await?;
-        self.try_audit(Operator.action(Action::TimeConfirmed, today)).await?;
+        self.audit.try_record(Operator.action(Action::TimeConfirmed, today)).await?;
         send_item(output, json!({ "confirmed": self.clock.now() })).await
     }
 
@@ -257,7 +273,7 @@ impl AdminService {
         if !is_confirmed {
             bail!("this permanently erases everything that {user} has written: confirm with --yes");
         }
-        Ok(self.erase_user(Operator, user, &Printed(output)).await?)
+        Ok(self.deletion.erase_user(Operator, user, &Printed(output)).await?)
     }
 
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {
@@ -297,7 +313,7 @@ impl AdminService {
         if head == 0 && self.store.room(room).await?.is_none() {
             bail!("there is no room {room}");
         }
-        self.try_audit(Operator.action(Action::RoomExported, room)).await?;
+        self.audit.try_record(Operator.action(Action::RoomExported, room)).await?;
         let mut after = self.store.retention_state(room).await?.first() - 1;
         while after < head {
             let rows = self.store.rows_after(room, after, head, PAGE).await?;

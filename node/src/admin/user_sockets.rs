@@ -13,8 +13,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::service::{AdminService, OutputSender, send_item};
-use crate::cluster_view::ClusterView;
-use crate::times::readable_time;
+use crate::{cluster_view::ClusterView, times::readable_time};
 
 /// How long the database may take to add names and positions. Without them the rest is still shown: a slow database may be
 /// the reason for the question.

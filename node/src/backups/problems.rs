@@ -10,7 +10,7 @@ use store::{
     rules::recovery::notes::{self, Note},
 };
 
-/// The names are stored, and are the codes of the corresponding [`Problem`](operations::server::health::Problem)s in Health.
+/// The names are stored, and are the codes of the corresponding [`Problem`](operations::administration::problems::Problem)s in Health.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]

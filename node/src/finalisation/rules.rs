@@ -10,7 +10,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use cluster::gossip::KnownNode;
-use operations::server::health::{UpdateState, UpdateStatus};
+use operations::administration::problems::{UpdateState, UpdateStatus};
 use store::drivers::scylla::{OldServer, PendingUpdate};
 
 /// Records what one server knows. Other servers may have recorded later news.

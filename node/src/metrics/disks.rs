@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use operations::server::health::Disk;
+use operations::administration::problems::Disk;
 use telemetry::metrics::Family;
 
 use crate::config::{Config, FileStore};

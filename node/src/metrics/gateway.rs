@@ -4,7 +4,7 @@ use gateway::{
     Counters,
     counters::{METHODS, QueueCounters, STATUSES, UnsentFrames},
 };
-use operations::auth::events::{AuthCounters, AuthMethod, AuthOutcome};
+use operations::credentials::events::{AuthCounters, AuthMethod, AuthOutcome};
 use protocol::{CloseCode, ErrorCode};
 use telemetry::metrics::{Family, Values};
 

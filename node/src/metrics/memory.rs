@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use actors::Rooms;
 use gateway::Meter;
-use operations::auth::passwords;
+use operations::credentials::passwords;
 use procfs::{Current as _, Meminfo, process::Process};
 use telemetry::metrics::Family;
 

@@ -2,7 +2,7 @@
 
 use actors::counters::{MailboxDepth, RoomCounters};
 use gateway::{Counters, counters::UnsentFrames};
-use operations::{auth::events::AuthCounters, file_service::FileCounters, mail::MailCounters};
+use operations::{credentials::events::AuthCounters, file_service::FileCounters, mail::MailCounters};
 use rookery_test_surface::assert_kept;
 use store::drivers::{metrics::StoreMetrics, scylla::ScyllaStats, sqlite::SqliteStats};
 use telemetry::{

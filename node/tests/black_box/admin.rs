@@ -289,7 +289,7 @@ async fn the_flame_graph_of_a_busy_server_names_its_functions() {
             assert_ne!(samples["stacks"]["build_id"].as_str().unwrap(), "");
             server.write_file("samples.json", &samples.to_string());
             server.admin(&["profile", "--from", "samples.json", "-o", "later.svg"], "");
-            if picture("later.svg").contains("operations::auth::passwords") {
+            if picture("later.svg").contains("operations::credentials::passwords") {
                 return;
             }
         }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use client::{Rest, rest::HttpMethod};
 use futures_util::{StreamExt, future::join_all, stream};
+use operations as _;
 use protocol::{RoomId, ServerFrame};
 use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
-use operations as _;
 use store::traits::kinds::Kind;
 use tokio::time::sleep;
 
@@ -53,8 +53,7 @@ impl Meter {
     fn is_from_timer(&self, SeenRequest { statement, values, .. }: &SeenRequest) -> bool {
         let has = |value: &[u8]| values.iter().any(|one| one == value);
         TIMER_TABLES.iter().any(|table| statement.contains(table))
-            || (statement.contains(" document ")
-                && TIMER_DOCUMENTS.iter().any(|kind| has(kind.as_bytes())))
+            || (statement.contains(" document ") && TIMER_DOCUMENTS.iter().any(|kind| has(kind.as_bytes())))
             || (statement.contains(" FROM room ") && !self.rooms.iter().any(|room| has(&room.to_bytes())))
     }
 

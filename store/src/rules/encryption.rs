@@ -14,7 +14,7 @@ use crate::{
     rules::programs::{backends::BackendId, integrations::RecordId},
     traits::{
         documents::Record,
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
         members::{MemberRecord, MemberState, RoomRecord},
     },
 };

@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use crate::{
     Store, StoreError,
     backoff::Backoff,
-    traits::{kinds::{Kind, SLOTS}, updates::{Release, require_finalised}},
+    traits::{
+        kinds::{Kind, SLOTS},
+        updates::{Release, require_finalised},
+    },
 };
 
 /// Most documents that are listed at once.

@@ -158,13 +158,17 @@ impl Kind {
     pub const fn check(&self) {
         let is_permanent = matches!(self.retention, Retention::Permanent);
         let is_mirrored = matches!(self.restore, Restore::Mirror(_) | Restore::MirrorUncounted);
-        assert!(!is_permanent || !matches!(self.owner, Owner::Nobody), "a document without an owner has to expire");
+        assert!(
+            !is_permanent || !matches!(self.owner, Owner::Nobody),
+            "a document without an owner has to expire"
+        );
         assert!(
             !is_mirrored || is_permanent && !matches!(self.owner, Owner::RoomAndUser | Owner::Commit),
             "a restore mirrors only permanent documents of the server, a user or a room"
         );
         assert!(
-            !matches!(self.other_users, OtherUsers::Removed(_)) || is_permanent && matches!(self.owner, Owner::Server),
+            !matches!(self.other_users, OtherUsers::Removed(_))
+                || is_permanent && matches!(self.owner, Owner::Server),
             "users are removed only from permanent documents of the server"
         );
     }

@@ -63,10 +63,8 @@ pub(super) async fn a_copied_document_keeps_its_remaining_time(store: Arc<dyn St
     const DAY: u64 = 24 * 60 * 60_000;
     let (source, back): (&dyn Store, _) = (&MemoryStore::new(), MemoryStore::new());
     for id in 0..102 {
-        let (key, until) = (
-            DocumentKey { kind: "feed_page", parent: id % 3, id },
-            if id == 0 { DAY } else { 30 * DAY },
-        );
+        let (key, until) =
+            (DocumentKey { kind: "feed_page", parent: id % 3, id }, if id == 0 { DAY } else { 30 * DAY });
         source.replace_document(key, None, "{}", Some(Lifetime { from: 0, until })).await.unwrap();
     }
     copy(source, &*store, 29 * DAY, &mut Silent).await.unwrap();

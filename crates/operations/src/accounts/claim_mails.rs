@@ -5,8 +5,8 @@ use protocol::{ErrorCode, UserId};
 use serde::Serialize;
 use store::traits::accounts::UserRecord;
 
-use super::{claims::WaitingAccount, stored_mails::MailedLink};
-use crate::{context::Operations, error::Error, mail, principal::Principal, validate::Validator};
+use super::{Accounts, MailedLink, claims::WaitingAccount};
+use crate::{error::Error, mail, principal::Principal, validate::Validator};
 
 /// Most users that one request names.
 const MAX_USERS: usize = 500;
@@ -27,10 +27,10 @@ pub enum ClaimMailOutcome {
     RateLimited,
 }
 
-impl Operations {
+impl Accounts {
     /// The imported accounts that nobody has claimed, by name.
     pub async fn waiting_accounts(&self, by: Principal) -> Result<Vec<WaitingAccount>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         self.unclaimed_accounts().await
     }
 
@@ -43,13 +43,13 @@ impl Operations {
         by: Principal,
         users: Option<&[UserId]>,
     ) -> Result<Vec<(UserRecord, ClaimMailOutcome)>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         self.mailer.as_ref().ok_or_else(mail::not_configured)?;
         let mut accounts = Vec::new();
         if let Some(users) = users {
             Error::limit(users.len(), MAX_USERS, format!("a request names at most {MAX_USERS} users"))?;
             for user in std::collections::BTreeSet::from_iter(users) {
-                accounts.push(self.person(*user).await?);
+                accounts.push(self.directory.person(*user).await?);
             }
         } else {
             let waiting = self.unclaimed_accounts().await?.into_iter();
@@ -75,15 +75,15 @@ impl Operations {
         by: Principal,
         account: &UserRecord,
     ) -> Result<ClaimMailOutcome, Error> {
-        let mailer = self.mailer()?;
+        let mailer = self.links.mailer()?;
         let is_accepted = |email: &&str| Validator::check(|rules| rules.email(email, Some(mailer))).is_ok();
         let Some(email) = account.email.as_deref().filter(is_accepted) else {
             return Ok(ClaimMailOutcome::NoAddress);
         };
         // The other mails of this request may be about to enter the queue.
         if mailer.free_places() < CONCURRENT
-            || self.rates.mails_by_administrator.take(&by.author()).is_err()
-            || self.rates.mails_to_address.take(&email.to_lowercase()).is_err()
+            || self.mails_by_administrator.take(&by.author()).is_err()
+            || self.mails_to_address.take(&email.to_lowercase()).is_err()
         {
             return Ok(ClaimMailOutcome::RateLimited);
         }
@@ -93,7 +93,12 @@ impl Operations {
             }
             result => result?.0,
         };
-        let mail = mail::claim_account(email, self.settings().await?.name.as_deref(), &account.name, &link);
+        let mail = mail::claim_account(
+            email,
+            self.server_rights.settings().await?.name.as_deref(),
+            &account.name,
+            &link,
+        );
         self.send_stored(MailedLink::ImportedAccount(account.user), mail).await?;
         Ok(ClaimMailOutcome::Mailed)
     }

@@ -4,19 +4,15 @@ use std::net::IpAddr;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{ErrorCode, Millis, UserId};
-use serde::{Deserialize, Serialize};
-use store::traits::{
-    accounts::UserRecord,
-    documents::Record,
-    kinds::{kind, SLOTS},
-};
+use store::traits::{accounts::UserRecord, documents::Record};
 
+use super::Accounts;
 use crate::{
     audit::Action,
-    auth::secret::KeyedSecret,
-    context::Operations,
+    credentials::secret::KeyedSecret,
+    directory::unclaimed::{UnclaimedAccount, key_of},
     error::Error,
-    principal::Principal::{self, Operator},
+    principal::{Principal, Principal::Operator},
     validate::Validator,
 };
 
@@ -24,22 +20,6 @@ use crate::{
 const LIFETIME: Millis = 14 * 24 * 60 * 60_000;
 /// Accounts that are read at the same time.
 const CONCURRENT: usize = 16;
-
-/// An imported account of a person who has not used their link.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct UnclaimedAccount {
-    user: UserId,
-    /// Whether the user administers the source.
-    is_administrator: bool,
-    /// The hash of the link's secret, and when it expires.
-    link: Option<([u8; 32], Millis)>,
-    /// When that link was mailed to the account's address. Its use then confirms the address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    mailed_at: Option<Millis>,
-    /// Whether an import has disabled the account, and nobody has enabled or disabled it since.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_disabled_by_import: bool,
-}
 
 /// An imported account that can be claimed.
 #[derive(Debug)]
@@ -62,25 +42,10 @@ pub struct ClaimPreview {
     pub needs_provider: bool,
 }
 
-const fn key_of(user: UserId) -> (u128, u128) {
-    (user.as_u128() % SLOTS, user.as_u128())
-}
-
-impl Record for UnclaimedAccount {
-    kind! {
-        name: "unclaimed_account", owner: ListedUser, retention: Permanent, since: V0_3, other_users: Absent,
-        restore: Mirror("claim_links"), archive: Omitted("invitation links and reset links"),
-    }
-
-    fn key(&self) -> (u128, u128) {
-        key_of(self.user)
-    }
-}
-
-impl Operations {
+impl Accounts {
     /// By name.
     pub(super) async fn unclaimed_accounts(&self) -> Result<Vec<WaitingAccount>, Error> {
-        let claims = self.records::<UnclaimedAccount>().list_slots().await?;
+        let claims = self.store.records::<UnclaimedAccount>().list_slots().await?;
         let found = stream::iter(claims).map(|claim| self.if_waiting(claim)).buffer_unordered(CONCURRENT);
         let mut waiting = Vec::from_iter(found.try_collect::<Vec<_>>().await?.into_iter().flatten());
         waiting.sort_by(|one, other| one.account.name.cmp(&other.account.name));
@@ -89,7 +54,7 @@ impl Operations {
 
     async fn if_waiting(&self, claim: UnclaimedAccount) -> Result<Option<WaitingAccount>, Error> {
         let Some(account) = self.store.user(claim.user).await? else { return Ok(None) };
-        let is_waiting = !account.is_closed() && self.is_unused(&account).await?;
+        let is_waiting = !account.is_closed() && self.directory.is_unused(&account).await?;
         Ok(is_waiting.then(|| self.waiting(account, &claim)))
     }
 
@@ -100,16 +65,17 @@ impl Operations {
     }
 
     /// The mail of this time has not arrived, so the account waits for one again, unless a later one was sent.
-    pub(crate) async fn forget_claim_mail(&self, user: UserId, at: Millis) -> Result<(), Error> {
+    pub(super) async fn forget_claim_mail(&self, user: UserId, at: Millis) -> Result<(), Error> {
         let forget = |stored: Option<UnclaimedAccount>| {
             Some(UnclaimedAccount { mailed_at: None, ..stored.filter(|one| one.mailed_at <= Some(at))? })
         };
-        Ok(self.records().change(key_of(user), forget).await.map(drop)?)
+        Ok(self.store.records().change(key_of(user), forget).await.map(drop)?)
     }
 
     /// Whether an account has a valid link that was mailed.
-    pub(crate) async fn has_mailed_claim_link(&self, account: UserRecord) -> Result<bool, Error> {
+    pub(super) async fn has_mailed_claim_link(&self, account: UserRecord) -> Result<bool, Error> {
         Ok(self
+            .directory
             .claim_of(account.user)
             .await?
             .is_some_and(|claim| self.waiting(account, &claim).mailed_at.is_some()))
@@ -135,14 +101,15 @@ impl Operations {
                 format!("{} is deactivated, already claimed, or not imported", account.shown_name()),
             )
         };
-        if !self.is_claimable(account).await? {
+        if !self.directory.is_claimable(account).await? {
             return Err(refusal());
         }
-        self.try_audit(by.action(Action::AccountClaimLinkCreated, account.user)).await?;
+        self.audit.try_record(by.action(Action::AccountClaimLinkCreated, account.user)).await?;
         let (secret, expires_at) =
             (KeyedSecret::new(key_of(account.user), &*self.random), self.clock.now() + LIFETIME);
         let (link, mailed_at) = (Some((secret.hash(), expires_at)), is_mailed.then(|| self.clock.now()));
-        self.records()
+        self.store
+            .records()
             .change(secret.key(), |stored| Some(UnclaimedAccount { link, mailed_at, ..stored? }))
             .await?
             .ok_or_else(refusal)?;
@@ -153,23 +120,26 @@ impl Operations {
     pub async fn preview_claim(&self, secret: &str) -> Result<ClaimPreview, Error> {
         let (account, _) = self.valid_claim(secret).await?;
         let needs_provider =
-            !self.policy.passwords || self.settings().await?.requires_provider_of(account.kind);
-        let link_token =
-            if self.providers.is_empty() { None } else { Some(self.create_link_token(&account).await?) };
+            !self.policy.passwords || self.server_rights.settings().await?.requires_provider_of(account.kind);
+        let link_token = if self.providers.is_empty() {
+            None
+        } else {
+            Some(self.links.create_link_token(&account).await?)
+        };
         Ok(ClaimPreview { account, link_token, needs_provider })
     }
 
     /// Uses a link up, and gives its account a password. An administrator of the source becomes the server's first one.
     pub async fn claim_account(&self, address: IpAddr, secret: &str, password: &str) -> Result<(), Error> {
         let (account, claim) = self.valid_claim(secret).await?;
-        self.require_passwords()?;
+        self.server_rights.require_passwords()?;
         Validator::check(|rules| rules.password("new_password", password))?;
-        let (user, hash) = (account.user, self.auth.hash_password(password).await?);
+        let (user, hash) = (account.user, self.credentials.hash_password(password).await?);
         // Of several requests at once, one succeeds. If the next write fails, the operator can create another link.
         let take = |stored: Option<UnclaimedAccount>| {
             Some(UnclaimedAccount { link: None, ..stored.filter(|one| one.link == claim.link)? })
         };
-        self.records().change(claim.key(), take).await?.ok_or_else(invalid_link)?;
+        self.store.records().change(claim.key(), take).await?.ok_or_else(invalid_link)?;
         self.store.set_password(user, &hash).await?;
         if let Some(email) = account.email.as_deref().filter(|_| claim.mailed_at.is_some()) {
             // If another account has confirmed the address, this one does not get it.
@@ -181,88 +151,26 @@ impl Operations {
     /// For an account that was claimable until it has got its password or its provider.
     pub(crate) async fn finish_claim(&self, account: &UserRecord, address: IpAddr) -> Result<(), Error> {
         let user = account.user;
-        let Some(claim) = self.claim_of(user).await? else { return Ok(()) };
-        self.audit(Principal::User(user, address).action(Action::AccountClaimed, user)).await;
-        self.records::<UnclaimedAccount>().delete(claim.key()).await?;
+        let Some(claim) = self.directory.claim_of(user).await? else { return Ok(()) };
+        self.audit.record(Principal::User(user, address).action(Action::AccountClaimed, user)).await;
+        self.store.records::<UnclaimedAccount>().delete(claim.key()).await?;
         self.mark_as_newcomer(user).await;
         if claim.is_administrator
             && !account.kind.is_restricted()
-            && self.administrators(Operator).await?.is_empty()
+            && self.administrators.all(Operator).await?.is_empty()
         {
-            self.appoint(Operator, user).await?;
+            self.administrators.appoint(Operator, user).await?;
         }
         Ok(())
-    }
-
-    /// Notes that an account, which is created next, waits for its user.
-    pub(crate) async fn offer_account(&self, user: UserId, is_administrator: bool) -> Result<(), Error> {
-        let claim = UnclaimedAccount {
-            user,
-            is_administrator,
-            link: None,
-            mailed_at: None,
-            is_disabled_by_import: false,
-        };
-        Ok(self.records().create(&claim).await.map(drop)?)
-    }
-
-    pub(crate) async fn note_disabled_by_import(&self, user: UserId) -> Result<(), Error> {
-        let note = |stored: Option<UnclaimedAccount>| {
-            Some(UnclaimedAccount { is_disabled_by_import: true, ..stored? })
-        };
-        Ok(self.records().change(key_of(user), note).await.map(drop)?)
-    }
-
-    pub(crate) async fn claim_of(&self, user: UserId) -> Result<Option<UnclaimedAccount>, Error> {
-        Ok(self.records().get(key_of(user)).await?)
-    }
-
-    /// An account that anybody has got into by other means is claimed, too.
-    pub(crate) async fn is_claimable(&self, account: &UserRecord) -> Result<bool, Error> {
-        Ok(!account.is_closed()
-            && self.is_unused(account).await?
-            && self.claim_of(account.user).await?.is_some())
-    }
-
-    /// Whether nobody is signed in to an account, or has the means to.
-    pub(crate) async fn is_unused(&self, account: &UserRecord) -> Result<bool, Error> {
-        Ok(account.password_hash.is_empty()
-            && !account.protected
-            && self.store.count_sign_ins(account.user).await? == 0)
-    }
-
-    pub(crate) async fn claim_link_hash(&self, user: UserId) -> Result<Option<[u8; 32]>, Error> {
-        Ok(self.claim_of(user).await?.and_then(|claim| claim.link).map(|(hash, _)| hash))
-    }
-
-    /// Every change of the account's state does this.
-    pub(crate) async fn revoke_claim_link(&self, user: UserId) -> Result<(), Error> {
-        let revoke = |stored: Option<UnclaimedAccount>| {
-            let stored = stored.filter(|one| one.link.is_some() || one.is_disabled_by_import)?;
-            Some(UnclaimedAccount { link: None, mailed_at: None, is_disabled_by_import: false, ..stored })
-        };
-        Ok(self.records().change(key_of(user), revoke).await.map(drop)?)
-    }
-
-    /// Revokes the links of all accounts, and returns their number.
-    pub(crate) async fn revoke_claim_links(&self) -> Result<u64, Error> {
-        let mut count = 0;
-        for UnclaimedAccount { user, link, .. } in self.records().list_slots().await? {
-            if link.is_some() {
-                self.revoke_claim_link(user).await?;
-                count += 1;
-            }
-        }
-        Ok(count)
     }
 
     async fn valid_claim(&self, secret: &str) -> Result<(UserRecord, UnclaimedAccount), Error> {
         let secret = KeyedSecret::parse(secret).ok_or_else(invalid_link)?;
         let is_valid = |(hash, expires_at)| hash == secret.hash() && self.clock.now() < expires_at;
-        let claim = self.records::<UnclaimedAccount>().get(secret.key()).await?;
+        let claim = self.store.records::<UnclaimedAccount>().get(secret.key()).await?;
         let claim = claim.filter(|claim| claim.link.is_some_and(is_valid)).ok_or_else(invalid_link)?;
-        let account = self.existing_user(claim.user).await?;
-        self.is_claimable(&account).await?.then_some((account, claim)).ok_or_else(invalid_link)
+        let account = self.directory.existing_user(claim.user).await?;
+        self.directory.is_claimable(&account).await?.then_some((account, claim)).ok_or_else(invalid_link)
     }
 }
 

@@ -13,9 +13,10 @@ use store::{
     },
 };
 
+use super::Accounts;
 use crate::{
     audit::Action,
-    context::Operations,
+    directory::refuse_backend_user,
     error::Error,
     principal::{Principal, SignedIn},
 };
@@ -34,21 +35,23 @@ struct OwnRooms {
     are_all: bool,
 }
 
-impl Operations {
+impl Accounts {
     /// Makes an account a guest, or an ordinary one again. A guest stays in their rooms, and loses their links and the tokens of their bots.
     ///
     /// # Errors
     /// `conflict` for an administrator, and for the user of a backend.
     pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.person(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.person(user).await?;
         refuse_backend_user(user)?;
-        if is_guest && self.permissions(user).await?.administration.is_some() {
+        if is_guest && self.server_rights.permissions(user).await?.administration.is_some() {
             return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
         }
-        self.change_kind(user, if is_guest { AccountKind::Guest } else { AccountKind::Member }).await?;
+        self.account_states
+            .change_kind(user, if is_guest { AccountKind::Guest } else { AccountKind::Member })
+            .await?;
         let action = if is_guest { Action::AccountRestricted } else { Action::AccountUnrestricted };
-        self.try_audit(by.action(action, user)).await
+        self.audit.try_record(by.action(action, user)).await
     }
 
     /// Refuses a restricted user a room that they are not in, as if it did not exist. Those who are invited or banned pass.
@@ -73,7 +76,7 @@ impl Operations {
         let is_open =
             |user: UserId| user == caller.user || (!is_restricted && BackendId::of_user(user).is_none());
         if users.iter().copied().all(is_open)
-            || (!is_restricted && self.admin_role(caller.into()).await?.is_some())
+            || (!is_restricted && self.server_rights.admin_role(caller.into()).await?.is_some())
         {
             return Ok(users);
         }
@@ -88,7 +91,9 @@ impl Operations {
     /// The account of a user whom the caller may see, or `not_found`.
     pub async fn known_user(&self, caller: SignedIn, user: UserId) -> Result<UserRecord, Error> {
         let known = self.known_among(caller, vec![user]).await?.pop();
-        self.existing_user(known.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))?).await
+        self.directory
+            .existing_user(known.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))?)
+            .await
     }
 
     async fn has_met(&self, own: &OwnRooms, other: UserId) -> Result<bool, Error> {
@@ -115,13 +120,5 @@ impl Operations {
             }
         }
         Ok(false)
-    }
-}
-
-/// Refuses the user of a backend as `conflict`: only that backend manages the user's rooms and credentials.
-pub fn refuse_backend_user(user: UserId) -> Result<(), Error> {
-    match BackendId::of_user(user) {
-        Some(_) => Err(Error::new(ErrorCode::Conflict, "this user belongs to a backend")),
-        None => Ok(()),
     }
 }

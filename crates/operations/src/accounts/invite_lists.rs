@@ -11,16 +11,13 @@ use store::traits::{
 };
 
 use super::{
+    Accounts,
     claim_mails::ClaimMailOutcome,
-    imported::ImportedHolder,
     server_invites::{InviteDetails, InviteWish, OF_ADMINISTRATORS},
 };
 use crate::{
-    context::Operations,
-    error::Error,
-    mail::{self, recipients::recipients},
-    principal::Principal,
-    validate::Validator,
+    directory::imported::ImportedHolder, error::Error, mail, mail::recipients::recipients,
+    principal::Principal, validate::Validator,
 };
 
 /// Most entries of one list.
@@ -46,7 +43,7 @@ pub enum InviteOutcome {
     RateLimited,
 }
 
-impl Operations {
+impl Accounts {
     /// Invites everybody in `list` as `wish` says, and returns the outcome for each entry. A `dry_run` changes nothing.
     ///
     /// # Errors
@@ -58,7 +55,7 @@ impl Operations {
         wish: InviteWish,
         dry_run: bool,
     ) -> Result<Vec<(String, InviteOutcome)>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         self.require_inviter(by, &wish).await?;
         let (mailer, entries) = (self.mailer.as_ref().ok_or_else(mail::not_configured)?, recipients(list));
         Validator::check(|rules| rules.require(!entries.is_empty(), "recipients", "has no e-mail address"))?;
@@ -102,7 +99,7 @@ impl Operations {
                 .iter()
                 .any(|(to, outcome)| *outcome == InviteOutcome::Invited && to.eq_ignore_ascii_case(email))
         };
-        for details in self.records::<InviteDetails>().list_all(0).await? {
+        for details in self.store.records::<InviteDetails>().list_all(0).await? {
             if details.email.as_ref().is_some_and(is_invited)
                 && earlier.iter().any(|link| link.invite == details.invite)
             {
@@ -120,7 +117,7 @@ impl Operations {
     ) -> Result<HashSet<String>, Error> {
         let mut working = HashSet::new();
         for creator in links.iter().map(|link| link.created_by).collect::<HashSet<_>>() {
-            if self.may_invite(SERVER_INVITES, creator).await? {
+            if self.links.may_invite(SERVER_INVITES, creator).await? {
                 working
                     .extend(links.iter().filter(|link| link.created_by == creator).map(|link| link.invite));
             }
@@ -131,7 +128,7 @@ impl Operations {
                 && details.rooms == wish.rooms
                 && details.guest == wish.guest
         };
-        let all = self.records::<InviteDetails>().list_all(0).await?;
+        let all = self.store.records::<InviteDetails>().list_all(0).await?;
         Ok(all
             .into_iter()
             .filter(is_alike)
@@ -164,7 +161,7 @@ impl Operations {
         email: &str,
         wish: &InviteWish,
     ) -> Result<Option<InviteOutcome>, Error> {
-        Ok(match self.imported_holder(email).await? {
+        Ok(match self.directory.imported_holder(email).await? {
             None => None,
             Some(ImportedHolder::Unclaimed { account, is_only: true })
                 if !wish.guest || account.kind.is_restricted() =>
@@ -177,7 +174,8 @@ impl Operations {
     }
 
     async fn invite_imported(&self, by: Principal, email: &str) -> Result<InviteOutcome, Error> {
-        let Some(ImportedHolder::Unclaimed { account, .. }) = self.imported_holder(email).await? else {
+        let Some(ImportedHolder::Unclaimed { account, .. }) = self.directory.imported_holder(email).await?
+        else {
             return Ok(InviteOutcome::HasAccount);
         };
         Ok(match self.mail_claim_link(by, &account).await? {

@@ -14,14 +14,14 @@ use store::traits::{
     members::{DerivedUpdates, InviteRecord},
 };
 
+use super::{Accounts, server_invites::InviteDetails};
 use crate::{
-    accounts::{invitations::invalid_invite, server_invites::InviteDetails},
     audit::Action,
-    context::Operations,
     error::{Error, may_succeed_later},
-    jobs::Job,
+    jobs::job::Job,
+    links::invitations::invalid_invite,
+    policy::Registration,
     principal::{OPERATOR, Principal},
-    server::settings::Registration,
 };
 
 /// The preference that is `true` until a newcomer has dismissed their client's welcome.
@@ -56,22 +56,22 @@ pub(crate) struct Newcomer<'a> {
     pub(crate) joins_default_rooms: bool,
 }
 
-impl Operations {
+impl Accounts {
     /// The invitation with this secret, if an account can be created with it now. Otherwise `invite_invalid`.
     pub async fn invite_for_new_account(&self, room: RoomId, secret: &str) -> Result<Invitation, Error> {
-        self.invitation_of(self.valid_invite(room, secret).await?).await
+        self.invitation_of(self.links.valid_invite(room, secret).await?).await
     }
 
     async fn invitation_of(&self, invite: InviteRecord) -> Result<Invitation, Error> {
         let room = invite.room;
         let is_room = self.store.room(room).await?.is_some_and(|room| !room.deleted);
-        let document = self.administration().await?;
-        let registration = self.settings_in(&document).registration;
+        let document = self.server_rights.administration().await?;
+        let registration = self.server_rights.settings_in(&document).registration;
         let is_allowed = match invite.created_by {
             OPERATOR => registration != Registration::Closed,
             // Nobody needs this link for an account, and the room decides whom it admits.
             _ if is_room && registration == Registration::Open => true,
-            creator => self.permissions_in(&document, creator).invite,
+            creator => self.server_rights.permissions_in(&document, creator).invite,
         };
         if !is_allowed || !(is_room || room == SERVER_INVITES) {
             return Err(invalid_invite());
@@ -94,13 +94,14 @@ impl Operations {
 
     /// The newest valid invitation that was mailed to this address.
     pub(crate) async fn invitation_mailed_to(&self, email: &str) -> Result<Option<Invitation>, Error> {
-        let mut mailed = self.records::<InviteDetails>().list_all(0).await?;
+        let mut mailed = self.store.records::<InviteDetails>().list_all(0).await?;
         mailed.retain(|details| details.email.as_ref().is_some_and(|to| to.eq_ignore_ascii_case(email)));
         let mut links = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
         links.retain(|link| mailed.iter().any(|details| details.invite == link.invite));
         for link in links {
             let checked = async {
-                self.invitation_of(self.valid_invite_by_hash(SERVER_INVITES, link.secret_hash).await?).await
+                self.invitation_of(self.links.valid_invite_by_hash(SERVER_INVITES, link.secret_hash).await?)
+                    .await
             };
             match checked.await {
                 Err(Error::Refused(_)) => {}
@@ -114,7 +115,7 @@ impl Operations {
     ///
     /// # Errors
     /// `taken` for its name; `invite_invalid` if other users have used its link up meanwhile; those of
-    /// [`Self::refuse_imported_address`].
+    /// [`Directory::refuse_imported_address`](crate::directory::Directory::refuse_imported_address).
     pub(crate) async fn admit(&self, by: Principal, newcomer: Newcomer<'_>) -> Result<UserRecord, Error> {
         let Newcomer { mut account, entrance, issuer, mut verified_email, joins_default_rooms } = newcomer;
         let (user, mut invite) = (account.user, None);
@@ -123,10 +124,10 @@ impl Operations {
             Entrance::Free | Entrance::Setup(_) => None,
         };
         for email in account.email.iter().chain(invited_email) {
-            self.refuse_imported_address(email).await?;
+            self.directory.refuse_imported_address(email).await?;
         }
         match entrance {
-            Entrance::Free => self.store_account(&account).await?,
+            Entrance::Free => self.directory.store_account(&account).await?,
             Entrance::Setup(token) => self.store_first_administrator(by, &account, token).await?,
             Entrance::Invited { invitation: Invitation { record, details }, is_needed } => {
                 // Otherwise a user who was disabled would come back with an unused invitation.
@@ -148,9 +149,9 @@ impl Operations {
             issuer.map(str::to_owned).into_iter().chain(invite.map(|id| id.to_string())),
         );
         match by {
-            Principal::Operator => self.try_audit(entry).await?,
+            Principal::Operator => self.audit.try_record(entry).await?,
             Principal::User(..) | Principal::Anonymous(_) => {
-                self.audit(entry.with_detail(detail.collect::<Vec<_>>().join(" "))).await
+                self.audit.record(entry.with_detail(detail.collect::<Vec<_>>().join(" "))).await
             }
         }
         self.join_first_rooms(user, invite, joins_default_rooms).await;
@@ -168,7 +169,7 @@ impl Operations {
     }
 
     /// Lets the user's first client show its welcome. The account works without that, so a failure is only logged.
-    pub(crate) async fn mark_as_newcomer(&self, user: UserId) {
+    pub(super) async fn mark_as_newcomer(&self, user: UserId) {
         let change = [(WELCOME.to_owned(), Some("true".to_owned()))].into();
         if let Err(error) = self.store.change_preferences(user, &change).await {
             tracing::warn!(%error, "a new user will see no welcome");
@@ -230,8 +231,8 @@ impl Operations {
         invite: Option<InviteId>,
         wants_defaults: bool,
     ) -> Result<Vec<RoomId>, Error> {
-        let settings = self.settings().await?;
-        let is_member = self.existing_user(user).await?.kind == AccountKind::Member;
+        let settings = self.server_rights.settings().await?;
+        let is_member = self.directory.existing_user(user).await?.kind == AccountKind::Member;
         let mut rooms = if is_member && (wants_defaults || settings.default_rooms_for_api) {
             settings.default_rooms
         } else {
@@ -250,9 +251,9 @@ impl Operations {
         is_needed: bool,
     ) -> Result<(), Error> {
         if invite.room == SERVER_INVITES {
-            return self.use_server_invite(invite, account.user, self.store_account(account)).await;
+            return self.use_server_invite(invite, account.user, self.directory.store_account(account)).await;
         }
-        self.store_account(account).await?;
+        self.directory.store_account(account).await?;
         match self
             .rooms
             .command(invite.room, account.user, RoomCommand::Join { invite: Some(invite.clone()) })
@@ -261,7 +262,7 @@ impl Operations {
             Ok(_) => {}
             Err(refusal) if is_needed && refusal.code == ErrorCode::InviteInvalid => {
                 // Other users have used the link up meanwhile, so this account should not exist.
-                self.disable(account.user).await?;
+                self.account_states.disable(account.user).await?;
                 return Err(refusal.into());
             }
             Err(refusal) => {
@@ -280,7 +281,7 @@ impl Operations {
     ) -> Result<(), Error> {
         let _turn = self.server_invites.lock().await;
         let InviteRecord { invite, uses, .. } =
-            self.valid_invite_by_hash(SERVER_INVITES, link.secret_hash).await?;
+            self.links.valid_invite_by_hash(SERVER_INVITES, link.secret_hash).await?;
         entry.await?;
         let counted =
             DerivedUpdates { invites: vec![(invite, uses.saturating_add(1))], ..DerivedUpdates::default() };

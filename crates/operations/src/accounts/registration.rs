@@ -5,13 +5,12 @@ use std::{net::IpAddr, sync::Arc};
 use protocol::{ErrorCode, RoomId, UserId};
 use store::traits::accounts::{SERVER_INVITES, UserRecord};
 
+use super::{
+    Accounts,
+    joining::{Entrance, Invitation, Newcomer},
+};
 use crate::{
-    accounts::joining::{Entrance, Invitation, Newcomer},
-    auth::sign_ins::SignInTokens,
-    context::Operations,
-    error::Error,
-    principal::Principal,
-    server::settings::Registration,
+    credentials::sign_ins::SignInTokens, error::Error, policy::Registration, principal::Principal,
     validate::Validator,
 };
 
@@ -35,7 +34,7 @@ pub struct NewAccount<'a> {
     pub joins_default_rooms: bool,
 }
 
-impl Operations {
+impl Accounts {
     /// Creates an account for a client that is not signed in, and signs it in as the device `label`.
     ///
     /// # Errors
@@ -46,7 +45,7 @@ impl Operations {
         new: NewAccount<'_>,
         label: &str,
     ) -> Result<SignInTokens, Error> {
-        self.require_passwords()?;
+        self.server_rights.require_passwords()?;
         let invitation = match new.setup_token {
             Some(token) => self.check_setup_link(token).await.map(|()| None)?,
             None => self.check_registration(new.invite).await?,
@@ -71,14 +70,15 @@ impl Operations {
             &account,
             entered_email.filter(|email| !email.eq_ignore_ascii_case(&invited_email)),
         );
-        self.usage.note_active(account.user, self.clock.now());
-        Ok(self.auth.create_sign_in(account, label).await?)
+        self.usage.counter.note_active(account.user, self.clock.now());
+        Ok(self.credentials.create_sign_in(account, label).await?)
     }
 
     /// Refuses a client that may not register. Returns the invitation that it uses, if any.
     async fn check_registration(&self, link: Option<(RoomId, &str)>) -> Result<Option<Invitation>, Error> {
-        let (settings, refused) =
-            (self.settings().await?, |reason: &str| Err(Error::new(ErrorCode::Forbidden, reason)));
+        let (settings, refused) = (self.server_rights.settings().await?, |reason: &str| {
+            Err(Error::new(ErrorCode::Forbidden, reason))
+        });
         let invitation = match (settings.registration, link) {
             (Registration::Closed, _) => return refused("this server accepts no new accounts"),
             (Registration::Invited, None) => return refused("a new account needs an invitation link"),
@@ -106,7 +106,7 @@ impl Operations {
         let display_name = new.display_name.map_or_else(|| name.clone(), |name| rules.display_name(name));
         let full_name = new.full_name.map(|name| rules.full_name(name)).filter(|name| !name.is_empty());
         rules.finish()?;
-        let account = self.new_record(UserId::from_u128, name, new.password).await?;
+        let account = self.directory.new_record(UserId::from_u128, name, new.password).await?;
         Ok(UserRecord { email, display_name, full_name, ..account })
     }
 }

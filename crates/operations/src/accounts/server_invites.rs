@@ -11,16 +11,15 @@ use store::traits::{
     members::{InviteRecord, MAX_INVITES},
 };
 
-use super::stored_mails::MailedLink;
+use super::{Accounts, MailedLink};
 use crate::{
-    accounts::invitations::{link, new_invite},
     audit::Action,
-    context::Operations,
     error::Error,
+    links::invitations::{link, new_invite},
     mail,
+    policy::Registration,
     principal::Principal,
-    rights::AdminRole,
-    server::settings::Registration,
+    server_rights::AdminRole,
     validate::Validator,
 };
 
@@ -84,7 +83,10 @@ impl Record for InviteDetails {
     }
 }
 
-impl Operations {
+/// Most rooms that a newcomer joins by the settings, and by an invitation.
+const MAX_FIRST_ROOMS: usize = 20;
+
+impl Accounts {
     /// Creates a link, and returns it with its URL.
     ///
     /// # Errors
@@ -98,7 +100,7 @@ impl Operations {
         let limits = if is_administrator { OF_ADMINISTRATORS } else { OF_MEMBERS };
         let wish = self.checked_wish(wish, &limits).await?;
         if let Some(email) = &wish.email {
-            self.refuse_imported_address(email).await?;
+            self.directory.refuse_imported_address(email).await?;
         }
         let now = self.clock.now();
         let count = self.store.invites(SERVER_INVITES, now).await?.len() + 1;
@@ -108,7 +110,7 @@ impl Operations {
             "this server has too many invitation links: revoke some".to_owned(),
         )?;
         if !is_administrator {
-            self.rates.server_invites.take(&by.author())?;
+            self.invites_by_user.take(&by.author())?;
         }
         let max_uses = wish.max_uses.or((!is_administrator).then_some(limits.uses));
         self.store_and_mail_invite(by, InviteWish { max_uses, ..wish }).await
@@ -122,8 +124,8 @@ impl Operations {
     ) -> Result<(InviteRecord, String), Error> {
         let (InviteWish { lifetime, max_uses, rooms, email, guest }, now) = (wish, self.clock.now());
         if let Some(email) = &email {
-            self.rates.mails_by_administrator.take(&by.author())?;
-            self.rates.mails_to_address.take(&email.to_lowercase())?;
+            self.mails_by_administrator.take(&by.author())?;
+            self.mails_to_address.take(&email.to_lowercase())?;
         }
         let (invite, secret) =
             new_invite(&*self.random, SERVER_INVITES, by.author(), now..now + lifetime, max_uses);
@@ -136,12 +138,14 @@ impl Operations {
             guest,
             mail_failed: false,
         };
-        self.records().create(&details).await?;
+        self.store.records().create(&details).await?;
         let entry = by.action(Action::InviteCreated, invite.invite);
-        self.try_audit(details.email.iter().fold(entry, |entry, email| entry.with_detail(email))).await?;
+        self.audit
+            .try_record(details.email.iter().fold(entry, |entry, email| entry.with_detail(email)))
+            .await?;
         let url = link(&self.policy.public_url, SERVER_INVITES, &secret);
         if let Some(email) = &details.email {
-            let (name, days) = (self.settings().await?.name, lifetime.div_ceil(DAY));
+            let (name, days) = (self.server_rights.settings().await?.name, lifetime.div_ceil(DAY));
             let inviter = self.store.user(by.author()).await?.map(|account| account.display_name);
             let mail = mail::invitation(email, name.as_deref(), inviter.as_deref(), &url, days);
             self.send_stored(MailedLink::Invitation(invite.invite), mail).await?;
@@ -151,14 +155,14 @@ impl Operations {
 
     /// The links that are neither revoked nor expired, newest first. Some may be used up.
     pub async fn server_invites(&self, by: Principal) -> Result<Vec<InviteRecord>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         Ok(self.store.invites(SERVER_INVITES, self.clock.now()).await?)
     }
 
     /// The details of a link. They are empty for links to rooms, and for those of earlier releases.
     pub async fn invite_details(&self, invite: InviteId) -> Result<InviteDetails, Error> {
         let empty = InviteDetails { invite, ..InviteDetails::default() };
-        Ok(self.records().get(empty.key()).await?.unwrap_or(empty))
+        Ok(self.store.records().get(empty.key()).await?.unwrap_or(empty))
     }
 
     /// Revokes a link to a room, or with [`SERVER_INVITES`] one to the server.
@@ -168,48 +172,51 @@ impl Operations {
         room: RoomId,
         invite: InviteId,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         if !self.store.revoke_invite(room, invite).await? {
             return Err(Error::new(ErrorCode::NotFound, format!("there is no invitation {invite}")));
         }
         let entry = by.action(Action::InviteRevoked, invite);
-        self.try_audit(if room == SERVER_INVITES { entry } else { entry.with_detail(room) }).await
+        self.audit.try_record(if room == SERVER_INVITES { entry } else { entry.with_detail(room) }).await
     }
 
-    pub(crate) async fn note_invite_use(&self, invite: InviteId, user: UserId) -> Result<(), Error> {
+    pub(super) async fn note_invite_use(&self, invite: InviteId, user: UserId) -> Result<(), Error> {
         let empty = InviteDetails { invite, ..InviteDetails::default() };
         let add = |stored: Option<InviteDetails>| {
             let stored = stored.unwrap_or_else(|| empty.clone());
             let used_by = [user].into_iter().chain(stored.used_by).take(SHOWN_USES).collect();
             Some(InviteDetails { email: None, used_by, ..stored })
         };
-        self.records().change(empty.key(), add).await?;
+        self.store.records().change(empty.key(), add).await?;
         Ok(())
     }
 
     /// Deletes the details of links that have expired or were revoked.
     pub(crate) async fn delete_old_invite_details(&self) -> Result<(), Error> {
         // In this order, because a new link is stored before its details.
-        let all = self.records::<InviteDetails>().list_all(0).await?;
+        let all = self.store.records::<InviteDetails>().list_all(0).await?;
         let valid = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
         let valid: HashSet<InviteId> = valid.iter().map(|invite| invite.invite).collect();
         for details in all.iter().filter(|details| !valid.contains(&details.invite)) {
-            self.records::<InviteDetails>().delete(details.key()).await?;
+            self.store.records::<InviteDetails>().delete(details.key()).await?;
         }
         Ok(())
     }
 
     /// Refuses a caller who may not create this link. Returns whether they are an administrator.
     pub(super) async fn require_inviter(&self, by: Principal, wish: &InviteWish) -> Result<bool, Error> {
-        if self.settings().await?.registration == Registration::Closed {
+        if self.server_rights.settings().await?.registration == Registration::Closed {
             let reason = "nobody can create an account with a link while auth.registration is \"closed\"";
             return Err(Error::new(ErrorCode::Conflict, reason));
         }
-        if self.admin_role(by).await? == Some(AdminRole::Full) {
+        if self.server_rights.admin_role(by).await? == Some(AdminRole::Full) {
             return Ok(true);
         }
         let is_plain = wish.rooms.is_empty() && wish.email.is_none() && !wish.guest;
-        if is_plain && matches!(by, Principal::User(..)) && self.permissions(by.author()).await?.invite {
+        if is_plain
+            && matches!(by, Principal::User(..))
+            && self.server_rights.permissions(by.author()).await?.invite
+        {
             return Ok(false);
         }
         Err(Error::new(ErrorCode::Forbidden, "only administrators of this server may create such a link"))
@@ -237,5 +244,32 @@ impl Operations {
             email,
             ..wish
         })
+    }
+
+    /// Checks the rooms that new accounts are to join, and removes repeats.
+    pub(crate) async fn rooms_for_newcomers(
+        &self,
+        field: &'static str,
+        chosen: Vec<RoomId>,
+    ) -> Result<Vec<RoomId>, Error> {
+        let is_short = chosen.len() <= MAX_FIRST_ROOMS;
+        Validator::check(|rules| rules.require(is_short, field, format!("at most {MAX_FIRST_ROOMS} rooms")))?;
+        let mut rooms = Vec::new();
+        for room in chosen {
+            match self.directory.named_room(room).await {
+                Ok(found) if found.encryption.is_some() => {
+                    return Err(Error::field(field, "must not name an encrypted room"));
+                }
+                Ok(found) if found.archived => {
+                    return Err(Error::field(field, "must not name an archived room"));
+                }
+                Ok(_) => rooms.extend((!rooms.contains(&room)).then_some(room)),
+                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {
+                    return Err(Error::field(field, "names a room that does not exist"));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(rooms)
     }
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use actors::PeerId;
-use protocol::{InviteId, Millis, UserId};
+use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use store::{
     StoreError,
@@ -19,11 +19,10 @@ use store::{
 };
 use tokio::time::sleep;
 
-use super::server_invites::InviteDetails;
+use super::{Accounts, MailedLink, server_invites::InviteDetails};
 use crate::{
     audit::Action,
-    auth::vault::Sealed,
-    context::Operations,
+    credentials::vault::Sealed,
     error::Error,
     mail::{Mail, Receipt},
     principal::{OPERATOR, Principal},
@@ -35,14 +34,6 @@ const SLOT: u128 = 0;
 const LIFETIME: Millis = 7 * 24 * 60 * 60_000;
 /// The pause after a failure of the store.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
-
-/// What a mail has a link to.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum MailedLink {
-    Invitation(InviteId),
-    ImportedAccount(UserId),
-}
 
 /// Its JSON is a stored format.
 #[derive(Clone, Serialize, Deserialize)]
@@ -71,16 +62,19 @@ impl Record for StoredMail {
     }
 }
 
-impl Operations {
+impl Accounts {
     /// Queues a mail, and stores it unless servers of 0.4.0 may still run.
-    pub(crate) async fn send_stored(&self, link: MailedLink, mail: Mail) -> Result<(), Error> {
-        let content =
-            self.auth.vault().await?.seal(OPERATOR, &(&mail.to, &mail.subject, &mail.text), &*self.random);
+    pub(super) async fn send_stored(&self, link: MailedLink, mail: Mail) -> Result<(), Error> {
+        let content = self.credentials.vault().await?.seal(
+            OPERATOR,
+            &(&mail.to, &mail.subject, &mail.text),
+            &*self.random,
+        );
         let (id, stored_at) = (RecordId::from_u128(self.random.bits()), self.clock.now());
         let stored = StoredMail { id, link, content, stored_at, holder: self.rooms.this_node() };
         // First, so that the search for abandoned mails leaves it alone.
-        self.mailer()?.held().insert(id);
-        match self.records().create(&stored).await {
+        self.links.mailer()?.held().insert(id);
+        match self.store.records().create(&stored).await {
             Ok(_) | Err(StoreError::NotFinalised(_)) => {}
             Err(error) => {
                 self.release_mail(id);
@@ -105,7 +99,7 @@ impl Operations {
                 operations.release_mail(stored.id);
             });
         });
-        self.mailer()?.send(Mail { receipt, ..mail });
+        self.links.mailer()?.send(Mail { receipt, ..mail });
         Ok(())
     }
 
@@ -117,7 +111,7 @@ impl Operations {
                     let fail = |details: Option<InviteDetails>| {
                         Some(InviteDetails { mail_failed: true, ..details? })
                     };
-                    self.records().change((0, invite.as_u128()), fail).await?;
+                    self.store.records().change((0, invite.as_u128()), fail).await?;
                     invite.to_string()
                 }
                 MailedLink::ImportedAccount(user) => {
@@ -125,9 +119,9 @@ impl Operations {
                     user.to_string()
                 }
             };
-            self.audit(Principal::Operator.action(Action::MailFailed, subject).with_detail(to)).await;
+            self.audit.record(Principal::Operator.action(Action::MailFailed, subject).with_detail(to)).await;
         }
-        Ok(self.records::<StoredMail>().delete(stored.key()).await.map(drop)?)
+        Ok(self.store.records::<StoredMail>().delete(stored.key()).await.map(drop)?)
     }
 
     /// Sends the mails of servers that are gone, now and whenever the cluster changes.
@@ -149,22 +143,22 @@ impl Operations {
             return Ok(());
         }
         let (others, holder) = (self.rooms.other_nodes(), self.rooms.this_node());
-        for listed in self.records::<StoredMail>().list_all(SLOT).await? {
+        for listed in self.store.records::<StoredMail>().list_all(SLOT).await? {
             let is_held = listed.holder.is_some_and(|node| others.contains(&node));
-            if is_held || self.mailer()?.held().contains(&listed.id) {
+            if is_held || self.links.mailer()?.held().contains(&listed.id) {
                 continue;
             }
-            let content = self.auth.vault().await?.open(OPERATOR, &listed.content);
+            let content = self.credentials.vault().await?.open(OPERATOR, &listed.content);
             let Some((to, subject, text)) = content else {
                 self.finish_stored(&listed, "", false).await?;
                 continue;
             };
             if !self.is_still_wanted(listed.link).await? {
-                self.records::<StoredMail>().delete(listed.key()).await?;
+                self.store.records::<StoredMail>().delete(listed.key()).await?;
             } else if let Some(stored) =
-                self.records().change(listed.key(), |now| Some(StoredMail { holder, ..now? })).await?
+                self.store.records().change(listed.key(), |now| Some(StoredMail { holder, ..now? })).await?
             {
-                self.mailer()?.held().insert(stored.id);
+                self.links.mailer()?.held().insert(stored.id);
                 self.queue_stored(stored, Mail { to, subject, text, ..Mail::default() })?;
             }
         }

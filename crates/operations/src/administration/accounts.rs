@@ -8,34 +8,31 @@ use store::{
     traits::accounts::{AccountState, ProfileChange, UserRecord},
 };
 
+use super::Administration;
 use crate::{
-    accounts::{guests::refuse_backend_user, name_taken},
-    audit::Action,
-    context::Operations,
-    error::Error,
-    principal::Principal,
+    audit::Action, directory::new_accounts::name_taken, error::Error, principal::Principal,
     validate::Validator,
 };
 
-impl Operations {
+impl Administration {
     /// Sets a user's password, and signs out all their devices.
     pub async fn set_password(&self, by: Principal, user: UserId, password: &str) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.existing_user(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.existing_user(user).await?;
         Validator::check(|rules| rules.password_length("password", password))?;
-        self.store.set_password(user, &self.auth.hash_password(password).await?).await?;
-        self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
-        self.try_audit(by.action(Action::AccountPasswordReset, user)).await
+        self.store.set_password(user, &self.credentials.hash_password(password).await?).await?;
+        self.sessions.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.audit.try_record(by.action(Action::AccountPasswordReset, user)).await
     }
 
     /// Signs out all devices of a user, and revokes the tokens of their bots.
     pub async fn revoke_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.managed_account(by, user).await?;
-        self.require_reauthentication(user).await?;
-        self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
-        self.revoke_tokens_of_bots(user).await?;
-        self.try_audit(by.action(Action::SessionAllEnded, user)).await
+        self.server_rights.require_administrator(by).await?;
+        self.directory.managed_account(by, user).await?;
+        self.provider_sessions.require_reauthentication(user).await?;
+        self.sessions.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.account_states.revoke_tokens_of_bots(user).await?;
+        self.audit.try_record(by.action(Action::SessionAllEnded, user)).await
     }
 
     /// Disables an account, and revokes its sessions, its invitation links and the tokens of its bots. An administrator loses that role.
@@ -43,16 +40,17 @@ impl Operations {
     /// # Errors
     /// `conflict` for the last administrator, unless the operator asks.
     pub async fn disable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.managed_account(by, user).await?;
-        self.remove_role_before_disabling(by, user).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.managed_account(by, user).await?;
+        self.administrators.remove_role_before_disabling(by, user).await?;
         let mut recorded = Ok(());
-        self.disable_and(user, async {
-            recorded = self.try_audit(by.action(Action::AccountDisabled, user)).await
-        })
-        .await?;
+        self.account_states
+            .disable_and(user, async {
+                recorded = self.audit.try_record(by.action(Action::AccountDisabled, user)).await
+            })
+            .await?;
         if is_bot(user) {
-            self.revoke_everything(user).await?;
+            self.account_states.revoke_everything(user).await?;
         }
         recorded
     }
@@ -60,12 +58,12 @@ impl Operations {
     /// Lets a disabled user sign in again, or gives a suspended user a new grace period. Only the operator can enable an erased account,
     /// which shows its user name again. An unfinished erasure is finished first.
     pub async fn enable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        let account = self.managed_account(by, user).await?;
-        self.restart_grace_period(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        let account = self.directory.managed_account(by, user).await?;
+        self.provider_sessions.restart_grace_period(user).await?;
         match account.state {
-            AccountState::Suspended if self.is_admitted_by_provider(user).await? => {
-                return self.lift_suspension(by, account).await.map(drop);
+            AccountState::Suspended if self.provider_sessions.is_admitted_by_provider(user).await? => {
+                return self.account_states.lift_suspension(by, account).await.map(drop);
             }
             AccountState::Suspended => {
                 return Err(Error::new(
@@ -73,11 +71,11 @@ impl Operations {
                     "no provider admits this user, so only their next sign-in lifts the suspension",
                 ));
             }
-            AccountState::Active | AccountState::Disabled => self.enable(user).await?,
+            AccountState::Active | AccountState::Disabled => self.account_states.enable(user).await?,
             AccountState::Erasing | AccountState::Erased if matches!(by, Principal::Operator) => {
                 // The state does not say whether the messages are erased, and the job leaves an enabled account alone.
-                Box::pin(self.finish_erasure(user)).await?;
-                self.change_state(user, &[AccountState::Erased], AccountState::Active).await?;
+                Box::pin(self.deletion.finish_erasure(user)).await?;
+                self.account_states.change_state(user, &[AccountState::Erased], AccountState::Active).await?;
                 let named = ProfileChange { display_name: Some(account.name), ..ProfileChange::default() };
                 self.store.update_profile(user, &named).await?;
                 self.users.profile_changed(user);
@@ -85,7 +83,7 @@ impl Operations {
             AccountState::Erasing | AccountState::Erased => return Err(erased()),
             AccountState::Deleted => return Err(Error::new(ErrorCode::Conflict, "this bot is deleted")),
         }
-        self.try_audit(by.action(Action::AccountEnabled, user)).await
+        self.audit.try_record(by.action(Action::AccountEnabled, user)).await
     }
 
     /// Changes the name that a user signs in with, their display name, or both.
@@ -99,8 +97,8 @@ impl Operations {
         name: Option<&str>,
         display_name: Option<&str>,
     ) -> Result<UserRecord, Error> {
-        self.require_administrator(by).await?;
-        let before = self.person(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        let before = self.directory.person(user).await?;
         if before.is_erased() {
             return Err(erased());
         }
@@ -115,69 +113,21 @@ impl Operations {
         self.store.update_profile(user, &ProfileChange { display_name, ..ProfileChange::default() }).await?;
         self.users.profile_changed(user);
         let old_name = if name.is_some_and(|name| name != before.name) { &before.name } else { "" };
-        self.try_audit(by.action(Action::AccountRenamed, user).with_detail(old_name)).await?;
-        self.existing_user(user).await
+        self.audit.try_record(by.action(Action::AccountRenamed, user).with_detail(old_name)).await?;
+        self.directory.existing_user(user).await
     }
 
     /// Lets all sessions expire after a restore, and returns their number. No server may be running.
     pub async fn expire_sessions(&self, by: Principal) -> Result<u64, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let count = restores::expire_sessions(&*self.store, self.clock.now()).await?;
         // It has the words of lost messages, under numbers that new messages will get.
-        self.remove_from_index(Forget::All).await?;
-        self.try_audit(by.action(Action::SessionAllExpired, count)).await?;
+        self.deletion.remove_from_index(Forget::All).await?;
+        self.audit.try_record(by.action(Action::SessionAllExpired, count)).await?;
         Ok(count)
-    }
-
-    /// The account of a person, or `not_found`.
-    pub(crate) async fn person(&self, user: UserId) -> Result<UserRecord, Error> {
-        let found = self.store.user(user).await?.filter(|_| !is_bot(user));
-        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))
-    }
-
-    /// The same, but the operator can also name a bot.
-    pub(crate) async fn managed_account(&self, by: Principal, user: UserId) -> Result<UserRecord, Error> {
-        if matches!(by, Principal::Operator) {
-            self.existing_user(user).await
-        } else {
-            self.person(user).await
-        }
-    }
-
-    /// The account of a person who can sign in; `conflict` if it is disabled, or belongs to a backend.
-    pub(crate) async fn enabled_person(&self, user: UserId) -> Result<UserRecord, Error> {
-        let account = self.person(user).await?;
-        refuse_backend_user(user)?;
-        if account.is_closed() {
-            return Err(Error::new(
-                ErrorCode::Conflict,
-                format!("the account {} is disabled", account.shown_name()),
-            ));
-        }
-        Ok(account)
-    }
-
-    /// The same, and `conflict` for a guest.
-    pub(crate) async fn unrestricted_person(&self, user: UserId) -> Result<UserRecord, Error> {
-        let account = self.enabled_person(user).await?;
-        if account.kind.is_restricted() {
-            return Err(Error::new(
-                ErrorCode::Conflict,
-                format!("the account {} is a guest", account.shown_name()),
-            ));
-        }
-        Ok(account)
     }
 }
 
 fn erased() -> Error {
     Error::new(ErrorCode::Conflict, "this account is erased")
-}
-
-/// Refuses a suspended user as the new owner of something, because they may have left.
-pub(super) fn require_active(account: &UserRecord) -> Result<(), Error> {
-    if account.may_act() {
-        return Ok(());
-    }
-    Err(Error::new(ErrorCode::Conflict, format!("the account {} is suspended", account.shown_name())))
 }

@@ -2,7 +2,7 @@
 
 use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{
-    ErrorCode, RoomId, UserId,
+    ErrorCode, UserId,
     entry::{Role, Visibility},
 };
 use store::{
@@ -20,9 +20,18 @@ use store::{
     },
 };
 
-use super::{Integration, IntegrationKind, accounts::require_active, rooms::is_named};
+use super::{
+    Administration,
+    integrations::{Integration, IntegrationKind},
+};
 use crate::{
-    audit::Action, bots::MAX_BOTS, context::Operations, error::Error, notices::Notice, principal::Principal,
+    account_states::bots::Created,
+    audit::Action,
+    bots::MAX_BOTS,
+    directory::{is_named, require_active},
+    error::Error,
+    notices::Notice,
+    principal::Principal,
 };
 
 /// Rooms of a bot that are read at once.
@@ -52,14 +61,7 @@ pub struct KeptSecrets {
     pub urls: bool,
 }
 
-/// The webhooks and commands that one user has created in a room.
-pub(crate) struct Created {
-    incoming: Vec<IncomingHook>,
-    pub(crate) outgoing: Vec<OutgoingHook>,
-    pub(crate) commands: Vec<Command>,
-}
-
-impl Operations {
+impl Administration {
     /// Makes `to` the owner of the rooms and bots of `from`, and the creator of their webhooks and commands.
     ///
     /// `from` knows the tokens of these bots, and may own the programs that outgoing webhooks and commands send to. So unless they are
@@ -76,23 +78,24 @@ impl Operations {
         kept: KeptSecrets,
     ) -> Result<HandOver, Error> {
         let replace_secrets = !kept.readers;
-        self.require_administrator(by).await?;
-        let (leaver, recipient) = (self.person(from).await?, self.unrestricted_person(to).await?);
+        self.server_rights.require_administrator(by).await?;
+        let (leaver, recipient) =
+            (self.directory.person(from).await?, self.directory.unrestricted_person(to).await?);
         require_active(&recipient)?;
         if from == to {
             return Err(Error::field("to", "must be another user"));
         }
-        let (bots, owned) = (self.bots_of(from).await?, self.bots_of(to).await?);
+        let (bots, owned) = (self.directory.bots_of(from).await?, self.directory.bots_of(to).await?);
         let count = bots.iter().filter(|bot| !owned.contains(bot)).count() + owned.len();
         Error::limit(count, MAX_BOTS, format!("{} would have more than {MAX_BOTS} bots", recipient.name))?;
         // First, so that the log also shows a hand-over that is interrupted.
-        self.try_audit(by.action(Action::AccountHandedOver, from).with_detail(to)).await?;
+        self.audit.try_record(by.action(Action::AccountHandedOver, from).with_detail(to)).await?;
         if !leaver.is_erased() {
-            let notice = Notice::HandOver { by: self.name_of(by).await?, to: recipient.name };
-            self.send_notice(from, self.random.bits(), &notice).await?;
+            let notice = Notice::HandOver { by: self.directory.name_of(by).await?, to: recipient.name };
+            self.notices.send_notice(from, self.random.bits(), &notice).await?;
         }
         if replace_secrets {
-            self.revoke_tokens_of_bots(from).await?;
+            self.account_states.revoke_tokens_of_bots(from).await?;
         }
         let mut done = HandOver::default();
         for room in rooms_ever_of(&*self.store, from).await? {
@@ -108,12 +111,12 @@ impl Operations {
             self.replace_secrets_of(by, from).await?;
         }
         let notice = Notice::HandOverReceived {
-            by: self.name_of(by).await?,
+            by: self.directory.name_of(by).await?,
             user: leaver.shown_name(),
             has_integrations: done.bots + done.webhooks > 0,
             secrets_replaced: replace_secrets,
         };
-        self.send_notice(to, self.random.bits(), &notice).await?;
+        self.notices.send_notice(to, self.random.bits(), &notice).await?;
         // Last, so that few failures can lose the new URLs. The room's administrators can always renew them again.
         let held = if kept.urls { Vec::new() } else { self.integrations_held_by(by, from).await? };
         for hook in held.into_iter().filter(|one| one.kind == IntegrationKind::IncomingWebhook) {
@@ -135,7 +138,8 @@ impl Operations {
         let role_of = async |user| {
             Ok::<_, Error>(self.store.member(room, user).await?.map_or(Role::Member, |member| member.role))
         };
-        let (is_owner, created) = (role_of(from).await? == Role::Owner, self.created_by(from, room).await?);
+        let (is_owner, created) =
+            (role_of(from).await? == Role::Owner, self.account_states.created_by(from, room).await?);
         // An outgoing webhook reads the room with the rights of its creator, who has to administer it.
         let needed = if is_owner {
             Role::Owner
@@ -145,7 +149,7 @@ impl Operations {
             Role::Admin
         };
         if role_of(to).await? < needed {
-            match self.add_with_role(by, room, to, needed).await {
+            match self.room_management.add_with_role(by, room, to, needed).await {
                 Err(Error::Refused(refusal))
                     if matches!(refusal.code, ErrorCode::Encrypted | ErrorCode::Conflict) =>
                 {
@@ -168,19 +172,6 @@ impl Operations {
         Ok(())
     }
 
-    pub(crate) async fn created_by(&self, user: UserId, room: RoomId) -> Result<Created, Error> {
-        let room = room.as_u128();
-        let mut created = Created {
-            incoming: self.records().list(room).await?,
-            outgoing: self.records().list(room).await?,
-            commands: self.records().list(room).await?,
-        };
-        created.incoming.retain(|hook| hook.created_by == user);
-        created.outgoing.retain(|hook| hook.created_by == user);
-        created.commands.retain(|command| command.created_by == user);
-        Ok(created)
-    }
-
     /// Returns how many there are.
     async fn set_creator(
         &self,
@@ -189,12 +180,15 @@ impl Operations {
         switch_off: bool,
     ) -> Result<u64, Error> {
         for hook in &incoming {
-            self.records().change(hook.key(), |hook| Some(IncomingHook { created_by, ..hook? })).await?;
+            self.store
+                .records()
+                .change(hook.key(), |hook| Some(IncomingHook { created_by, ..hook? }))
+                .await?;
         }
         for command in &commands {
             let hand_over =
                 |old: Command| Command { created_by, switched_off: old.switched_off || switch_off, ..old };
-            self.records().change(command.key(), |command| command.map(hand_over)).await?;
+            self.store.records().change(command.key(), |command| command.map(hand_over)).await?;
         }
         for hook in &outgoing {
             let hand_over = |hook: Option<OutgoingHook>| {
@@ -209,7 +203,7 @@ impl Operations {
                     ..hook
                 })
             };
-            if let Some(hook) = self.records().change(hook.key(), hand_over).await? {
+            if let Some(hook) = self.store.records().change(hook.key(), hand_over).await? {
                 self.restart_deliveries(&hook).await?;
             }
         }
@@ -229,21 +223,21 @@ impl Operations {
             if member.is_joined() && (has_owner || room.visibility == Visibility::Direct) {
                 kept.push(room.room);
             } else {
-                self.remove_bot_from(room.room, bot).await?;
+                self.account_states.remove_bot_from(room.room, bot).await?;
             }
         }
-        self.records().create(&OwnedBot { owner, bot }).await?;
-        self.records().change((bot.as_u128(), 0), |stored| Some(Bot { owner, ..stored? })).await?;
-        for token in self.records::<BotToken>().list(bot.as_u128()).await? {
+        self.store.records().create(&OwnedBot { owner, bot }).await?;
+        self.store.records().change((bot.as_u128(), 0), |stored| Some(Bot { owner, ..stored? })).await?;
+        for token in self.store.records::<BotToken>().list(bot.as_u128()).await? {
             let hand_over =
                 |old: BotToken| BotToken { owner, first_owner: old.first_owner.or(Some(from)), ..old };
-            self.records().change(token.key(), |token| token.map(hand_over)).await?;
+            self.store.records().change(token.key(), |token| token.map(hand_over)).await?;
         }
         for room in kept {
             // A room that is active remembers the owner, and looks it up again with this command.
             self.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
         }
-        self.records::<OwnedBot>().delete(OwnedBot { owner: from, bot }.key()).await?;
+        self.store.records::<OwnedBot>().delete(OwnedBot { owner: from, bot }.key()).await?;
         self.users.profile_changed(bot);
         Ok(())
     }

@@ -15,8 +15,10 @@ use store::{
     traits::{accounts::AccountKind, documents::Record, kinds::SLOTS, paging::Pager},
 };
 
-use super::rooms::CONCURRENT;
-use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
+use super::Administration;
+use crate::{
+    audit::Action, error::Error, principal::Principal, room_management::by_administrators::CONCURRENT,
+};
 
 /// Accounts that are read at once.
 const PAGE: usize = 1_000;
@@ -68,7 +70,7 @@ impl Integration {
     }
 }
 
-impl Operations {
+impl Administration {
     /// All integrations, by id.
     pub async fn integrations(
         &self,
@@ -76,10 +78,11 @@ impl Operations {
         after: Option<RecordId>,
         limit: usize,
     ) -> Result<Listing<Integration>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         self.require_bot_list().await?;
         let from = after.map_or(0, |id| id.as_u128().saturating_add(1));
         let mut ids: Vec<u128> = self
+            .store
             .records::<ListedHook>()
             .list_from(0, from)
             .await?
@@ -88,7 +91,8 @@ impl Operations {
             .collect();
         for slot in 0..SLOTS {
             ids.extend(
-                self.records::<ListedBot>()
+                self.store
+                    .records::<ListedBot>()
                     .list_from(slot, from)
                     .await?
                     .iter()
@@ -108,7 +112,7 @@ impl Operations {
         id: RecordId,
         switched_off: bool,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let found = self.existing_integration(id).await?;
         match found.room {
             None => self.switch_bot(UserId::from_u128(id.as_u128()), switched_off).await?,
@@ -117,7 +121,7 @@ impl Operations {
         let action =
             if switched_off { Action::IntegrationSwitchedOff } else { Action::IntegrationSwitchedOn };
         let room = found.room.map(|room| room.to_string()).unwrap_or_default();
-        self.try_audit(by.action(action, id).with_detail(room)).await
+        self.audit.try_record(by.action(action, id).with_detail(room)).await
     }
 
     /// Lets an integration keep working while its present owner is suspended, or takes that back.
@@ -130,31 +134,31 @@ impl Operations {
         id: RecordId,
         is_exempt: bool,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let found = self.existing_integration(id).await?;
         let issued = found
             .issued()
             .ok_or_else(|| Error::new(ErrorCode::Conflict, "an incoming webhook never pauses"))?;
         let exemption = Exemption { owner: found.owner, id };
         if is_exempt {
-            self.records().create(&exemption).await?;
+            self.store.records().create(&exemption).await?;
         } else {
-            self.records::<Exemption>().delete(exemption.key()).await?;
+            self.store.records::<Exemption>().delete(exemption.key()).await?;
         }
         if let Issued::Bot(bot) = issued {
-            self.disconnect_unless_valid(bot, found.owner).await?;
+            self.account_states.disconnect_unless_valid(bot, found.owner).await?;
         }
         if let Some(hook) = &found.outgoing {
             self.restart_deliveries(hook).await?;
         }
         let action =
             if is_exempt { Action::IntegrationExempted } else { Action::IntegrationExemptionRemoved };
-        self.try_audit(by.action(action, id).with_detail(found.owner)).await
+        self.audit.try_record(by.action(action, id).with_detail(found.owner)).await
     }
 
     /// The outgoing webhooks whose last attempt has failed, or which have stopped for that reason.
     pub(super) async fn failing_webhooks(&self) -> Result<Vec<Integration>, Error> {
-        let listed = self.records::<ListedHook>().list(0).await?;
+        let listed = self.store.records::<ListedHook>().list(0).await?;
         let mut hooks = self.find_integrations(listed.iter().map(|hook| hook.id.as_u128()).collect()).await?;
         let is_failing = |hook: &OutgoingHook| {
             matches!(
@@ -168,14 +172,18 @@ impl Operations {
 
     pub(super) async fn all_integration_ids(&self) -> Result<Vec<u128>, Error> {
         self.require_bot_list().await?;
-        let hooks = self.records::<ListedHook>().list_all(0).await?;
-        let bots = self.records::<ListedBot>().list_slots().await?;
+        let hooks = self.store.records::<ListedHook>().list_all(0).await?;
+        let bots = self.store.records::<ListedBot>().list_slots().await?;
         let hook_ids = hooks.iter().map(|hook| hook.id.as_u128());
         Ok(hook_ids.chain(bots.iter().map(|listed| listed.bot.as_u128())).collect())
     }
 
     async fn require_bot_list(&self) -> Result<(), Error> {
-        if self.administration().await?.are_bots_listed { Ok(()) } else { self.list_all_bots().await }
+        if self.server_rights.administration().await?.are_bots_listed {
+            Ok(())
+        } else {
+            self.list_all_bots().await
+        }
     }
 
     /// Adds the bots that earlier releases have created to the list of all bots.
@@ -183,19 +191,21 @@ impl Operations {
         let mut pager = Pager::default();
         while pager.has_more() {
             for account in pager.advance(self.store.all_users(pager.cursor(), PAGE).await?) {
-                if is_bot(account.user) && self.bot(account.user).await?.is_some() {
+                if is_bot(account.user) && self.directory.bot(account.user).await?.is_some() {
                     let listed = ListedBot { bot: account.user };
-                    self.records()
+                    self.store
+                        .records()
                         .change(listed.key(), |stored| stored.is_none().then(|| listed.clone()))
                         .await?;
                 }
             }
         }
-        self.change_administration(|document| {
-            document.are_bots_listed = true;
-            Ok(())
-        })
-        .await
+        self.server_rights
+            .change_administration(|document| {
+                document.are_bots_listed = true;
+                Ok(())
+            })
+            .await
     }
 
     /// Makes the server that delivers an outgoing webhook read it again.
@@ -204,17 +214,17 @@ impl Operations {
             let resumed = listed.map_or(0, |listed| listed.resumed + 1);
             (hook.state == HookState::Active).then(|| ListedHook::of(hook, resumed))
         };
-        self.records().change(ListedHook::of(hook, 0).key(), next).await?;
+        self.store.records().change(ListedHook::of(hook, 0).key(), next).await?;
         Ok(())
     }
 
     async fn switch_bot(&self, bot: UserId, switched_off: bool) -> Result<(), Error> {
         if switched_off {
-            return self.disable(bot).await;
+            return self.account_states.disable(bot).await;
         }
         // If its owner has named it like the bot of a webhook, it was read as one from the columns of version 0.2.0.
         self.store.set_kind(bot, AccountKind::Bot).await?;
-        self.enable(bot).await
+        self.account_states.enable(bot).await
     }
 
     async fn switch_in_room(
@@ -225,12 +235,12 @@ impl Operations {
     ) -> Result<(), Error> {
         let key = (room.as_u128(), found.id.as_u128());
         if found.kind == IntegrationKind::IncomingWebhook {
-            self.records().change(key, |hook| Some(IncomingHook { switched_off, ..hook? })).await?;
+            self.store.records().change(key, |hook| Some(IncomingHook { switched_off, ..hook? })).await?;
         } else if found.kind == IntegrationKind::Command {
             let key = Command::key_of(room, found.name.trim_start_matches('/'));
-            self.records().change(key, |command| Some(Command { switched_off, ..command? })).await?;
+            self.store.records().change(key, |command| Some(Command { switched_off, ..command? })).await?;
         } else if let Some(hook) =
-            self.records().change(key, |hook| Some(OutgoingHook { switched_off, ..hook? })).await?
+            self.store.records().change(key, |hook| Some(OutgoingHook { switched_off, ..hook? })).await?
         {
             self.restart_deliveries(&hook).await?;
         }
@@ -270,8 +280,10 @@ impl Operations {
         };
         let bot = UserId::from_u128(id);
         if !is_bot(bot) {
-            let Some(ListedHook { room, .. }) = self.records().get((0, id)).await? else { return Ok(None) };
-            return Ok(self.records::<OutgoingHook>().get((room.as_u128(), id)).await?.map(|hook| {
+            let Some(ListedHook { room, .. }) = self.store.records().get((0, id)).await? else {
+                return Ok(None);
+            };
+            return Ok(self.store.records::<OutgoingHook>().get((room.as_u128(), id)).await?.map(|hook| {
                 Integration {
                     outgoing: Some(hook.clone()),
                     ..described(
@@ -284,7 +296,7 @@ impl Operations {
                 }
             }));
         }
-        let Some(Bot { owner, room, .. }) = self.bot(bot).await? else { return Ok(None) };
+        let Some(Bot { owner, room, .. }) = self.directory.bot(bot).await? else { return Ok(None) };
         let Some(place) = room else {
             let account = self.store.user(bot).await?;
             return Ok(account.map(|account| {
@@ -292,9 +304,9 @@ impl Operations {
                 described(IntegrationKind::Bot, account.display_name, owner, None, switched_off)
             }));
         };
-        if let Some(hook) = self.records::<IncomingHook>().get((place.as_u128(), id)).await? {
+        if let Some(hook) = self.store.records::<IncomingHook>().get((place.as_u128(), id)).await? {
             let validity =
-                if self.has_lost_its_user(&hook).await? { Validity::Invalid } else { Validity::Valid };
+                if self.bots.has_lost_its_user(&hook).await? { Validity::Invalid } else { Validity::Valid };
             let kind = IntegrationKind::IncomingWebhook;
             return Ok(Some(Integration {
                 validity,
@@ -302,6 +314,7 @@ impl Operations {
             }));
         }
         let command = self
+            .store
             .records::<Command>()
             .list(place.as_u128())
             .await?

@@ -13,8 +13,8 @@ use store::{
     },
 };
 
-use super::rooms::is_named;
-use crate::{context::Operations, error::Error, principal::Principal, rights::AdminRole};
+use super::Administration;
+use crate::{directory::is_named, error::Error, principal::Principal, server_rights::AdminRole};
 
 /// Most reads for one page of a filtered list.
 const MAX_READS: usize = 20;
@@ -70,7 +70,7 @@ pub struct AccountDetails {
     pub bots: Vec<UserRecord>,
 }
 
-impl Operations {
+impl Administration {
     /// The people who match a filter. A page may be short or empty, and still have a next one.
     pub async fn find_people(
         &self,
@@ -79,7 +79,7 @@ impl Operations {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<AccountSummary>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let filter = PeopleFilter { text: filter.text.trim().trim_start_matches('@'), ..filter };
         let (mut items, mut next) = (Vec::new(), cursor.map(str::to_owned));
         for _ in 0..MAX_READS {
@@ -99,7 +99,7 @@ impl Operations {
         by: Principal,
         mut cursor: Option<String>,
     ) -> Result<Listing<((AccountKind, AccountState), u64)>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let mut counts = BTreeMap::new();
         for _ in 0..COUNTED / PAGE {
             let page = self.store.all_users(cursor.as_deref(), PAGE).await?;
@@ -147,8 +147,8 @@ impl Operations {
 
     /// One person, with rooms, devices and bots.
     pub async fn account_details(&self, by: Principal, user: UserId) -> Result<AccountDetails, Error> {
-        self.require_administrator(by).await?;
-        let summary = self.summarise_account(self.person(user).await?).await?;
+        self.server_rights.require_administrator(by).await?;
+        let summary = self.summarise_account(self.directory.person(user).await?).await?;
         let mut rooms = joined_rooms(&*self.store, user, |one| is_named(&one.room)).await?;
         rooms.sort_by_cached_key(|one| store::fold(&one.room.name));
         let mut devices = self.store.sign_ins(user).await?;
@@ -157,17 +157,18 @@ impl Operations {
             summary,
             rooms,
             devices,
-            bots: self.store.users(&self.bots_of(user).await?).await?,
+            bots: self.store.users(&self.directory.bots_of(user).await?).await?,
         })
     }
 
     /// Adds last visits and roles to accounts that an operation has returned.
     pub async fn summarise_accounts(&self, accounts: Vec<UserRecord>) -> Result<Vec<AccountSummary>, Error> {
         let ids: Vec<UserId> = accounts.iter().map(|account| account.user).collect();
-        let (document, visits) = (self.administration().await?, self.store.last_seen(&ids).await?);
+        let (document, visits) =
+            (self.server_rights.administration().await?, self.store.last_seen(&ids).await?);
         let online = join_all(ids.iter().map(|user| self.users.is_online(*user))).await;
         let summary = |((account, last_visit), is_online): ((UserRecord, _), _)| {
-            let role = self.permissions_in(&document, account.user).administration;
+            let role = self.server_rights.permissions_in(&document, account.user).administration;
             AccountSummary { account, last_visit, is_online, role }
         };
         Ok(accounts.into_iter().zip(visits).zip(online).map(summary).collect())

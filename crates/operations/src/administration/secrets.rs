@@ -17,8 +17,11 @@ use store::{
     traits::accounts::UserRecord,
 };
 
-use super::{Integration, IntegrationKind, rooms::CONCURRENT};
-use crate::{context::Operations, error::Error, principal::Principal};
+use super::{
+    Administration,
+    integrations::{Integration, IntegrationKind},
+};
+use crate::{error::Error, principal::Principal, room_management::by_administrators::CONCURRENT};
 
 /// Accounts that are read at once.
 const PAGE: usize = 200;
@@ -32,7 +35,7 @@ pub struct WorkingSecret {
     pub holder: UserId,
 }
 
-impl Operations {
+impl Administration {
     /// The secrets of a user that work, apart from the tokens of the bots that they own. It reads all integrations of the server.
     pub async fn working_secrets_of(&self, by: Principal, user: UserId) -> Result<Vec<WorkingSecret>, Error> {
         let held = self.integrations_held_by(by, user).await?.into_iter().filter(works);
@@ -41,7 +44,7 @@ impl Operations {
 
     /// The same, with those that are switched off or have stopped: their secrets would work again with them.
     pub async fn integrations_held_by(&self, by: Principal, user: UserId) -> Result<Vec<Integration>, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let mut held = Vec::new();
         for (id, _) in self.all_holders().await?.into_iter().filter(|(_, holder)| *holder == user) {
             held.extend(self.find_integration(id).await?);
@@ -54,12 +57,12 @@ impl Operations {
     /// # Errors
     /// `not_found`; `conflict` for another kind of integration.
     pub async fn renew_webhook_url(&self, by: Principal, id: RecordId) -> Result<String, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let found = self.existing_integration(id).await?;
         let Some(room) = found.room.filter(|_| found.kind == IntegrationKind::IncomingWebhook) else {
             return Err(Error::new(ErrorCode::Conflict, "only an incoming webhook has a URL to renew"));
         };
-        let (_, token) = self.replace_hook_token(by, room, UserId::from_u128(id.as_u128())).await?;
+        let (_, token) = self.bots.replace_hook_token(by, room, UserId::from_u128(id.as_u128())).await?;
         Ok(format!("{}/v1/hooks/{}", self.policy.public_url, token.text()))
     }
 
@@ -85,9 +88,10 @@ impl Operations {
         for integration in self.integrations_held_by(by, user).await? {
             match integration.kind {
                 IntegrationKind::Bot => {
-                    let (tokens, _) = self.tokens_of(UserId::from_u128(integration.id.as_u128())).await?;
+                    let (tokens, _) =
+                        self.bots.tokens_of(UserId::from_u128(integration.id.as_u128())).await?;
                     for token in tokens.iter().filter(|token| token.first_owner == Some(user)) {
-                        self.delete_token(token).await?;
+                        self.bots.delete_token(token).await?;
                     }
                 }
                 IntegrationKind::Command | IntegrationKind::OutgoingWebhook if !integration.switched_off => {
@@ -112,22 +116,28 @@ impl Operations {
     async fn holders_of(&self, id: u128) -> Result<BTreeSet<UserId>, Error> {
         let bot = UserId::from_u128(id);
         if !is_bot(bot) {
-            let Some(ListedHook { room, .. }) = self.records().get((0, id)).await? else {
+            let Some(ListedHook { room, .. }) = self.store.records().get((0, id)).await? else {
                 return Ok(BTreeSet::new());
             };
-            let hook = self.records::<OutgoingHook>().get((room.as_u128(), id)).await?;
+            let hook = self.store.records::<OutgoingHook>().get((room.as_u128(), id)).await?;
             return Ok(hook.iter().map(|hook| hook.first_creator.unwrap_or(hook.created_by)).collect());
         }
-        match self.bot(bot).await? {
+        match self.directory.bot(bot).await? {
             // The bot of a webhook or command keeps its first owner.
             Some(Bot { owner, room: Some(room), .. }) => {
-                let hook = self.records::<IncomingHook>().get((room.as_u128(), id)).await?;
+                let hook = self.store.records::<IncomingHook>().get((room.as_u128(), id)).await?;
                 Ok([hook.and_then(|hook| hook.renewed_by).unwrap_or(owner)].into())
             }
             Some(_)
-                if self.records::<BotToken>().list(id).await?.iter().any(|one| one.first_owner.is_some()) =>
+                if self
+                    .store
+                    .records::<BotToken>()
+                    .list(id)
+                    .await?
+                    .iter()
+                    .any(|one| one.first_owner.is_some()) =>
             {
-                Ok(self.tokens_of(bot).await?.0.iter().filter_map(|token| token.first_owner).collect())
+                Ok(self.bots.tokens_of(bot).await?.0.iter().filter_map(|token| token.first_owner).collect())
             }
             Some(_) | None => Ok(BTreeSet::new()),
         }

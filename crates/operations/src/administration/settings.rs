@@ -1,19 +1,17 @@
 //! Changes the settings of the server.
 
-use protocol::{ErrorCode, FileId, Millis, RoomId, limits};
+use protocol::{FileId, Millis, RoomId, limits};
 
+use super::Administration;
 use crate::{
     audit::Action,
-    context::Operations,
     error::Error,
     notices::NOTICES_BOT,
+    policy::{Allowed, Registration},
     principal::Principal,
-    server::settings::{Allowed, Registration, SecondFactorRule, Settings},
+    server_rights::settings::{SecondFactorRule, Settings},
     validate::Validator,
 };
-
-/// Most rooms that a newcomer joins by the settings, and by an invitation.
-const MAX_FIRST_ROOMS: usize = 20;
 
 /// New values for the fields of [`Settings`]. `None` keeps a value, and an empty text removes it.
 #[derive(Debug, Clone, Default)]
@@ -58,85 +56,60 @@ impl SettingsChange {
     }
 }
 
-impl Operations {
+impl Administration {
     /// Changes the settings on all servers, and returns them.
     ///
     /// # Errors
     /// `invalid`, also for another value of a setting that the configuration fixes; `conflict` for a restriction that some servers
     /// would not enforce, and for a setting that they would drop.
     pub async fn change_settings(&self, by: Principal, change: SettingsChange) -> Result<Settings, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let mut change = self.checked_change(change)?;
         if let Some(rooms) = change.default_rooms.take() {
-            change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
+            change.default_rooms = Some(self.accounts.rooms_for_newcomers("default_rooms", rooms).await?);
         }
         let mut changed = Vec::new();
-        self.change_administration(|document| {
-            if change.registration.is_some() {
-                document.settings.registration = self.registration_in(document);
-                document.is_registration_chosen = true;
-            }
-            changed = change.clone().apply(&mut document.settings, self.clock.now());
-            document.is_set_up = true;
-            document.is_sso_binding |= change.require_sso == Some(true);
-            if changed.contains(&"second_factor") {
-                document.settings.second_factor_since = self.clock.now();
-            }
-            Ok(())
-        })
-        .await?;
+        self.server_rights
+            .change_administration(|document| {
+                if change.registration.is_some() {
+                    document.settings.registration = self.server_rights.registration_in(document);
+                    document.is_registration_chosen = true;
+                }
+                changed = change.clone().apply(&mut document.settings, self.clock.now());
+                document.is_set_up = true;
+                document.is_sso_binding |= change.require_sso == Some(true);
+                if changed.contains(&"second_factor") {
+                    document.settings.second_factor_since = self.clock.now();
+                }
+                Ok(())
+            })
+            .await?;
         if !changed.is_empty() {
-            self.try_audit(by.action(Action::SettingsChanged, changed.join(" "))).await?;
+            self.audit.try_record(by.action(Action::SettingsChanged, changed.join(" "))).await?;
         }
-        self.settings().await
+        self.server_rights.settings().await
     }
 
     /// Creates the account that a logo has to be stored for.
     pub async fn prepare_logo(&self, by: Principal) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.create_notices_bot().await
+        self.server_rights.require_administrator(by).await?;
+        self.notices.create_notices_bot().await
     }
 
     /// Sets or removes the logo, which is a picture of [`NOTICES_BOT`].
     pub async fn set_logo(&self, by: Principal, logo: Option<FileId>) -> Result<(), Error> {
         self.prepare_logo(by).await?;
         let before = self.store.set_avatar(NOTICES_BOT, logo).await?;
-        self.change_administration(|document| {
-            document.settings.logo = logo;
-            Ok(())
-        })
-        .await?;
+        self.server_rights
+            .change_administration(|document| {
+                document.settings.logo = logo;
+                Ok(())
+            })
+            .await?;
         if let Some(before) = before {
             self.store.put_file_checks(&[before.as_u128()], self.clock.now()).await?;
         }
-        self.try_audit(by.action(Action::SettingsChanged, "logo")).await
-    }
-
-    /// Checks the rooms that new accounts are to join, and removes repeats.
-    pub(crate) async fn rooms_for_newcomers(
-        &self,
-        field: &'static str,
-        chosen: Vec<RoomId>,
-    ) -> Result<Vec<RoomId>, Error> {
-        let is_short = chosen.len() <= MAX_FIRST_ROOMS;
-        Validator::check(|rules| rules.require(is_short, field, format!("at most {MAX_FIRST_ROOMS} rooms")))?;
-        let mut rooms = Vec::new();
-        for room in chosen {
-            match self.named_room(room).await {
-                Ok(found) if found.encryption.is_some() => {
-                    return Err(Error::field(field, "must not name an encrypted room"));
-                }
-                Ok(found) if found.archived => {
-                    return Err(Error::field(field, "must not name an archived room"));
-                }
-                Ok(_) => rooms.extend((!rooms.contains(&room)).then_some(room)),
-                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {
-                    return Err(Error::field(field, "names a room that does not exist"));
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(rooms)
+        self.audit.try_record(by.action(Action::SettingsChanged, "logo")).await
     }
 
     /// Normalises the texts, and leaves out what the configuration fixes.

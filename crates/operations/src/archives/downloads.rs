@@ -10,16 +10,16 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use super::{
+    Archives,
     export::{EXPORT_QUEUE, ExportScope},
     reachable,
 };
 use crate::{
     audit::Action,
-    context::Operations,
     error::Error,
     file_service::FileAccess,
     principal::{Principal, SignedIn},
-    sign_in::pending::Step,
+    sessions::pending::Step,
 };
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -34,15 +34,18 @@ impl Step for Download {
     const LIFETIME: Millis = 5 * 60_000;
 }
 
-impl Operations {
+/// Users who download their data from one server at the same time. Each download reads all their rooms. Further ones are refused.
+pub(crate) const DOWNLOADS: usize = 4;
+
+impl Archives {
     /// Returns the secret of a link that works once.
     ///
     /// # Errors
     /// `rate_limited`; `overloaded` while this server runs as many downloads as it may.
     pub async fn create_download(&self, SignedIn { user, device, .. }: SignedIn) -> Result<String, Error> {
         drop(self.download_permit()?);
-        self.rates.downloads.take(&user)?;
-        Ok(self.begin_step(Download { user, device }).await?.text())
+        self.downloads_by_user.take(&user)?;
+        Ok(self.sessions.begin_step(Download { user, device }).await?.text())
     }
 
     /// Uses such a link up, and returns the zip archive. The stream ends with an error if the archive is incomplete.
@@ -52,15 +55,15 @@ impl Operations {
         secret: &str,
         files: &FileAccess,
     ) -> Result<impl Stream<Item = Result<Bytes, Error>> + use<>, Error> {
-        let pending = self.pending::<Download>(secret).await?;
+        let pending = self.sessions.pending::<Download>(secret).await?;
         let (permit, files) = (self.download_permit()?, reachable(files)?);
-        let Download { user, device } = self.finish_step(pending).await?;
+        let Download { user, device } = self.sessions.finish_step(pending).await?;
         let is_signed_in =
             self.store.sign_in(device).await?.is_some_and(|session| session.expires_at > self.clock.now());
-        if !is_signed_in || !self.own_record(user).await?.may_act() {
+        if !is_signed_in || !self.directory.own_record(user).await?.may_act() {
             return Err(Download::unknown());
         }
-        self.try_audit(Principal::User(user, address).action(Action::AccountExported, user)).await?;
+        self.audit.try_record(Principal::User(user, address).action(Action::AccountExported, user)).await?;
         let ((sender, mut chunks), operations) = (mpsc::channel(EXPORT_QUEUE), Arc::clone(self));
         // In a task, so that a reader who takes nothing does not keep the permit.
         let written = self.tasks.spawn(async move {

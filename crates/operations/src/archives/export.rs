@@ -9,7 +9,8 @@ mod team;
 use std::{
     cell::RefCell,
     collections::{BTreeSet, HashMap},
-    io::{self, Write},
+    io,
+    io::Write,
     rc::Rc,
     sync::Arc,
     time::Duration,
@@ -38,10 +39,9 @@ use store::{
 };
 use tokio::sync::mpsc;
 
-use super::{reachable, unavailable};
+use super::{Archives, reachable, unavailable};
 use crate::{
     audit::Action,
-    context::Operations,
     error::Error,
     file_service::{FileAccess, FileService, key_of},
     principal::Principal,
@@ -108,7 +108,7 @@ impl Output {
 
 /// One run. It stays on one thread.
 struct Export<'a> {
-    operations: &'a Operations,
+    operations: &'a Archives,
     scope: ExportScope,
     files: Option<Arc<FileService>>,
     backends: HashMap<BackendId, Backend>,
@@ -120,7 +120,7 @@ struct Export<'a> {
     totals: ExportTotals,
 }
 
-impl Operations {
+impl Archives {
     /// The scope for the backend with this name.
     pub async fn backend_scope(&self, name: &str) -> Result<ExportScope, Error> {
         Ok(ExportScope::Backend(self.existing_backend(name).await?.id))
@@ -135,12 +135,12 @@ impl Operations {
     ) -> Result<(Vec<Note>, ExportTotals), Error> {
         let subject = match scope {
             ExportScope::Server => "server".to_owned(),
-            ExportScope::Room(room) => self.named_room(room).await?.room.to_string(),
+            ExportScope::Room(room) => self.directory.named_room(room).await?.room.to_string(),
             ExportScope::Backend(backend) => backend.system_user().to_string(),
             ExportScope::User(user) => user.to_string(),
         };
         let files = reachable(files)?;
-        self.try_audit(Principal::Operator.action(Action::ArchiveExported, subject)).await?;
+        self.audit.try_record(Principal::Operator.action(Action::ArchiveExported, subject)).await?;
         self.write_archive(scope, files, reader).await
     }
 
@@ -151,7 +151,7 @@ impl Operations {
         reader: mpsc::Sender<Bytes>,
     ) -> Result<(Vec<Note>, ExportTotals), Error> {
         let backends =
-            self.records::<Backend>().list_all(0).await?.into_iter().map(|one| (one.id, one)).collect();
+            self.store.records::<Backend>().list_all(0).await?.into_iter().map(|one| (one.id, one)).collect();
         self.on_own_thread(async move |operations, _| {
             let (output, (named, notes, totals)) =
                 (Output { written: Rc::default(), reader }, Default::default());
@@ -256,7 +256,7 @@ impl Export<'_> {
             AccountKind::System => UserKind::System,
         };
         (user.disabled, user.display_name) = (account.state != AccountState::Active, account.display_name);
-        let profile = operations.profile_details(id).await?;
+        let profile = operations.profiles.profile_details(id).await?;
         user.title = profile.title.unwrap_or_default();
         user.time_zone = profile.zone.map(String::from).unwrap_or_default();
         let is_own =
@@ -288,7 +288,7 @@ impl Export<'_> {
             name: account.name,
             full_name: account.full_name.unwrap_or_default(),
             email: account.email.unwrap_or_default(),
-            administrator: operations.administration().await?.administrators.contains(&id),
+            administrator: operations.server_rights.administration().await?.administrators.contains(&id),
             ..user
         })
     }

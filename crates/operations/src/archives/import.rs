@@ -12,7 +12,7 @@
 //! * `undo`: removes an import; `survey`: what has happened in a room since.
 
 mod collisions;
-pub(crate) mod corrections;
+mod corrections;
 mod files;
 pub(crate) mod ids;
 mod keys;
@@ -55,10 +55,9 @@ use self::{
     plan::Choices,
     undo::Undo,
 };
-use super::{invalid, reachable};
+use super::{Archives, invalid, reachable};
 use crate::{
     audit::Action,
-    context::Operations,
     error::Error,
     file_service::{FileAccess, FileService},
     principal::Principal::Operator,
@@ -172,7 +171,7 @@ impl ContentCounts {
 
 /// One run. It stays on one thread.
 struct Import<'a> {
-    operations: &'a Operations,
+    operations: &'a Archives,
     options: ImportOptions,
     archive: Archive,
     container: RefCell<Container>,
@@ -188,7 +187,7 @@ struct Import<'a> {
     renamed: Vec<(Id, UserId)>,
 }
 
-impl Operations {
+impl Archives {
     /// Imports an archive for the operator. Dropping the future interrupts that, and a repeat continues it.
     ///
     /// # Errors
@@ -303,7 +302,7 @@ impl Import<'_> {
         if self.options.is_dry_run {
             Ok(())
         } else {
-            self.operations.try_audit(Operator.action(action, self.source())).await
+            self.operations.audit.try_record(Operator.action(action, self.source())).await
         }
     }
 

@@ -1,6 +1,8 @@
 //! Logs what clients do directly in a room, through any protocol: deleting the messages of others, and inviting, joining and leaving in a
 //! private room.
 
+use std::sync::Arc;
+
 use actors::rooms::is_group;
 use protocol::{
     Entry, Kind, RoomId, Seq, UserId,
@@ -12,29 +14,27 @@ use store::{
     traits::{audit::AuditRecord, members::RoomRecord},
 };
 
-use super::Action;
-use crate::{context::Operations, principal::OPERATOR};
+use super::{Action, Audit};
+use crate::principal::OPERATOR;
 
 /// The entry with which a room's creator joins it.
 const CREATORS_JOIN: Seq = 2;
 
-impl Operations {
-    pub(crate) fn audit_room_changes(&self) {
-        let this = self.this.clone();
+impl Audit {
+    pub(crate) fn observe_rooms(self: &Arc<Self>) {
+        let this = Arc::downgrade(self);
         self.rooms.observe_changes(Box::new(move |record, entry| {
-            let Some(operations) = this.upgrade() else { return };
-            let (room, by, seq, tasks) = (record.room, entry.from, entry.seq, operations.tasks.clone());
+            let Some(audit) = this.upgrade() else { return };
+            let (room, by, seq, tasks) = (record.room, entry.from, entry.seq, audit.tasks.clone());
             if let Some((action, user)) = change_of_members(record, entry) {
-                tasks.spawn(
-                    async move { operations.audit_entry_of(by, action, user, room.to_string()).await },
-                );
+                tasks.spawn(async move { audit.audit_entry_of(by, action, user, room.to_string()).await });
             } else if let Some(target) = entry.target.filter(|_| entry.kind == Kind::Deletion)
                 && record.durability == Durability::Durable
             {
                 tasks.spawn(async move {
-                    match operations.author_of_moderated(room, target, by, seq).await {
+                    match audit.author_of_moderated(room, target, by, seq).await {
                         Ok(Some(author)) => {
-                            operations
+                            audit
                                 .audit_entry_of(
                                     by,
                                     Action::MessageDeleted,

@@ -8,7 +8,7 @@ use protocol::{
 use serde_json::{Value, json};
 use store::rules::programs::backends::{DataObject, is_system_user};
 
-use crate::Error;
+use crate::error::Error;
 
 /// What is absent stays, and an empty list removes all.
 #[derive(Debug, Clone, Default)]

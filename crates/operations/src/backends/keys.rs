@@ -13,7 +13,8 @@ use store::{
     traits::accounts::{AccountKind, ProfileChange, UserRecord},
 };
 
-use crate::{audit::Action, context::Operations, error::Error, principal::Principal, validate::Validator};
+use super::Backends;
+use crate::{audit::Action, error::Error, principal::Principal, validate::Validator};
 
 /// Most keys of one backend.
 const MAX_KEYS: usize = 10;
@@ -23,6 +24,7 @@ const MAX_BACKENDS: usize = 100;
 const REPLACED_FOR: Millis = 24 * 60 * 60_000;
 /// The first value of [`Backend::unread_after_s`].
 const UNREAD_AFTER_S: u32 = 60;
+
 /// What a new key is for.
 #[derive(Debug, Default)]
 pub struct KeyWish {
@@ -42,13 +44,13 @@ pub struct NewKey {
     pub text: String,
 }
 
-impl Operations {
+impl Backends {
     /// Creates a key, and the backend if it is new.
     ///
     /// # Errors
     /// `invalid`, `too_many`, or `not_found` for the replaced key.
     pub async fn create_key(&self, by: Principal, name: &str, wish: KeyWish) -> Result<NewKey, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let (name, display_name) = Validator::check(|rules| {
             rules.require(
                 wish.scopes.as_ref().is_none_or(|scopes| !scopes.is_empty()),
@@ -58,11 +60,11 @@ impl Operations {
             (rules.user_name(name), wish.display_name.as_deref().map(|name| rules.display_name(name)))
         })?;
         let backend = match wish.replaces {
-            Some(_) => self.auth.backend_named(&name).await?.ok_or_else(no_key)?,
+            Some(_) => self.credentials.backend_named(&name).await?.ok_or_else(no_key)?,
             None => self.create_backend(name).await?,
         };
         let (id, now) = (KeyId(self.random.bits() as u32), self.clock.now());
-        let text = self.auth.key_text(&backend, id).await?;
+        let text = self.credentials.key_text(&backend, id).await?;
         self.name_system_user(&backend, display_name).await?;
         let add = |backend: &mut Backend| {
             let mut scopes = KeyScope::ALL.to_vec();
@@ -80,15 +82,15 @@ impl Operations {
             Ok(key)
         };
         let key = self.change_backend(backend.id, add).await?;
-        self.audit(by.action(Action::KeyCreated, &backend.name).with_detail(id)).await;
+        self.audit.record(by.action(Action::KeyCreated, &backend.name).with_detail(id)).await;
         Ok(NewKey { key, text })
     }
 
     /// Revokes a key, the tokens that it has signed, and the devices that these have registered. All the backend's users have to connect again.
     /// The hooks that it may have set are paused. Returns whether there are any.
     pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<bool, Error> {
-        self.require_administrator(by).await?;
-        let backend = self.auth.backend_named(name).await?.ok_or_else(no_key)?;
+        self.server_rights.require_administrator(by).await?;
+        let backend = self.credentials.backend_named(name).await?.ok_or_else(no_key)?;
         let now = self.clock.now();
         let key = backend.keys.iter().find(|key| key.id == id).ok_or_else(no_key)?;
         let may_have_set = |set_by: Option<KeyId>| {
@@ -111,7 +113,7 @@ impl Operations {
         if has_paused_hook {
             self.rooms.servers().distribute_settings().await;
         }
-        self.try_audit(by.action(Action::KeyRevoked, name).with_detail(id)).await?;
+        self.audit.try_record(by.action(Action::KeyRevoked, name).with_detail(id)).await?;
         Ok(has_paused_webhook || has_paused_hook)
     }
 
@@ -124,14 +126,14 @@ impl Operations {
         let pause = |hook: Option<FeedWebhook>| {
             Some(FeedWebhook { receiver: Receiver::PAUSED, ..hook.filter(|hook| is_meant(hook.set_by))? })
         };
-        Ok(self.records().change(Backend::key_of(backend), pause).await?.is_some())
+        Ok(self.store.records().change(Backend::key_of(backend), pause).await?.is_some())
     }
 
     /// All backends by name, each with its valid keys and the display name of its system user.
-    pub async fn backends(&self, by: Principal) -> Result<Vec<(Backend, String)>, Error> {
-        self.require_administrator(by).await?;
+    pub async fn all(&self, by: Principal) -> Result<Vec<(Backend, String)>, Error> {
+        self.server_rights.require_administrator(by).await?;
         let mut backends = Vec::new();
-        for mut backend in self.records::<Backend>().list(0).await? {
+        for mut backend in self.store.records::<Backend>().list(0).await? {
             backend.keys = backend.valid_keys(self.clock.now()).cloned().collect();
             let system = self.store.user(backend.id.system_user()).await?;
             let display_name = system.map_or_else(|| backend.name.clone(), |account| account.display_name);
@@ -156,8 +158,8 @@ impl Operations {
             push: BackendPush::default(),
         };
         let rule = format!("a server has at most {MAX_BACKENDS} backends");
-        self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_BACKENDS, rule)).await?;
-        let found = self.auth.backend_named(&new.name).await?;
+        self.quotas.create_within_limit(&new, |all| Error::limit(all.len(), MAX_BACKENDS, rule)).await?;
+        let found = self.credentials.backend_named(&new.name).await?;
         found.ok_or_else(|| {
             Error::field("name", "is too similar to that of another backend: choose another one")
         })
@@ -167,9 +169,11 @@ impl Operations {
     async fn name_system_user(&self, backend: &Backend, display_name: Option<String>) -> Result<(), Error> {
         let user = backend.id.system_user();
         if self.store.user(user).await?.is_none() {
-            let account =
-                self.new_bot_account(format!("backend:{}", backend.name), backend.name.clone()).await?;
-            self.store_account(&UserRecord { user, kind: AccountKind::System, ..account }).await?;
+            let account = self
+                .directory
+                .new_bot_account(format!("backend:{}", backend.name), backend.name.clone())
+                .await?;
+            self.directory.store_account(&UserRecord { user, kind: AccountKind::System, ..account }).await?;
         }
         if display_name.is_some() {
             self.store
@@ -193,7 +197,7 @@ impl Operations {
             outcome = change(&mut backend);
             outcome.is_ok().then_some(backend)
         };
-        self.records().change(Backend::key_of(id), apply).await?;
+        self.store.records().change(Backend::key_of(id), apply).await?;
         // Its webhook works only while it has a key that may read.
         self.rooms.servers().feed_changed(id);
         outcome

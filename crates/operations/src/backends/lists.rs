@@ -7,19 +7,17 @@ use store::{
     traits::accounts::UserRecord,
 };
 
-use super::{BackendRoom, BackendUser};
-use crate::{Error, Operations};
+use super::{Backends, rooms::BackendRoom, users::BackendUser};
+use crate::error::Error;
 
 /// Most items of a page.
 const PAGE: usize = 100;
-
 /// No table lists the users of one backend. A request reads up to so many pages of all accounts to find some.
 const SCANNED_PAGES: usize = 50;
-
 /// Items that are completed at the same time.
 const CONCURRENT: usize = 16;
 
-impl Operations {
+impl Backends {
     /// A page of the rooms that are not deleted.
     pub async fn backend_rooms(
         &self,
@@ -28,7 +26,7 @@ impl Operations {
     ) -> Result<Listing<(String, BackendRoom)>, Error> {
         let Listing { mut items, next } = self.store.rooms_of(backend.id.system_user(), cursor, PAGE).await?;
         items.retain(|one| BackendId::of_room(one.room.room) == Some(backend.id) && !one.room.deleted);
-        let reads: Vec<_> = items.iter().map(|one| self.room_details(one.room.room)).collect();
+        let reads: Vec<_> = items.iter().map(|one| self.directory.room_details(one.room.room)).collect();
         let details: Vec<_> = stream::iter(reads).buffered(CONCURRENT).try_collect().await?;
         let rooms = items.into_iter().zip(details).filter_map(|(one, details)| {
             details.map(|details| (details.id, BackendRoom { record: one.room, own: details.own }))

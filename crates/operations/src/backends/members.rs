@@ -7,13 +7,13 @@ use store::{
     traits::{members::MemberState, paging::Pager},
 };
 
-use super::{BackendCaller, users::erased};
-use crate::{audit::Action, context::Operations, error::Error};
+use super::{BackendCaller, Backends, users::erased};
+use crate::{audit::Action, error::Error};
 
 /// Members that are read at once.
 const PAGE: usize = 200;
 
-impl Operations {
+impl Backends {
     /// Makes a user a member, who is created if necessary. Without a `role`, a member keeps theirs. With `unread`, a new member
     /// finds earlier messages unread.
     ///
@@ -28,7 +28,8 @@ impl Operations {
         unread: bool,
     ) -> Result<(), Error> {
         refuse_owner(role)?;
-        let (room, system) = (self.named_room(backend.room(room)).await?.room, backend.id.system_user());
+        let (room, system) =
+            (self.directory.named_room(backend.room(room)).await?.room, backend.id.system_user());
         let user = self.create_user(backend, user, None).await?.ok_or_else(erased)?.user;
         self.add_to_backend_room(room, system, user, unread).await?;
         if let Some(role) = role {
@@ -77,7 +78,7 @@ impl Operations {
         user: &ExternalId,
         banned: bool,
     ) -> Result<(), Error> {
-        let room = self.named_room(caller.room(room)).await?.room;
+        let room = self.directory.named_room(caller.room(room)).await?.room;
         // Lists of members show accounts.
         self.create_user(caller, user, None).await?;
         let user = caller.user(user);
@@ -86,7 +87,7 @@ impl Operations {
             false => (RoomCommand::Unban(user), Action::MemberUnbanned),
         };
         self.rooms.command(room, caller.id.system_user(), command).await?;
-        self.audit(caller.principal().action(action, user).with_detail(room)).await;
+        self.audit.record(caller.principal().action(action, user).with_detail(room)).await;
         Ok(())
     }
 

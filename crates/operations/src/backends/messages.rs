@@ -26,8 +26,8 @@ use store::{
 };
 use telemetry::TraceContext;
 
-use super::Attachments;
-use crate::{context::Operations, error::Error, streamed::NewStream};
+use super::{Backends, attachments::Attachments};
+use crate::{error::Error, streamed::NewStream};
 
 /// How often an edit is made again because another one came first.
 const EDIT_TRIES: usize = 10;
@@ -64,7 +64,7 @@ pub struct MessageChange {
     pub own: OwnData,
 }
 
-impl Operations {
+impl Backends {
     /// Stores a message, unless the room has one with this `id`. Returns the position of the stored one.
     ///
     /// # Errors
@@ -232,7 +232,7 @@ impl Operations {
     ) -> Result<UserId, Error> {
         let Some(user) = from.map(|id| backend.user(id)) else { return Ok(backend.id.system_user()) };
         if self.store.member(room, user).await?.is_none() {
-            self.named_room(room).await?;
+            self.directory.named_room(room).await?;
             return Err(Error::new(ErrorCode::NotAMember, "`from` is not a member of this room"));
         }
         let account = self.live_account(backend, user).await?.filter(|account| account.may_act());
@@ -244,7 +244,7 @@ impl Operations {
     }
 
     async fn backend_log(&self, room: RoomId) -> Result<Readable<'_>, Error> {
-        self.named_room(room).await?;
+        self.directory.named_room(room).await?;
         Readable::unrestricted(&*self.store, room).await?.ok_or_else(no_message)
     }
 }

@@ -15,13 +15,13 @@ use store::rules::{
     },
 };
 
-use super::BackendCaller;
-use crate::{Error, Operations, audit::Action, auth::Identity, validate::Validator};
+use super::{BackendCaller, Backends};
+use crate::{audit::Action, credentials::identity::Identity, error::Error, validate::Validator};
 
 /// Most bytes of a project's id, a service account's address, and a key's id.
 const NAME_BYTES: usize = 256;
 
-impl Operations {
+impl Backends {
     /// Registers a device of a backend's user. Any other user who had it gets no more notifications there.
     ///
     /// # Errors
@@ -35,7 +35,7 @@ impl Operations {
         let (user, refusal) =
             (caller.user, || Error::new(ErrorCode::Forbidden, "only the users of a backend can do this"));
         let (backend, key) = BackendId::of_user(user).zip(caller.api_key).ok_or_else(refusal)?;
-        if self.auth.backend(backend).await?.is_some_and(|backend| !backend.push.is_used) {
+        if self.credentials.backend(backend).await?.is_some_and(|backend| !backend.push.is_used) {
             let set = |backend: &mut Backend| {
                 backend.push.is_used = true;
                 Ok(())
@@ -57,7 +57,7 @@ impl Operations {
     /// The devices of a backend's user that get notifications, the most recent first.
     pub async fn push_devices(&self, user: UserId) -> Result<Vec<PushDevice>, Error> {
         let Some(backend) = BackendId::of_user(user) else { return Ok(Vec::new()) };
-        let (backend, now) = (self.auth.backend(backend).await?, self.clock.now());
+        let (backend, now) = (self.credentials.backend(backend).await?, self.clock.now());
         let mut devices = Devices(&*self.store).of(user, now).await?;
         devices.retain(|device| backend.as_ref().is_some_and(|backend| backend.may_notify(device.key, now)));
         Ok(devices)
@@ -79,24 +79,24 @@ impl Operations {
             project_id: account.project_id.to_owned(),
             client_email: account.client_email.to_owned(),
             private_key_id: Some(account.private_key_id.to_owned()).filter(|id| !id.is_empty()),
-            sealed_key: self.auth.seal_fcm_key(caller.id, &account.private_key).await?,
+            sealed_key: self.credentials.seal_fcm_key(caller.id, &account.private_key).await?,
             created_at: self.clock.now(),
             last_failure: None,
         };
-        self.records().change(Backend::key_of(caller.id), |_| Some(new.clone())).await?;
-        self.audit(caller.principal().action(Action::FcmCredentialsSet, &caller.name)).await;
+        self.store.records().change(Backend::key_of(caller.id), |_| Some(new.clone())).await?;
+        self.audit.record(caller.principal().action(Action::FcmCredentialsSet, &caller.name)).await;
         Ok(new)
     }
 
     /// A backend's credentials, if it has any.
     pub async fn fcm_credentials(&self, backend: BackendId) -> Result<Option<FcmCredentials>, Error> {
-        Ok(self.records().get(Backend::key_of(backend)).await?)
+        Ok(self.store.records().get(Backend::key_of(backend)).await?)
     }
 
     /// Deletes the backend's credentials, if it has any. The devices stay registered.
     pub async fn delete_fcm_credentials(&self, caller: &BackendCaller) -> Result<(), Error> {
-        if self.records::<FcmCredentials>().delete(Backend::key_of(caller.id)).await? {
-            self.audit(caller.principal().action(Action::FcmCredentialsDeleted, &caller.name)).await;
+        if self.store.records::<FcmCredentials>().delete(Backend::key_of(caller.id)).await? {
+            self.audit.record(caller.principal().action(Action::FcmCredentialsDeleted, &caller.name)).await;
         }
         Ok(())
     }

@@ -20,8 +20,8 @@ use store::{
     traits::members::{RoomRecord, UserRoom},
 };
 
-use super::BackendCaller;
-use crate::{audit::Action, context::Operations, error::Error, principal::SignedIn, validate::Validator};
+use super::{BackendCaller, Backends};
+use crate::{audit::Action, error::Error, principal::SignedIn, validate::Validator};
 
 /// Most members that one request adds.
 const MAX_MEMBERS: usize = 100;
@@ -67,7 +67,7 @@ pub struct UnreadRoom {
     pub mentions: u64,
 }
 
-impl Operations {
+impl Backends {
     /// Creates or changes a room.
     ///
     /// # Errors
@@ -99,8 +99,8 @@ impl Operations {
             ));
         }
         if record.archived && change.archived == Some(false) {
-            self.require_no_archive_lock(room).await?;
-            record = self.change_archival(room, system, false).await?;
+            self.room_management.require_no_archive_lock(room).await?;
+            record = self.room_management.change_archival(room, system, false).await?;
         }
         let (own, has_new_data) = self.change_room_data(room, id, &change.own).await?;
         let (name, topic) =
@@ -124,8 +124,9 @@ impl Operations {
 
     /// A room; `not_found` if there is none, or it is deleted.
     pub async fn backend_room(&self, backend: &Backend, id: &ExternalId) -> Result<BackendRoom, Error> {
-        let record = self.named_room(backend.room(id)).await?;
-        let own = self.room_details(record.room).await?.map(|details| details.own).unwrap_or_default();
+        let record = self.directory.named_room(backend.room(id)).await?;
+        let own =
+            self.directory.room_details(record.room).await?.map(|details| details.own).unwrap_or_default();
         Ok(BackendRoom { record, own })
     }
 
@@ -135,7 +136,7 @@ impl Operations {
         if current_room(&*self.store, room).await?.is_none_or(|room| room.deleted) {
             return Ok(());
         }
-        match self.delete_as_administrator(caller.principal(), room).await {
+        match self.deletion.delete_as_administrator(caller.principal(), room).await {
             // Another request was faster.
             Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => Ok(()),
             result => result,
@@ -145,25 +146,17 @@ impl Operations {
     /// The id of the room that the backend of this user calls `id`, which need not exist.
     pub async fn room_of_own_backend(&self, user: UserId, id: &ExternalId) -> Result<RoomId, Error> {
         let none = || Error::new(ErrorCode::NotFound, "no such room");
-        let backend = self.auth.backend(BackendId::of_user(user).ok_or_else(none)?).await?;
+        let backend = self.credentials.backend(BackendId::of_user(user).ok_or_else(none)?).await?;
         Ok(backend.ok_or_else(none)?.room(id))
-    }
-
-    /// The product's id and data of a backend's room. `None` for other rooms, without a request to the store.
-    pub async fn room_details(&self, room: RoomId) -> Result<Option<RoomDetails>, Error> {
-        if BackendId::of_room(room).is_none() {
-            return Ok(None);
-        }
-        Ok(self.records().get(RoomDetails::key_of(room)).await?)
     }
 
     /// Replaces the `data` of a backend's room, for one of its administrators.
     pub async fn set_room_data(&self, caller: SignedIn, room: RoomId, data: DataObject) -> Result<(), Error> {
-        self.access(room, caller.user).await?.may_administer()?.may_send(self.clock.now())?;
+        self.room_access.of(room, caller.user).await?.may_administer()?.may_send(self.clock.now())?;
         let refusal = || Error::new(ErrorCode::Forbidden, "only the rooms of a backend have data");
-        let RoomDetails { id, .. } = self.room_details(room).await?.ok_or_else(refusal)?;
+        let RoomDetails { id, .. } = self.directory.room_details(room).await?.ok_or_else(refusal)?;
         if let Some(backend) = BackendId::of_user(caller.user)
-            && let Some(backend) = self.auth.backend(backend).await?
+            && let Some(backend) = self.credentials.backend(backend).await?
         {
             super::refuse_unchecked_data(&backend)?;
         }
@@ -191,7 +184,7 @@ impl Operations {
                 self.subtract_blocked(&room.mine, &blocked, &mut position).await?;
             }
             if position.unread > 0
-                && let Some(RoomDetails { id, .. }) = self.room_details(room.mine.room.room).await?
+                && let Some(RoomDetails { id, .. }) = self.directory.room_details(room.mine.room.room).await?
             {
                 items.push(UnreadRoom { id, unread: position.unread, mentions: position.mentions });
             }
@@ -229,7 +222,7 @@ impl Operations {
     ) -> Result<RoomRecord, Error> {
         let room = caller.room(id);
         // Before the room's first entry, so that the feed misses none.
-        self.records().create(&FeedRoom { room, id: id.to_string(), upto: 0, checked: 0 }).await?;
+        self.store.records().create(&FeedRoom { room, id: id.to_string(), upto: 0, checked: 0 }).await?;
         self.change_room_data(room, id, own).await?;
         let new = NewRoom {
             room,
@@ -243,7 +236,7 @@ impl Operations {
         };
         match self.rooms.create(new).await {
             Ok(record) => {
-                self.audit(caller.principal().action(Action::RoomCreated, room)).await;
+                self.audit.record(caller.principal().action(Action::RoomCreated, room)).await;
                 Ok(record)
             }
             Err(refusal) if refusal.code == ErrorCode::Conflict => {
@@ -268,7 +261,7 @@ impl Operations {
             own = old.own.clone().changed(change);
             (is_new || old.own != own).then(|| RoomDetails { own: own.clone(), ..old })
         };
-        let is_changed = self.records().change(RoomDetails::key_of(room), apply).await?.is_some();
+        let is_changed = self.store.records().change(RoomDetails::key_of(room), apply).await?.is_some();
         Ok((own, is_changed))
     }
 

@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use protocol::ErrorCode;
 use store::traits::accounts::UserRecord;
 
-use super::{BackendCaller, UserChange};
-use crate::{auth::BackendAccess, context::Operations, error::Error, validate::Validator};
+use super::{BackendCaller, Backends, users::UserChange};
+use crate::{credentials::backend_tokens::BackendAccess, error::Error, validate::Validator};
 
-impl Operations {
+impl Backends {
     /// Signs in the user of a token, who is created if necessary, and gets the token's name and picture.
     ///
     /// # Errors
@@ -18,7 +18,7 @@ impl Operations {
         address: IpAddr,
         token: &str,
     ) -> Result<(UserRecord, BackendAccess), Error> {
-        let token = self.auth.verify_backend_token(token).await?;
+        let token = self.credentials.verify_backend_token(token).await?;
         let caller = BackendCaller { backend: token.backend.clone().into(), key: token.key, address };
         // Users choose their names and pictures, and one that is not allowed here must not keep them out.
         let is_allowed = |name: &String| {
@@ -39,7 +39,7 @@ impl Operations {
             return Err(disabled());
         }
         let account = self.put_user(&caller, &token.claims.subject, change).await?.account;
-        self.usage.note_active(account.user, self.clock.now());
-        Ok((account, self.auth.access_token_for(&token).await?))
+        self.usage.counter.note_active(account.user, self.clock.now());
+        Ok((account, self.credentials.access_token_for(&token).await?))
     }
 }

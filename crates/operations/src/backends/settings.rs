@@ -6,13 +6,13 @@ use store::rules::programs::{
     feed::FeedWebhook,
 };
 
-use super::BackendCaller;
-use crate::{Error, Operations, audit::Action, principal::Principal};
+use super::{BackendCaller, Backends};
+use crate::{audit::Action, error::Error, principal::Principal};
 
 /// The highest value of [`Backend::unread_after_s`].
 const MAX_UNREAD_AFTER_S: u32 = 24 * 60 * 60;
 
-impl Operations {
+impl Backends {
     /// Sets after how many seconds the backend is told that a user has not read a message.
     pub async fn set_unread_delay(&self, caller: &BackendCaller, seconds: u32) -> Result<(), Error> {
         if !(1..=MAX_UNREAD_AFTER_S).contains(&seconds) {
@@ -51,7 +51,7 @@ impl Operations {
         self.rooms.servers().distribute_settings().await;
         if old != new {
             let action = if new.is_some() { Action::MessageHookSet } else { Action::MessageHookDeleted };
-            self.audit(caller.principal().action(action, &caller.name)).await;
+            self.audit.record(caller.principal().action(action, &caller.name)).await;
         }
         Ok(new)
     }
@@ -64,10 +64,14 @@ impl Operations {
     ) -> Result<Option<FeedWebhook>, Error> {
         let key = Backend::key_of(caller.id);
         let check_key = async || {
-            self.records::<Backend>().get(key).await?.map_or(Ok(()), |backend| require_key(&backend, caller))
+            self.store
+                .records::<Backend>()
+                .get(key)
+                .await?
+                .map_or(Ok(()), |backend| require_key(&backend, caller))
         };
         check_key().await?;
-        let hook = self.records().change(key, |old| Some(change(old))).await?;
+        let hook = self.store.records().change(key, |old| Some(change(old))).await?;
         if let Err(error) = check_key().await {
             self.pause_backend_webhook(caller.id, |set_by| set_by == Some(caller.key)).await?;
             return Err(error);
@@ -79,14 +83,14 @@ impl Operations {
     /// Deletes a backend's webhook and message hook, whose URLs and secrets a leaked key could change and read.
     pub async fn delete_backend_hooks(&self, by: Principal, name: &str) -> Result<(), Error> {
         let id = self.administered_backend(by, name).await?;
-        self.records::<FeedWebhook>().delete(Backend::key_of(id)).await?;
+        self.store.records::<FeedWebhook>().delete(Backend::key_of(id)).await?;
         let delete = |backend: &mut Backend| {
             backend.message_hook = None;
             Ok(())
         };
         self.change_backend(id, delete).await?;
         self.rooms.servers().distribute_settings().await;
-        self.try_audit(by.action(Action::BackendHooksDeleted, name)).await
+        self.audit.try_record(by.action(Action::BackendHooksDeleted, name)).await
     }
 }
 

@@ -7,57 +7,51 @@ use protocol::{ErrorCode, RoomId, UserId, entry::Role};
 use store::{
     rules::programs::{
         backends::{Backend, BackendId, ExternalId, RoomDetails},
-        staff::{Staff, Standing},
+        staff::Staff,
     },
-    traits::{
-        accounts::UserRecord,
-        documents::Record,
-        members::revoke_invites_of,
-        paging::{Pager, joined_rooms},
-    },
+    traits::{accounts::UserRecord, documents::Record, members::revoke_invites_of, paging::joined_rooms},
 };
 
-use super::members::refuse_owner;
+use super::{Backends, members::refuse_owner};
 use crate::{
-    Error, Operations, Principal, SignedIn,
-    access::{RoomAccess, require_joined},
-    accounts::guests::refuse_backend_user,
     audit::Action,
-    jobs::Job,
+    directory::refuse_backend_user,
+    error::Error,
+    jobs::job::Job,
+    principal::{Principal, SignedIn},
+    room_access::{RoomAccess, require_joined},
 };
 
-/// Members that are read at once.
-const PAGE: usize = 200;
-
-impl Operations {
+impl Backends {
     /// Makes an account staff of a backend.
     ///
     /// # Errors
     /// `not_found`; `conflict` for a disabled account, and for the user of a backend.
     pub async fn add_staff(&self, by: Principal, name: &str, user: UserId) -> Result<(), Error> {
         let backend = self.administered_backend(by, name).await?;
-        self.enabled_person(user).await?;
+        self.directory.enabled_person(user).await?;
         let add = |stored: Option<Staff>| {
             let mut staff = stored.unwrap_or(Staff::none(user));
             staff.known_to.insert(backend);
             staff.backends.insert(backend).then_some(staff)
         };
-        self.records().change(Staff::none(user).key(), add).await?;
-        self.try_audit(by.action(Action::StaffAdded, user).with_detail(name)).await
+        self.store.records().change(Staff::none(user).key(), add).await?;
+        self.audit.try_record(by.action(Action::StaffAdded, user).with_detail(name)).await
     }
 
     /// Ends that, and removes the account from all rooms of the backend, also if an import or an administrator has added it.
     pub async fn remove_staff(&self, by: Principal, name: &str, user: UserId) -> Result<(), Error> {
         let backend = self.administered_backend(by, name).await?;
-        self.person(user).await?;
+        self.directory.person(user).await?;
         refuse_backend_user(user)?;
         let remove = |stored: Option<Staff>| {
             let mut staff = stored?;
             staff.backends.remove(&backend).then_some(staff)
         };
         let removal = async {
-            self.records().change(Staff::none(user).key(), remove).await?;
-            let recorded = self.try_audit(by.action(Action::StaffRemoved, user).with_detail(name)).await;
+            self.store.records().change(Staff::none(user).key(), remove).await?;
+            let recorded =
+                self.audit.try_record(by.action(Action::StaffRemoved, user).with_detail(name)).await;
             self.dismiss_former_staff(backend, user).await.and(recorded)
         };
         self.jobs.run_now(Job::DismissStaff { backend, user }, Box::pin(removal)).await
@@ -66,14 +60,17 @@ impl Operations {
     /// Removes an account from the rooms of a backend, unless it is staff.
     pub(crate) async fn dismiss_former_staff(&self, backend: BackendId, user: UserId) -> Result<(), Error> {
         // A conditional write decides a removal whose outcome was unknown. After a mere read, it could still take effect.
-        let staff = self.records().change(Staff::none(user).key(), |stored: Option<Staff>| stored).await?;
+        let staff =
+            self.store.records().change(Staff::none(user).key(), |stored: Option<Staff>| stored).await?;
         if staff.is_some_and(|staff| staff.backends.contains(&backend)) {
             return Ok(());
         }
         for joined in
             joined_rooms(&*self.store, user, |one| BackendId::of_room(one.room.room) == Some(backend)).await?
         {
-            self.tell_backend_if_unattended(&joined.room, Some(user), joined.room.applied_seq.into()).await?;
+            self.backend_events
+                .tell_backend_if_unattended(&joined.room, Some(user), joined.room.applied_seq.into())
+                .await?;
             match self.unassign(backend, joined.room.room, user).await {
                 // The room is deleted.
                 Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {}
@@ -119,25 +116,6 @@ impl Operations {
             .collect())
     }
 
-    /// An agent who can't work for the backend any more, if the room has had one, and has no other agent now.
-    pub(super) async fn last_absent_agent(
-        &self,
-        backend: BackendId,
-        room: RoomId,
-    ) -> Result<Option<UserId>, Error> {
-        let (mut pager, mut absent) = (Pager::default(), None);
-        while pager.has_more() {
-            for member in pager.advance(self.store.members(room, None, pager.cursor(), PAGE).await?) {
-                match Staff::standing(&*self.store, backend, member.user).await? {
-                    Standing::Active if member.is_joined() => return Ok(None),
-                    Standing::Absent => absent = absent.max(Some((member.joined_seq, member.user))),
-                    Standing::Active | Standing::None => {}
-                }
-            }
-        }
-        Ok(absent.map(|(_, user)| user))
-    }
-
     /// Adds staff to a room, by their user name or id. Without a `role`, a member keeps theirs.
     ///
     /// # Errors
@@ -151,8 +129,10 @@ impl Operations {
         unread: bool,
     ) -> Result<(), Error> {
         refuse_owner(role)?;
-        let (room, user) =
-            (self.named_room(backend.room(room)).await?.room, self.known_staff(backend.id, staff).await?);
+        let (room, user) = (
+            self.directory.named_room(backend.room(room)).await?.room,
+            self.known_staff(backend.id, staff).await?,
+        );
         self.assign(backend.id, room, backend.id.system_user(), user, role, unread).await
     }
 
@@ -201,9 +181,12 @@ impl Operations {
     }
 
     async fn is_moderator(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
-        let is_listed =
-            self.room_details(room).await?.is_some_and(|details| details.moderators.contains(&user));
-        Ok(is_listed && self.access(room, user).await?.member.role == Role::Admin)
+        let is_listed = self
+            .directory
+            .room_details(room)
+            .await?
+            .is_some_and(|details| details.moderators.contains(&user));
+        Ok(is_listed && self.room_access.of(room, user).await?.member.role == Role::Admin)
     }
 
     async fn set_moderator(&self, room: RoomId, user: UserId, is_moderator: bool) -> Result<(), Error> {
@@ -213,7 +196,7 @@ impl Operations {
             let is_changed = if is_moderator { moderators.insert(user) } else { moderators.remove(&user) };
             is_changed.then_some(details)
         };
-        Ok(self.records().change(RoomDetails::key_of(room), change).await.map(drop)?)
+        Ok(self.store.records().change(RoomDetails::key_of(room), change).await.map(drop)?)
     }
 
     async fn assign(
@@ -228,7 +211,7 @@ impl Operations {
         if !self.is_staff(backend, user).await? {
             return Err(no_staff());
         }
-        if !self.person(user).await?.may_act() {
+        if !self.directory.person(user).await?.may_act() {
             return Err(Error::new(ErrorCode::Conflict, "this account is disabled or suspended"));
         }
         // The restriction is stored before the role and removed after it, so a crash leaves no unrestricted administrator.
@@ -268,8 +251,8 @@ impl Operations {
     }
 
     pub(super) async fn administered_backend(&self, by: Principal, name: &str) -> Result<BackendId, Error> {
-        self.require_administrator(by).await?;
-        let backend = self.auth.backend_named(name).await?;
+        self.server_rights.require_administrator(by).await?;
+        let backend = self.credentials.backend_named(name).await?;
         Ok(backend.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such backend"))?.id)
     }
 }

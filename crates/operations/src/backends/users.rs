@@ -14,8 +14,8 @@ use store::{
     },
 };
 
-use super::BackendCaller;
-use crate::{audit::Action, context::Operations, error::Error, principal::SignedIn, validate::Validator};
+use super::{BackendCaller, Backends};
+use crate::{audit::Action, error::Error, principal::SignedIn, validate::Validator};
 
 /// The display name of a user until the backend gives one. The product's id may be an e-mail address, which others must not see.
 const UNNAMED: &str = "Guest";
@@ -46,7 +46,7 @@ pub struct UserChange {
     pub is_bot: Option<bool>,
 }
 
-impl Operations {
+impl Backends {
     /// Creates or changes a user.
     ///
     /// # Errors
@@ -101,14 +101,14 @@ impl Operations {
     /// Erases a user for good. One that does not exist is created first, so that a token which is under way can't do that later.
     pub async fn erase_backend_user(&self, caller: &BackendCaller, id: &ExternalId) -> Result<(), Error> {
         self.create_user(caller, id, None).await?;
-        self.start_erasure(caller.principal(), caller.user(id), &()).await
+        self.deletion.start_erasure(caller.principal(), caller.user(id), &()).await
     }
 
     /// Replaces the `data` of a backend's user, for that user.
     pub async fn set_own_data(&self, caller: SignedIn, data: DataObject) -> Result<(), Error> {
         let refusal = || Error::new(ErrorCode::Forbidden, "only the users of a backend have data");
         let backend = BackendId::of_user(caller.user).ok_or_else(refusal)?;
-        let backend = self.auth.backend(backend).await?.ok_or_else(refusal)?;
+        let backend = self.credentials.backend(backend).await?.ok_or_else(refusal)?;
         super::refuse_unchecked_data(&backend)?;
         Validator::check(|rules| rules.own_data("data", Some(&data)))?;
         let own = OwnData { data: Some(data), trusted: None };
@@ -133,18 +133,21 @@ impl Operations {
             return Ok(backend.subject_of(&*self.store, user).await?.map(|_| account));
         }
         let identity = ExternalIdentity { user, issuer: backend.name.clone(), subject: id.to_string() };
-        self.records().create(&identity).await?;
+        self.store.records().create(&identity).await?;
         // Nobody can guess it, and so take it first.
         let name = format!("zz-{:024x}", backend.derive("name", &[id.as_bytes()]) >> 32);
         let display_name = display_name.unwrap_or(UNNAMED).to_owned();
-        let account =
-            UserRecord { display_name, kind: AccountKind::BackendUser, ..self.blank_record(user, name) };
+        let account = UserRecord {
+            display_name,
+            kind: AccountKind::BackendUser,
+            ..self.directory.blank_record(user, name)
+        };
         // Another request may have created it meanwhile, and then even erased it.
         self.store.create_user(&account).await?;
         let stored = self.store.user(user).await?;
         let stored = stored.ok_or_else(|| Error::new(ErrorCode::Unavailable, "the user is being created"))?;
         if stored.is_erased() {
-            self.records::<ExternalIdentity>().delete(identity.key()).await?;
+            self.store.records::<ExternalIdentity>().delete(identity.key()).await?;
             return Ok(None);
         }
         Ok(Some(stored))
@@ -166,7 +169,7 @@ impl Operations {
             return Ok(account);
         }
         self.store.erase_profile(user).await?;
-        self.records::<UserDetails>().delete(UserDetails::empty(user).key()).await?;
+        self.store.records::<UserDetails>().delete(UserDetails::empty(user).key()).await?;
         Err(erased())
     }
 
@@ -183,7 +186,7 @@ impl Operations {
             details = change(old.clone());
             (details != old).then(|| details.clone())
         };
-        let is_changed = self.records().change(key, apply).await?.is_some();
+        let is_changed = self.store.records().change(key, apply).await?.is_some();
         Ok((details, is_changed))
     }
 
@@ -197,13 +200,13 @@ impl Operations {
         let is_change = disabled != account.is_closed();
         if disabled {
             // Also in a repeat, because the first request may have ended before it closed the sockets.
-            self.disable(account.user).await?;
+            self.account_states.disable(account.user).await?;
         } else if is_change {
-            self.enable(account.user).await?;
+            self.account_states.enable(account.user).await?;
         }
         if is_change {
             let action = if disabled { Action::AccountDisabled } else { Action::AccountEnabled };
-            self.audit(caller.principal().action(action, account.user)).await;
+            self.audit.record(caller.principal().action(action, account.user)).await;
         }
         Ok(is_change)
     }

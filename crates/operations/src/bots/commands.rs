@@ -10,18 +10,18 @@ use store::{
     traits::documents::Record,
 };
 
+use super::Bots;
 use crate::{
-    access::{RoomAccess, require_joined},
     audit::Action,
-    context::Operations,
     error::Error,
     principal::SignedIn,
+    room_access::{RoomAccess, require_joined},
 };
 
-impl Operations {
+impl Bots {
     /// A command of a room, or `not_found`.
     pub async fn slash_command(&self, room: RoomId, name: &str) -> Result<Command, Error> {
-        let found = self.records().get(Command::key_of(room, &name.to_ascii_lowercase())).await?;
+        let found = self.store.records().get(Command::key_of(room, &name.to_ascii_lowercase())).await?;
         found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such command"))
     }
 
@@ -48,20 +48,25 @@ impl Operations {
     ) -> Result<(), Error> {
         let room = access.may_administer()?.id();
         let command = self.slash_command(room, name).await?;
-        self.remove_bot_from(room, command.bot).await?;
-        self.records::<Command>().delete(command.key()).await?;
-        self.audit(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
+        self.account_states.remove_bot_from(room, command.bot).await?;
+        self.store.records::<Command>().delete(command.key()).await?;
+        self.audit.record(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
         Ok(())
     }
 
     /// A run that has not expired.
     pub async fn valid_run(&self, key: (u128, u128)) -> Result<Option<CommandRun>, StoreError> {
-        Ok(self.records::<CommandRun>().get(key).await?.filter(|run| run.lifetime.until > self.clock.now()))
+        Ok(self
+            .store
+            .records::<CommandRun>()
+            .get(key)
+            .await?
+            .filter(|run| run.lifetime.until > self.clock.now()))
     }
 
     /// Whether the program of a run may still answer: not once its command is deleted, switched off or paused.
     pub async fn takes_answers(&self, run: &CommandRun) -> Result<bool, StoreError> {
-        match self.records::<Command>().get(Command::key_of(run.room, &run.name)).await? {
+        match self.store.records::<Command>().get(Command::key_of(run.room, &run.name)).await? {
             Some(command) if command.bot == run.bot && !command.switched_off => {
                 Ok(self.reason_for_pause(&command).await?.is_none())
             }
@@ -73,7 +78,7 @@ impl Operations {
     pub async fn own_run(&self, caller: SignedIn, room: RoomId, id: RecordId) -> Result<CommandRun, Error> {
         let own = self.valid_run((id.as_u128(), room.as_u128())).await?.filter(|run| run.user == caller.user);
         let run = own.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such use of a command"))?;
-        require_joined(self.access(room, caller.user).await?.member.state)?;
+        require_joined(self.room_access.of(room, caller.user).await?.member.state)?;
         Ok(run)
     }
 

@@ -3,17 +3,17 @@
 use protocol::{ErrorCode, RoomId, UserId};
 use store::{StoreError, rules::programs::integrations::IncomingHook, traits::documents::Record};
 
+use super::Bots;
 use crate::{
-    access::RoomAccess,
     audit::Action,
-    auth::secret::KeyedSecret,
-    context::Operations,
+    credentials::secret::KeyedSecret,
     error::Error,
     principal::{Principal, SignedIn},
+    room_access::RoomAccess,
     validate::Validator,
 };
 
-impl Operations {
+impl Bots {
     /// Creates an incoming webhook and its bot. Returns the webhook and its token.
     pub async fn create_hook(
         &self,
@@ -36,7 +36,7 @@ impl Operations {
             renewed_by: None,
         };
         self.store_integration(&hook, room, Some(bot)).await?;
-        self.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
+        self.audit.record(caller.action(Action::HookCreated, bot).with_detail(room)).await;
         Ok((hook, token))
     }
 
@@ -63,8 +63,8 @@ impl Operations {
         let renewed = |hook: Option<IncomingHook>| {
             Some(IncomingHook { hash: token.hash(), renewed_by: Some(by.author()), ..hook? })
         };
-        let hook = self.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
-        self.audit(by.action(Action::HookRenewed, id).with_detail(room)).await;
+        let hook = self.store.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
+        self.audit.record(by.action(Action::HookRenewed, id).with_detail(room)).await;
         Ok((hook, token))
     }
 
@@ -87,6 +87,7 @@ impl Operations {
         let room = access.id();
         access.may_administer()?.not_encrypted("webhooks")?;
         let hook = self
+            .store
             .records::<IncomingHook>()
             .get((room.as_u128(), id.as_u128()))
             .await?
@@ -98,11 +99,11 @@ impl Operations {
     /// Deletes an incoming webhook, and removes its bot from the room.
     pub async fn delete_hook(&self, caller: SignedIn, access: RoomAccess, id: UserId) -> Result<(), Error> {
         let room = access.may_administer()?.id();
-        let hooks = self.records::<IncomingHook>();
+        let hooks = self.store.records::<IncomingHook>();
         let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
-        self.remove_bot_from(room, hook.bot).await?;
+        self.account_states.remove_bot_from(room, hook.bot).await?;
         hooks.delete(hook.key()).await?;
-        self.audit(caller.action(Action::HookDeleted, id).with_detail(room)).await;
+        self.audit.record(caller.action(Action::HookDeleted, id).with_detail(room)).await;
         Ok(())
     }
 }

@@ -9,7 +9,8 @@ use store::traits::{
     members::RoomRecord,
 };
 
-use crate::{audit::Action, context::Operations, error::Error, principal::SignedIn};
+use super::Bots;
+use crate::{audit::Action, error::Error, principal::SignedIn};
 
 /// Most incoming webhooks, outgoing webhooks and commands of a room, each.
 const PER_ROOM: usize = 50;
@@ -26,23 +27,28 @@ pub enum RoomBotState {
     Muted,
 }
 
-impl Operations {
+impl Bots {
     /// The room, if `user` may add one more record of this type to it.
     pub async fn room_for_integration<R: Record>(
         &self,
         room: RoomId,
         user: UserId,
     ) -> Result<RoomRecord, Error> {
-        let found =
-            self.access(room, user).await?.may_administer()?.not_encrypted("webhooks and commands")?.room;
+        let found = self
+            .room_access
+            .of(room, user)
+            .await?
+            .may_administer()?
+            .not_encrypted("webhooks and commands")?
+            .room;
         if found.visibility == Visibility::Direct || is_group(room) {
             return Err(Error::new(
                 ErrorCode::Forbidden,
                 "direct rooms and group conversations have no webhooks and commands",
             ));
         }
-        check_count(self.records::<R>().list(room.as_u128()).await?.len() + 1)?;
-        self.rates.integrations.take(&user)?;
+        check_count(self.store.records::<R>().list(room.as_u128()).await?.len() + 1)?;
+        self.integrations_by_user.take(&user)?;
         Ok(found)
     }
 
@@ -54,9 +60,9 @@ impl Operations {
         room: RoomId,
         bot: Option<UserId>,
     ) -> Result<bool, Error> {
-        let stored = self.create_within_limit(record, |all| check_count(all.len())).await;
+        let stored = self.quotas.create_within_limit(record, |all| check_count(all.len())).await;
         if let Some(bot) = bot.filter(|_| !matches!(stored, Ok(true))) {
-            self.remove_bot_from(room, bot).await?;
+            self.account_states.remove_bot_from(room, bot).await?;
         }
         stored
     }
@@ -69,8 +75,10 @@ impl Operations {
         display_name: String,
     ) -> Result<UserId, Error> {
         let name = format!("{ROOM_BOT_PREFIX}{:016x}", self.random.bits() as u64);
-        let account =
-            UserRecord { kind: AccountKind::RoomBot, ..self.new_bot_account(name, display_name).await? };
+        let account = UserRecord {
+            kind: AccountKind::RoomBot,
+            ..self.directory.new_bot_account(name, display_name).await?
+        };
         self.store_bot(&account, by, Some(room)).await?;
         self.admit_room_bot(by, room, account.user).await?;
         Ok(account.user)
@@ -93,7 +101,7 @@ impl Operations {
             self.rooms.command(room, caller.user, command).await?;
         }
         self.admit_room_bot(caller.user, room, bot).await?;
-        self.audit(caller.action(Action::BotRestored, bot).with_detail(room)).await;
+        self.audit.record(caller.action(Action::BotRestored, bot).with_detail(room)).await;
         Ok(())
     }
 

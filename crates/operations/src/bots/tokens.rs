@@ -6,9 +6,9 @@ use actors::users::SignOutScope;
 use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId, limits};
 use store::{rules::programs::bots::BotToken, traits::documents::Record};
 
+use super::Bots;
 use crate::{
-    audit::Action, auth::bot_tokens::TokenWish, context::Operations, error::Error, principal::SignedIn,
-    validate::Validator,
+    audit::Action, credentials::bot_tokens::TokenWish, error::Error, principal::SignedIn, validate::Validator,
 };
 
 /// Most valid tokens of one bot.
@@ -16,7 +16,7 @@ const MAX_TOKENS: usize = 20;
 /// The longest lifetime that can be chosen: ten years.
 const MAX_LIFETIME: Millis = 3_653 * 24 * 60 * 60_000;
 
-impl Operations {
+impl Bots {
     /// Creates a token for a bot that the caller owns, and returns it with its secret text.
     pub async fn create_bot_token(
         &self,
@@ -42,10 +42,10 @@ impl Operations {
         wish.scopes.dedup();
         let check =
             |count| Error::limit(count, MAX_TOKENS, format!("a bot can have at most {MAX_TOKENS} tokens"));
-        let turn = self.counting.lock().await;
+        let turn = self.quotas.counting.lock().await;
         let (valid, expired) = self.tokens_of(bot).await?;
         check(valid.len() + 1)?;
-        let (token, text) = self.auth.create_bot_token(bot, caller.user, wish).await?;
+        let (token, text) = self.credentials.create_bot_token(bot, caller.user, wish).await?;
         // Another server may have added one meanwhile.
         let checked = check(self.tokens_of(bot).await?.0.len());
         drop(turn);
@@ -53,7 +53,7 @@ impl Operations {
             self.delete_token(token).await?;
         }
         checked?;
-        self.audit(caller.action(Action::BotTokenCreated, bot).with_detail(token.id)).await;
+        self.audit.record(caller.action(Action::BotTokenCreated, bot).with_detail(token.id)).await;
         Ok((token, text))
     }
 
@@ -68,22 +68,24 @@ impl Operations {
     /// Revokes a token of a bot that the caller manages, and closes its connections.
     pub async fn revoke_bot_token(&self, caller: SignedIn, bot: UserId, id: DeviceId) -> Result<(), Error> {
         self.own_bot(caller, bot).await?;
-        let token = self.records::<BotToken>().get((bot.as_u128(), id.as_u128())).await?;
+        let token = self.store.records::<BotToken>().get((bot.as_u128(), id.as_u128())).await?;
         self.delete_token(&token.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such token"))?).await?;
-        self.audit(caller.action(Action::BotTokenRevoked, bot).with_detail(id)).await;
+        self.audit.record(caller.action(Action::BotTokenRevoked, bot).with_detail(id)).await;
         Ok(())
     }
 
     pub(crate) async fn delete_token(&self, token: &BotToken) -> Result<(), Error> {
-        self.revoke_sessions(token.bot, SignOutScope::Device(token.id), CloseCode::SignedOut).await?;
-        self.records::<BotToken>().delete(token.key()).await?;
+        self.sessions
+            .revoke_sessions(token.bot, SignOutScope::Device(token.id), CloseCode::SignedOut)
+            .await?;
+        self.store.records::<BotToken>().delete(token.key()).await?;
         Ok(())
     }
 
     /// The tokens of a bot that are valid, and the others.
     pub(crate) async fn tokens_of(&self, bot: UserId) -> Result<(Vec<BotToken>, Vec<BotToken>), Error> {
         // In this order, because a new token gets its session first.
-        let all = self.records::<BotToken>().list(bot.as_u128()).await?;
+        let all = self.store.records::<BotToken>().list(bot.as_u128()).await?;
         let (sessions, now) = (self.store.sign_ins(bot).await?, self.clock.now());
         let valid: HashSet<DeviceId> =
             sessions.iter().filter(|one| one.expires_at > now).map(|one| one.device).collect();

@@ -10,7 +10,8 @@ use store::{
 };
 use tokio::time::sleep;
 
-use crate::{context::Operations, error::Error};
+use super::Deletion;
+use crate::error::Error;
 
 /// Accounts per query.
 const PAGE: usize = 500;
@@ -19,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// No entry is from this user. Erasing them only makes a room's owner look at its names.
 const NOBODY: UserId = UserId::from_u128(0);
 
-impl Operations {
+impl Deletion {
     /// Removes the names that releases before `8844b0a6` have left.
     pub(crate) async fn erase_leftover_names(&self) -> Result<(), Error> {
         let (mut result, mut pager) = (Ok(()), Pager::default());
@@ -39,7 +40,7 @@ impl Operations {
 
     /// Erases a user's display name in the logs of their groups, while it is still known. The rooms' owners do the rest when they
     /// erase the user's messages.
-    pub(crate) async fn erase_name_in_groups(&self, user: UserId) -> Result<(), Error> {
+    pub(super) async fn erase_name_in_groups(&self, user: UserId) -> Result<(), Error> {
         for group in self.groups_of(user).await? {
             group_names::erase(&*self.store, group, Seq::MAX, Some(user)).await?;
         }

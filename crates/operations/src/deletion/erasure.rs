@@ -14,18 +14,14 @@ use store::{
         removal::erasure::Erased,
     },
     traits::{
-        accounts::{
-            AccountState::{Active, Deleted, Disabled, Erasing, Suspended},
-            UserRecord,
-        },
+        accounts::AccountState::{Active, Deleted, Disabled, Erasing, Suspended},
         documents::Record,
         notifications::{RoomNotifications, UserNotifications},
     },
 };
 
-use crate::{
-    audit::Action, context::Operations, error::Error, jobs::Job, principal::Principal, progress::Progress,
-};
+use super::Deletion;
+use crate::{audit::Action, error::Error, jobs::job::Job, principal::Principal, progress::Progress};
 
 /// After this time, the connections of a disabled account have closed on all servers.
 const LAST_VISIT_DELAY: Duration = Duration::from_secs(2 * 60);
@@ -53,12 +49,7 @@ pub struct ErasureTotals {
     failures: u64,
 }
 
-/// Whether the erasure of an account has begun. It may also have finished.
-pub fn is_being_erased(account: &UserRecord) -> bool {
-    account.state == Erasing || account.is_erased()
-}
-
-impl Operations {
+impl Deletion {
     /// Erases a user now. It can't be undone.
     ///
     /// # Errors
@@ -69,9 +60,9 @@ impl Operations {
         user: UserId,
         progress: &dyn Progress<ErasureReport>,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.managed_account(by, user).await?;
-        self.remove_role_before_disabling(by, user).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.managed_account(by, user).await?;
+        self.administrators.remove_role_before_disabling(by, user).await?;
         self.start_erasure(by, user, progress).await
     }
 
@@ -83,7 +74,7 @@ impl Operations {
         progress: &dyn Progress<ErasureReport>,
     ) -> Result<(), Error> {
         let erasure = async {
-            let recorded = self.try_audit(by.action(Action::AccountErased, user)).await;
+            let recorded = self.audit.try_record(by.action(Action::AccountErased, user)).await;
             self.erase_with_bots(user, progress).await.and(recorded)
         };
         self.jobs.run_now(Job::EraseUser { user }, Box::pin(erasure)).await
@@ -103,8 +94,8 @@ impl Operations {
         progress: &dyn Progress<ErasureReport>,
     ) -> Result<(), Error> {
         let mut totals = ErasureTotals { user, rooms: 0, erased: 0, already_erased: 0, failures: 0 };
-        let mut accounts = self.bots_of(user).await?;
-        let deleted = self.records::<DeletedBot>().list_all(user.as_u128()).await?;
+        let mut accounts = self.directory.bots_of(user).await?;
+        let deleted = self.store.records::<DeletedBot>().list_all(user.as_u128()).await?;
         accounts.extend(deleted.iter().map(|deleted| deleted.bot));
         accounts.insert(0, user);
         for &account in &accounts {
@@ -114,7 +105,7 @@ impl Operations {
         let ErasureTotals { rooms, failures, .. } = totals;
         // Last, and the user after their bots: a repeat finds the bots through the user's documents.
         for &account in accounts.iter().rev().filter(|_| failures == 0) {
-            self.delete_documents_of(account).await?;
+            self.account_states.delete_documents_of(account).await?;
         }
         progress.report(ErasureReport::Totals(totals)).await;
         if failures > 0 {
@@ -127,14 +118,14 @@ impl Operations {
 
     async fn erase_profile(&self, user: UserId) -> Result<(), Error> {
         // First, so that no new messages arrive during the erasure. Push subscriptions are deleted with the sessions.
-        self.store_state(user, &[Active, Suspended, Disabled, Deleted], Erasing).await?;
-        self.revoke_everything(user).await?;
-        self.tell_backends_of_absence(user, 0).await?;
+        self.account_states.store_state(user, &[Active, Suspended, Disabled, Deleted], Erasing).await?;
+        self.account_states.revoke_everything(user).await?;
+        self.backend_events.tell_backends_of_absence(user, 0).await?;
         // Before the profile: see `backends/users.rs`.
-        for identity in self.records::<ExternalIdentity>().list(user.as_u128()).await? {
-            self.tell_backend_of_erasure(user).await?;
-            self.release_identity(&identity).await?;
-            self.records::<ExternalIdentity>().delete(identity.key()).await?;
+        for identity in self.store.records::<ExternalIdentity>().list(user.as_u128()).await? {
+            self.backend_events.tell_backend_of_erasure(user).await?;
+            self.directory.release_identity(&identity).await?;
+            self.store.records::<ExternalIdentity>().delete(identity.key()).await?;
         }
         self.erase_name_in_groups(user).await?;
         // While the account still has its e-mail address.
@@ -174,7 +165,7 @@ impl Operations {
         }
         self.store.erase_reports(user).await?;
         for room in rooms {
-            self.forget_unreported_evidence(room).await?;
+            self.reports.forget_unreported_evidence(room).await?;
         }
         // The files go with the messages that show them.
         Ok(self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?)

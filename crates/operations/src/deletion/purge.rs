@@ -8,12 +8,13 @@ use store::{
     rules::{programs::backends::BackendId, reading::reader::current_room},
     traits::{
         documents::Record,
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
         paging::Pager,
     },
 };
 
-use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
+use super::Deletion;
+use crate::{audit::Action, error::Error, principal::Principal};
 
 const DAY: Millis = 24 * 60 * 60_000;
 /// Rooms that are read at once.
@@ -41,13 +42,13 @@ impl Record for PendingPurge {
     }
 }
 
-impl Operations {
+impl Deletion {
     /// Purges one deleted room now, or all of them. Returns their number.
     ///
     /// # Errors
     /// `conflict` if the room is not deleted.
     pub async fn purge_rooms(&self, by: Principal, only: Option<RoomId>) -> Result<usize, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let (mut rooms, mut pager) = (Vec::from_iter(only), Pager::default());
         while only.is_none() && pager.has_more() {
             let page = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
@@ -57,7 +58,7 @@ impl Operations {
             self.purge(*room).await?;
         }
         let subject = only.map_or("all deleted rooms".to_owned(), |room| room.to_string());
-        self.try_audit(by.action(Action::RoomsPurged, subject)).await.map(|()| rooms.len())
+        self.audit.try_record(by.action(Action::RoomsPurged, subject)).await.map(|()| rooms.len())
     }
 
     /// Purges a room that was just deleted, or notes it for later.
@@ -68,14 +69,14 @@ impl Operations {
         if BackendId::of_room(room).is_some() || self.policy.deleted_room_days == 0 {
             return self.purge(room).await;
         }
-        self.records().create(&PendingPurge { room, deleted_at: self.clock.now() }).await?;
+        self.store.records().create(&PendingPurge { room, deleted_at: self.clock.now() }).await?;
         Ok(())
     }
 
     /// Purges the rooms whose time is over. One that fails does not hold up the others.
     pub(crate) async fn purge_due_rooms(&self) -> Result<(), Error> {
         let Some(now) = self.clock.trusted_now() else { return Ok(()) };
-        let (records, mut result) = (self.records::<PendingPurge>(), Ok(()));
+        let (records, mut result) = (self.store.records::<PendingPurge>(), Ok(()));
         for slot in 0..SLOTS {
             for PendingPurge { room, deleted_at } in records.list_all(slot).await? {
                 if deleted_at > now + DAY {
@@ -96,7 +97,7 @@ impl Operations {
             return Err(Error::new(ErrorCode::Conflict, format!("there is no deleted room {room}")));
         }
         self.remove_from_index(Forget::Room(room)).await?;
-        self.records::<PendingPurge>().delete(key_of(room)).await?;
+        self.store.records::<PendingPurge>().delete(key_of(room)).await?;
         Ok(())
     }
 }

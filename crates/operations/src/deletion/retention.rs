@@ -8,9 +8,8 @@ use store::{
     traits::{log::BUCKET_ROWS, paging::Pager},
 };
 
-use crate::{
-    audit::Action, context::Operations, error::Error, jobs::Job, principal::Principal, progress::Progress,
-};
+use super::Deletion;
+use crate::{audit::Action, error::Error, jobs::job::Job, principal::Principal, progress::Progress};
 
 /// Rooms that are read at once.
 const PAGE: usize = 200;
@@ -47,7 +46,7 @@ pub struct RetentionTotals {
     expiry_begins_at: Option<Millis>,
 }
 
-impl Operations {
+impl Deletion {
     /// Gives a room its own retention policy, or with `None` the server's. Only for administrators.
     pub async fn set_retention(
         &self,
@@ -55,10 +54,10 @@ impl Operations {
         room: RoomId,
         policy: Option<RetentionPolicy>,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         match by {
             Principal::Operator => self.require_room(room).await?,
-            Principal::User(..) | Principal::Anonymous(_) => _ = self.named_room(room).await?,
+            Principal::User(..) | Principal::Anonymous(_) => _ = self.directory.named_room(room).await?,
         }
         self.store.set_retention_policy(room, policy).await?;
         if policy.unwrap_or(self.policy.retention).max_age_days.is_some() {
@@ -66,7 +65,7 @@ impl Operations {
             let at = self.clock.now() + EXPIRY_STEP;
             self.jobs.enqueue_at(Job::ExpireMessages { room, at, until: at + DAY }, at).await?;
         }
-        self.try_audit(by.action(Action::RoomRetentionSet, room)).await
+        self.audit.try_record(by.action(Action::RoomRetentionSet, room)).await
     }
 
     /// Applies retention now, to one room or to all. Only for administrators.
@@ -76,7 +75,7 @@ impl Operations {
         room: Option<RoomId>,
         progress: &dyn Progress<RetentionReport>,
     ) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let (rooms, subject) = match room {
             Some(room) => self.require_room(room).await.map(|()| (vec![room], room.to_string()))?,
             None => (self.rooms_with_old_entries(false).await?, "all rooms".to_owned()),
@@ -85,7 +84,7 @@ impl Operations {
         if room.is_none() {
             self.purge_due_rooms().await?;
         }
-        self.try_audit(by.action(Action::RoomsRetained, subject)).await?;
+        self.audit.try_record(by.action(Action::RoomsRetained, subject)).await?;
         progress.report(RetentionReport::Totals(totals)).await;
         totals.result()
     }
@@ -148,7 +147,7 @@ impl Operations {
         if self.store.heads(&[room]).await?.pop() > Some(BUCKET_ROWS) {
             first = self.rooms.retain(room).await?.first;
         }
-        let begins_at = self.administration().await?.expiry_begins_at;
+        let begins_at = self.server_rights.administration().await?.expiry_begins_at;
         let has_begun =
             |now: &Millis| policy.max_age_days.is_some() && begins_at.is_some_and(|at| at <= *now);
         if let Some(now) = self.clock.trusted_now().filter(has_begun) {
@@ -181,11 +180,12 @@ impl Operations {
             has_past = has_past || self.retention_of(room).await?.max_age_days.is_some();
         }
         let mut at = if has_past { self.clock.now() + NOTICE } else { 0 };
-        self.change_administration(|document| {
-            at = *document.expiry_begins_at.get_or_insert(at);
-            Ok(())
-        })
-        .await?;
+        self.server_rights
+            .change_administration(|document| {
+                at = *document.expiry_begins_at.get_or_insert(at);
+                Ok(())
+            })
+            .await?;
         if has_past {
             self.jobs.enqueue_at(Job::ExpireAllMessages { at }, at).await?;
         }
@@ -194,20 +194,21 @@ impl Operations {
 
     /// The time from which messages will expire one by one, if that lies ahead.
     pub(crate) async fn announced_expiry(&self) -> Result<Option<Millis>, Error> {
-        Ok(self.administration().await?.expiry_begins_at.filter(|at| *at > self.clock.now()))
+        Ok(self.server_rights.administration().await?.expiry_begins_at.filter(|at| *at > self.clock.now()))
     }
 
     /// Starts retention soon if the configuration has another limit of age than at the last start.
     pub(crate) async fn notice_new_age_limit(&self) -> Result<(), Error> {
         let limit = self.policy.retention.max_age_days;
-        if limit.is_some() && self.administration().await?.applied_age_limit != limit {
+        if limit.is_some() && self.server_rights.administration().await?.applied_age_limit != limit {
             let at = self.clock.now() + EXPIRY_STEP;
             self.jobs.enqueue_at(Job::ExpireAllMessages { at }, at).await?;
-            self.change_administration(|document| {
-                document.applied_age_limit = limit;
-                Ok(())
-            })
-            .await?;
+            self.server_rights
+                .change_administration(|document| {
+                    document.applied_age_limit = limit;
+                    Ok(())
+                })
+                .await?;
         }
         Ok(())
     }

@@ -9,11 +9,11 @@ use store::{
     traits::paging::Pager,
 };
 
+use super::Deletion;
 use crate::{
     audit::Action,
-    context::Operations,
     error::Error,
-    jobs::Job,
+    jobs::job::Job,
     principal::{Principal, SignedIn},
 };
 
@@ -22,7 +22,7 @@ const CERTAIN_AFTER: Duration = Duration::from_secs(10 * 60);
 /// Rooms or members that are read at once.
 const PAGE: usize = 500;
 
-impl Operations {
+impl Deletion {
     /// Deletes a room that the caller owns.
     pub async fn delete_room(&self, caller: SignedIn, room: RoomId) -> Result<(), Error> {
         // For the case that this server crashes right after the deletion. The room itself refuses other users.
@@ -30,14 +30,14 @@ impl Operations {
             self.schedule_clean_up(room, CERTAIN_AFTER).await?;
         }
         self.rooms.command(room, caller.user, RoomCommand::Delete).await?;
-        self.audit(caller.action(Action::RoomDeleted, room)).await;
+        self.audit.record(caller.action(Action::RoomDeleted, room)).await;
         self.schedule_clean_up(room, Duration::ZERO).await
     }
 
     /// Deletes any room but direct rooms and group conversations. Only for administrators.
     pub async fn delete_any_room(&self, by: Principal, room: RoomId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.named_room(room).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.named_room(room).await?;
         self.delete_as_administrator(by, room).await
     }
 
@@ -46,7 +46,7 @@ impl Operations {
         self.schedule_clean_up(room, CERTAIN_AFTER).await?;
         self.rooms.administer(room, by.author(), AdminCommand::Delete).await?;
         self.schedule_clean_up(room, Duration::ZERO).await?;
-        self.try_audit(by.action(Action::RoomDeleted, room)).await
+        self.audit.try_record(by.action(Action::RoomDeleted, room)).await
     }
 
     pub(crate) async fn schedule_clean_up(&self, room: RoomId, delay: Duration) -> Result<(), Error> {
@@ -65,7 +65,7 @@ impl Operations {
         while pager.has_more() {
             for member in pager.advance(self.store.members(room, None, pager.cursor(), PAGE).await?) {
                 if is_bot(member.user)
-                    && self.bot(member.user).await?.is_some_and(|bot| bot.room == Some(room))
+                    && self.directory.bot(member.user).await?.is_some_and(|bot| bot.room == Some(room))
                 {
                     ownership::delete_of_user(&*self.store, member.user).await?;
                 }

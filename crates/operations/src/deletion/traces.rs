@@ -11,12 +11,13 @@ use store::{
     traits::{accounts::UserRecord, audit::Redaction, paging::Pager},
 };
 
-use crate::{context::Operations, error::Error, notices::NOTICES_BOT};
+use super::Deletion;
+use crate::{error::Error, notices::NOTICES_BOT};
 
 /// Accounts or entries that are read at once.
 const PAGE: usize = 500;
 
-impl Operations {
+impl Deletion {
     /// Does so for all accounts that earlier releases have erased.
     pub(crate) async fn erase_all_traces(&self) -> Result<(), Error> {
         let erased = self.erased_accounts().await?;
@@ -64,7 +65,7 @@ impl Operations {
 
     pub(super) async fn erase_traces(&self, accounts: &[UserRecord]) -> Result<(), Error> {
         for account @ &UserRecord { user, .. } in accounts {
-            self.unlist_imported_address(account).await?;
+            self.directory.unlist_imported_address(account).await?;
             self.store.set_password(user, "").await?;
             self.store.delete_last_seen(user).await?;
             self.erase_notices_to(user).await?;

@@ -15,10 +15,10 @@ use store::{
     },
 };
 
+use super::Encryption;
 use crate::{
-    context::Operations,
     error::Error,
-    key_service::records::{PendingApproval, UserKeys},
+    key_store::records::{PendingApproval, UserKeys},
     principal::SignedIn,
 };
 
@@ -27,16 +27,17 @@ const APPROVAL_LIFETIME: Millis = 10 * 60_000;
 /// Rooms that are read at once.
 const PAGE: usize = 500;
 
-impl Operations {
+impl Encryption {
     /// The caller's key box, and the devices that ask for its keys.
     pub async fn own_keys(&self, caller: SignedIn) -> Result<OwnKeys, Error> {
         let (key_box, now) = (self.keys.key_box(caller.user).await?, self.clock.now());
-        let signed_in: Vec<_> = self.devices_of(caller.user).await?.iter().map(|one| one.device).collect();
+        let signed_in: Vec<_> =
+            self.sessions.devices_of(caller.user).await?.iter().map(|one| one.device).collect();
         let packages = match &key_box {
             Some(key_box) => self.keys.count_packages(key_box, caller.device).await?,
             None => 0,
         };
-        let mut pending = self.records::<PendingApproval>().list(caller.user.as_u128()).await?;
+        let mut pending = self.store.records::<PendingApproval>().list(caller.user.as_u128()).await?;
         pending.retain(|one| one.lifetime.until > now && signed_in.contains(&one.approval.keys.device));
         let approvals = pending.into_iter().map(|one| one.approval).collect();
         Ok(OwnKeys { key_box, signed_in, packages, approvals })
@@ -48,12 +49,12 @@ impl Operations {
         SignedIn { user, device, .. }: SignedIn,
         new: NewKeyBox,
     ) -> Result<(), Error> {
-        self.key_limits.key_boxes.take(&self.quota_holder(user).await?)?;
-        self.records().create(&KeyOwner { user }).await?;
-        self.schedule_key_check(user).await?;
+        self.key_limits.key_boxes.take(&self.quotas.quota_holder(user).await?)?;
+        self.store.records().create(&KeyOwner { user }).await?;
+        self.sessions.schedule_key_check(user).await?;
         let mut outcome = Ok(());
         let change = |stored| replaced(user, device, stored, &new).map_err(|error| outcome = Err(error)).ok();
-        self.records().change((user.as_u128(), 0), change).await?;
+        self.store.records().change((user.as_u128(), 0), change).await?;
         outcome?;
         self.keys.announce_changes(user).await;
         self.users.preferences_changed(user);
@@ -72,7 +73,7 @@ impl Operations {
         let now = self.clock.now();
         let lifetime = Lifetime { from: now, until: now + APPROVAL_LIFETIME };
         let pending = PendingApproval { user, approval, lifetime };
-        self.records().change(pending.key(), |_| Some(pending.clone())).await?;
+        self.store.records().change(pending.key(), |_| Some(pending.clone())).await?;
         self.users.preferences_changed(user);
         Ok(())
     }
@@ -110,7 +111,7 @@ impl Operations {
     }
 
     /// The caller's key box, if their device is in it.
-    pub(crate) async fn own_key_box(&self, caller: SignedIn) -> Result<KeyBox, Error> {
+    pub(super) async fn own_key_box(&self, caller: SignedIn) -> Result<KeyBox, Error> {
         let has_device =
             |key_box: &KeyBox| key_box.devices.iter().any(|one| one.keys.device == caller.device);
         let key_box = self.keys.key_box(caller.user).await?.filter(has_device);

@@ -25,19 +25,19 @@ use store::{
 };
 use tokio::{task::spawn_blocking, time::timeout};
 
+use super::Encryption;
 use crate::{
-    access::require_joined,
     audit::Action,
-    context::Operations,
     error::Error,
-    key_service::records::{CommitName, RoomBackup, SummaryRecord},
+    key_store::records::{CommitName, RoomBackup, SummaryRecord},
     principal::SignedIn,
+    room_access::require_joined,
 };
 
 /// How long a commit waits for its turn to be checked. Then its sender has to repeat it.
 const TURN_DEADLINE: Duration = Duration::from_secs(10);
 
-impl Operations {
+impl Encryption {
     /// The state of a room's encryption, with summaries of its commits from the number `from` on.
     pub async fn group_state(
         &self,
@@ -104,7 +104,7 @@ impl Operations {
         let checked = check(self, caller, &found, new, directory).await?;
         self.keys.append_commit(name, caller.user, checked, found.upto).await?;
         if name.number == 1 {
-            self.audit(caller.action(Action::RoomEncrypted, room)).await;
+            self.audit.record(caller.action(Action::RoomEncrypted, room)).await;
             // A sign-out since the check has passed this room over, because it was not encrypted yet.
             if devices_in(&self.keys.directory(found.members).await?) != devices {
                 self.rooms.command(room, caller.user, RoomCommand::KeysChanged).await?;
@@ -144,7 +144,7 @@ impl Operations {
         users: &[UserId],
     ) -> Result<Packages, Error> {
         let mut members = GroupRoom::read(self, room, caller.user).await?.members;
-        self.key_limits.package_claims.take(&self.quota_holder(caller.user).await?)?;
+        self.key_limits.package_claims.take(&self.quotas.quota_holder(caller.user).await?)?;
         members.retain(|member| users.contains(member));
         Ok(Packages { packages: self.keys.claim_packages(members, caller.device).await? })
     }
@@ -152,7 +152,7 @@ impl Operations {
     /// The caller's sealed keys of a room.
     pub async fn key_backup(&self, caller: SignedIn, room: RoomId) -> Result<Backup, Error> {
         require_group_member(self, room, caller.user).await?;
-        let stored = self.records::<RoomBackup>().get((room.as_u128(), caller.user.as_u128())).await?;
+        let stored = self.store.records::<RoomBackup>().get((room.as_u128(), caller.user.as_u128())).await?;
         Ok(stored.map(|stored| stored.backup).unwrap_or_default())
     }
 
@@ -172,7 +172,7 @@ impl Operations {
         let replace = |stored: Option<RoomBackup>| {
             (new.backup.version == stored.map_or(0, |stored| stored.backup.version) + 1).then(|| new.clone())
         };
-        match self.records().change(new.key(), replace).await? {
+        match self.store.records().change(new.key(), replace).await? {
             Some(_) => Ok(()),
             None => Err(Error::new(ErrorCode::Conflict, "another backup came first")),
         }
@@ -193,7 +193,7 @@ struct GroupRoom {
 
 impl GroupRoom {
     /// Refuses everybody who has not joined, and does not owe the room's keys.
-    async fn read(operations: &Operations, room: RoomId, user: UserId) -> Result<Self, Error> {
+    async fn read(operations: &Encryption, room: RoomId, user: UserId) -> Result<Self, Error> {
         // Before all members of a large room are read.
         require_group_member(operations, room, user).await?;
         let upto = newest_bucket(&*operations.store, room).await?.ok_or_else(no_such_room)?.1.member_seq;
@@ -214,14 +214,14 @@ impl GroupRoom {
     }
 
     /// The group after the newest commit, if there is one.
-    async fn group(&self, operations: &Operations) -> Result<Option<GroupInfo>, Error> {
+    async fn group(&self, operations: &Encryption) -> Result<Option<GroupInfo>, Error> {
         let Some(newest) = &self.newest else { return Ok(None) };
         operations.keys.group(newest.name).await?.map(Some).ok_or_else(lost_race)
     }
 }
 
-async fn require_group_member(operations: &Operations, room: RoomId, user: UserId) -> Result<(), Error> {
-    if let Err(refusal) = operations.require_member(room, user).await
+async fn require_group_member(operations: &Encryption, room: RoomId, user: UserId) -> Result<(), Error> {
+    if let Err(refusal) = operations.room_access.require_member(room, user).await
         && !operations.keys.owes_keys(user, room).await?
     {
         return Err(refusal);
@@ -251,7 +251,7 @@ fn lost_race() -> Error {
 }
 
 async fn admit(
-    operations: &Operations,
+    operations: &Encryption,
     caller: SignedIn,
     new: &NewCommit,
     bytes: usize,
@@ -259,7 +259,7 @@ async fn admit(
     if new.number == 1 {
         caller.rights.require(Scope::Write)?;
     }
-    let holder = operations.quota_holder(caller.user).await?;
+    let holder = operations.quotas.quota_holder(caller.user).await?;
     if new.message.is_none() {
         operations.key_limits.group_starts.take(&holder)?;
     }
@@ -268,7 +268,7 @@ async fn admit(
 }
 
 async fn check(
-    operations: &Operations,
+    operations: &Encryption,
     SignedIn { user, device, .. }: SignedIn,
     found: &GroupRoom,
     new: NewCommit,

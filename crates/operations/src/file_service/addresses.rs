@@ -11,10 +11,8 @@ use data_encoding::BASE64URL_NOPAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::{DeviceId, FileId, Millis, UserId};
 
-use super::{
-    grants::{Basis, Grant},
-    transfers::part_of,
-};
+use super::transfers::part_of;
+use crate::file_grants::{Basis, Grant};
 
 /// Addresses end after one or two of these, in milliseconds.
 const PERIOD: Millis = 150_000;

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::{FileId, RoomId, UserId};
 use store::traits::files::{FileContent, FilePurpose, FileRecord, FileState};
 
-use super::{FileService, FileServiceError, key_of, uploads::CLAIM};
+use super::{FileService, error::FileServiceError, key_of, uploads::CLAIM};
 
 impl FileService {
     /// Keeps a picture of a user, or of a room if there is one. It is removed after a day unless it was set by then.

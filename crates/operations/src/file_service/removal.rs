@@ -21,7 +21,9 @@ use store::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    FileService, FileServiceError, key_of, upload_of,
+    FileService,
+    error::FileServiceError,
+    key_of, upload_of,
     uploads::{CLAIM, is_claimed},
 };
 

@@ -6,7 +6,7 @@
 use protocol::{FileId, RoomId, UserId};
 use store::traits::files::{FileContent, FileRecord, FileState};
 
-use super::{FileService, FileServiceError, key_of};
+use super::{FileService, error::FileServiceError, key_of};
 
 impl FileService {
     /// Gives a file the bytes of an equal one, if there is one, and deletes its own.

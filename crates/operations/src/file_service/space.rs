@@ -15,7 +15,7 @@ use store::{
     },
 };
 
-use super::{FileService, FileServiceError, upload_of};
+use super::{FileService, error::FileServiceError, upload_of};
 
 /// New files of a user: one after each of these, and [`FILES_AT_ONCE`] after a pause. It bounds the files that are never sent.
 pub(super) const FILE_INTERVAL: Duration = Duration::from_secs(5);

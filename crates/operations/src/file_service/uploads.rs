@@ -17,7 +17,7 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval, sleep},
 };
 
-use super::{FileService, FileServiceError, key_of, transfers, upload_of};
+use super::{FileService, error::FileServiceError, key_of, transfers, upload_of};
 
 /// How long a claim lasts, in milliseconds.
 pub(super) const CLAIM: Millis = 60_000;

@@ -12,7 +12,7 @@ use store::{
     },
 };
 
-use super::{Job, JobQueue, Work};
+use super::{JobQueue, Work, job::Job};
 use crate::error::Error;
 
 /// The id of the first conversion's job. With fixed ids, servers that start together store each job once.

@@ -11,7 +11,7 @@ use store::{
     },
     traits::{
         documents::Record,
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
         updates::Conversion,
     },
 };

@@ -11,13 +11,11 @@ use store::{
     drivers::memory::MemoryStore,
     rules::encryption::{CheckSubject, KeyCheck},
     traits::{
-        kinds::{SLOTS},
+        kinds::SLOTS,
         updates::{Conversion, Release},
     },
 };
 use tokio::task::JoinHandle;
-
-use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

@@ -6,17 +6,19 @@ use serde_json::Value;
 use store::{rules::programs::integrations::RecordId, traits::documents::Record};
 use telemetry::TraceContext;
 
-use super::{Content, Plan, Scheduled, ScheduledState, key_of};
+use super::{Content, Plan, Scheduled, ScheduledState, Scheduler, key_of};
 use crate::{
-    Error, Operations, deletion::erasure::is_being_erased, error::may_succeed_later, notices::Notice,
+    directory::is_being_erased,
+    error::{Error, may_succeed_later},
+    notices::Notice,
 };
 
 /// If a room asks for a longer wait, the message fails.
 const MAX_DELAY: Millis = 5 * 60_000;
 
-impl Operations {
+impl Scheduler {
     pub(crate) async fn send_scheduled(&self, user: UserId, id: RecordId, at: Millis) -> Result<(), Error> {
-        let items = self.scheduled(user).await?;
+        let items = self.items(user).await?;
         let Some(place) = items.iter().position(|item| (item.id, item.plan.at) == (id, at)) else {
             return Ok(());
         };
@@ -34,7 +36,7 @@ impl Operations {
             let is_due = |item: &Scheduled| item.plan.at == at && is_pending(item);
             Some(Scheduled { state: ScheduledState::Sending, ..stored.filter(is_due)? })
         };
-        let Some(item) = self.records().change(key_of(user, id), claim).await? else { return Ok(()) };
+        let Some(item) = self.store.records().change(key_of(user, id), claim).await? else { return Ok(()) };
         let account = self.store.user(user).await?;
         // The erasure may have passed the user's notices already.
         if account.as_ref().is_some_and(is_being_erased) {
@@ -65,7 +67,7 @@ impl Operations {
             },
         };
         // The id of the job is random, and new for each time.
-        let notice = self.post_notice(user, item.job.id.as_u128(), &notice).await?;
+        let notice = self.notices.post_notice(user, item.job.id.as_u128(), &notice).await?;
         if let Some(next) = next {
             return self.wait_for_next(&item, next).await;
         }
@@ -73,7 +75,7 @@ impl Operations {
         let settle = |stored: Option<Scheduled>| {
             Some(Scheduled { state: state.clone(), notice, ..stored.filter(|stored| *stored == item)? })
         };
-        self.records().change(item.key(), settle).await?;
+        self.store.records().change(item.key(), settle).await?;
         self.users.preferences_changed(user);
         Ok(())
     }
@@ -84,7 +86,7 @@ impl Operations {
         let plan = Plan { at, ..item.plan.clone() };
         let next = Scheduled { plan, state: ScheduledState::Waiting, job, ..item.clone() };
         let advance = |stored: Option<Scheduled>| (stored.as_ref() == Some(item)).then(|| next.clone());
-        if self.records().change(item.key(), advance).await?.is_none() {
+        if self.store.records().change(item.key(), advance).await?.is_none() {
             self.jobs.cancel(job).await;
         }
         self.users.preferences_changed(item.user);
@@ -126,7 +128,7 @@ impl Operations {
     }
 
     async fn forget_sent(&self, item: &Scheduled) -> Result<(), Error> {
-        self.records::<Scheduled>().delete(item.key()).await?;
+        self.store.records::<Scheduled>().delete(item.key()).await?;
         self.users.preferences_changed(item.user);
         Ok(())
     }

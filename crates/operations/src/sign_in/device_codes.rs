@@ -15,17 +15,13 @@ use store::traits::{
     kinds::kind,
 };
 
+use super::{NewDevice, SignIns, code_guesses::CodeGuesses};
 use crate::{
     audit::Action,
-    auth::{resumption::SessionState, sign_ins::SignInTokens},
-    context::Operations,
+    credentials::{resumption::SessionState, sign_ins::SignInTokens},
     error::Error,
     principal::SignedIn,
-    sign_in::{
-        code_guesses::CodeGuesses,
-        pending::{Pending, Step, StepSecret, lifetime_from},
-        sessions::NewDevice,
-    },
+    sessions::pending::{Pending, Step, StepSecret, lifetime_from},
 };
 
 /// Without vowels, so that a code forms no word.
@@ -83,7 +79,7 @@ impl Record for UserGuesses {
     }
 }
 
-impl Operations {
+impl SignIns {
     /// Begins a sign-in for the program with this label.
     pub async fn create_device_code(&self, address: IpAddr, label: String) -> Result<DeviceCode, Error> {
         let secret = StepSecret::random(&*self.random);
@@ -95,7 +91,7 @@ impl Operations {
             approved_by: None,
         };
         let letters = user_code_of(&secret);
-        let expires_at = self.store_step(letters.as_bytes(), request).await?;
+        let expires_at = self.sessions.store_step(letters.as_bytes(), request).await?;
         Ok(DeviceCode {
             device_code: secret.text(),
             user_code: format!("{}-{}", &letters[..4], &letters[4..]),
@@ -118,21 +114,23 @@ impl Operations {
         user_code: &str,
         password: Option<&str>,
     ) -> Result<(), Error> {
-        self.confirm_unless_new(caller, password).await?;
+        self.sessions.confirm_unless_new(caller, password).await?;
         let pending = self.waiting_device(caller.user, user_code).await?;
         let approved_by = Some((caller.user, caller.device));
-        self.change_step(&pending, |request| {
-            request.approved_by.is_none().then_some(DeviceRequest { approved_by, ..request })
-        })
-        .await?;
-        self.audit(caller.action(Action::SessionDeviceApproved, caller.user).with_detail(pending.step.label))
+        self.sessions
+            .change_step(&pending, |request| {
+                request.approved_by.is_none().then_some(DeviceRequest { approved_by, ..request })
+            })
+            .await?;
+        self.audit
+            .record(caller.action(Action::SessionDeviceApproved, caller.user).with_detail(pending.step.label))
             .await;
         Ok(())
     }
 
     /// Makes the code invalid.
     pub async fn deny_device(&self, caller: SignedIn, user_code: &str) -> Result<(), Error> {
-        self.finish_step(self.waiting_device(caller.user, user_code).await?).await.map(drop)
+        self.sessions.finish_step(self.waiting_device(caller.user, user_code).await?).await.map(drop)
     }
 
     /// Signs the program in, under the label that its user has seen. `None` until the code is approved.
@@ -145,19 +143,22 @@ impl Operations {
         device: NewDevice<'_>,
     ) -> Result<Option<SignInTokens>, Error> {
         let secret = StepSecret::parse(device_code).ok_or_else(DeviceRequest::unknown)?;
-        let pending: Pending<DeviceRequest> = self.pending_under(user_code_of(&secret).as_bytes()).await?;
+        let pending: Pending<DeviceRequest> =
+            self.sessions.pending_under(user_code_of(&secret).as_bytes()).await?;
         if pending.step.hash != secret.hash() {
             return Err(DeviceRequest::unknown());
         }
         let Some((user, approver)) = pending.step.approved_by else { return Ok(None) };
-        let label = self.finish_step(pending).await?.label;
-        let account = self.own_record(user).await?;
-        if self.auth.session_state(approver).await? != SessionState::Active {
+        let label = self.sessions.finish_step(pending).await?.label;
+        let account = self.directory.own_record(user).await?;
+        if self.credentials.session_state(approver).await? != SessionState::Active {
             return Err(DeviceRequest::unknown());
         }
         let tokens = self.start_session(account, NewDevice { label: &label, ..device }).await?;
-        if !self.share_provider_session(user, approver, tokens.device).await? {
-            self.expire_devices(user, &[tokens.device], "the session at the provider has ended").await?;
+        if !self.provider_sessions.share_provider_session(user, approver, tokens.device).await? {
+            self.sessions
+                .expire_devices(user, &[tokens.device], "the session at the provider has ended")
+                .await?;
             return Err(DeviceRequest::unknown());
         }
         Ok(Some(tokens))
@@ -176,16 +177,16 @@ impl Operations {
                 lifetime: lifetime_from(now, GUESSES_KEPT),
             })
         };
-        self.records().change(key, count).await?;
+        self.store.records().change(key, count).await?;
         counted?;
         let letters: String = user_code.chars().filter(char::is_ascii_alphabetic).collect();
         let pending: Pending<DeviceRequest> =
-            self.pending_under(letters.to_ascii_uppercase().as_bytes()).await?;
+            self.sessions.pending_under(letters.to_ascii_uppercase().as_bytes()).await?;
         let take_back = |mut stored: Option<UserGuesses>| {
             stored.as_mut()?.guesses.take_back();
             stored
         };
-        self.records().change(key, take_back).await?;
+        self.store.records().change(key, take_back).await?;
         if pending.step.approved_by.is_some() { Err(DeviceRequest::unknown()) } else { Ok(pending) }
     }
 }

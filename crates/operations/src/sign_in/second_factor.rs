@@ -14,18 +14,18 @@ use store::{
     traits::{accounts::UserRecord, documents::Record},
 };
 
-pub(crate) use self::record::SecondFactors;
+use self::record::SecondFactors;
 pub use self::{record::PasskeyRecord, setup::AddedFactor};
+use super::SignIns;
 use crate::{
     audit::Action,
-    auth::events::AuthMethod,
-    context::Operations,
+    credentials::events::AuthMethod,
     error::{Error, SecondFactorNeeded},
     notices::Notice,
     principal::{Principal, SignedIn},
 };
 
-impl Operations {
+impl SignIns {
     /// Removes the caller's authenticator app.
     ///
     /// # Errors
@@ -53,14 +53,14 @@ impl Operations {
         caller: SignedIn,
         password: Option<&str>,
     ) -> Result<Vec<String>, Error> {
-        self.confirm_unless_new(caller, password).await?;
-        let vault = self.auth.vault().await?;
+        self.sessions.confirm_unless_new(caller, password).await?;
+        let vault = self.credentials.vault().await?;
         let renew = |factors: &mut SecondFactors| match factors.has_any() {
             true => Ok(factors.renew_recovery_codes(vault, &*self.random)),
             false => Err(Error::new(ErrorCode::Conflict, "add a passkey or an authenticator app first")),
         };
         let codes = self.change_factors(caller.user, renew).await?;
-        self.audit(caller.action(Action::AccountRecoveryCodesCreated, caller.user)).await;
+        self.audit.record(caller.action(Action::AccountRecoveryCodesCreated, caller.user)).await;
         Ok(codes)
     }
 
@@ -69,27 +69,28 @@ impl Operations {
     /// # Errors
     /// `conflict` if they have none.
     pub async fn reset_second_factor(&self, by: Principal, user: UserId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        let account = self.person(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        let account = self.directory.person(user).await?;
         let factors = self.second_factors(user).await?;
         if !factors.has_any() {
             // An earlier attempt may have failed at this step.
             self.settle_protection(user).await?;
             return Err(Error::new(ErrorCode::Conflict, "this user has no second factor"));
         }
-        self.tell_user(
-            &account,
-            self.random.bits(),
-            &Notice::SecondFactorReset { by: self.name_of(by).await? },
-        )
-        .await?;
-        self.try_audit(by.action(Action::AccountSecondFactorReset, user)).await?;
-        self.records::<SecondFactors>().delete(factors.key()).await?;
+        self.notices
+            .tell_user(
+                &account,
+                self.random.bits(),
+                &Notice::SecondFactorReset { by: self.directory.name_of(by).await? },
+            )
+            .await?;
+        self.audit.try_record(by.action(Action::AccountSecondFactorReset, user)).await?;
+        self.store.records::<SecondFactors>().delete(factors.key()).await?;
         self.settle_protection(user).await
     }
 
     /// Decides whether a user whose password was right may sign in.
-    pub(crate) async fn check_second_factor(
+    pub(super) async fn check_second_factor(
         &self,
         account: &UserRecord,
         code: Option<&str>,
@@ -100,30 +101,31 @@ impl Operations {
             Err(Error::SecondFactor(SecondFactorNeeded { factors: factors.kinds(), setup_token }))
         };
         if !factors.has_any() {
-            let is_required = self.permissions(user).await?.second_factor_required;
+            let is_required = self.server_rights.permissions(user).await?.second_factor_required;
             return if is_required { needed(Some(self.begin_setup(account, None).await?)) } else { Ok(()) };
         }
         let Some(code) = code else { return needed(None) };
         let checked = self.counted(AuthMethod::Code, self.use_code(user, code).await);
         if matches!(checked, Err(Error::Fields { .. })) {
-            self.audit(
-                Principal::Anonymous(address)
-                    .action(Action::SessionRefused, &account.name)
-                    .with_detail("wrong code"),
-            )
-            .await;
+            self.audit
+                .record(
+                    Principal::Anonymous(address)
+                        .action(Action::SessionRefused, &account.name)
+                        .with_detail("wrong code"),
+                )
+                .await;
         }
         checked
     }
 
-    pub(crate) async fn second_factors(&self, user: UserId) -> Result<SecondFactors, Error> {
+    pub(super) async fn second_factors(&self, user: UserId) -> Result<SecondFactors, Error> {
         let none = SecondFactors::none(user);
-        Ok(self.records().get(none.key()).await?.unwrap_or(none))
+        Ok(self.store.records().get(none.key()).await?.unwrap_or(none))
     }
 
     /// The code is checked, counted and used up by one compare-and-set, so neither simultaneous requests nor several servers allow more.
     async fn use_code(&self, user: UserId, code: &str) -> Result<(), Error> {
-        let (vault, now) = (self.auth.vault().await?, self.clock.now());
+        let (vault, now) = (self.credentials.vault().await?, self.clock.now());
         let is_right = self.change_factors(user, |factors| Ok(factors.use_code(code, vault, now)?)).await?;
         is_right.then_some(()).ok_or_else(|| Error::field("code", "is wrong, or was used before"))
     }
@@ -135,7 +137,7 @@ impl Operations {
         kind: &str,
         remove: impl Fn(&mut SecondFactors) -> bool + Send + Sync,
     ) -> Result<(), Error> {
-        self.confirm_unless_new(caller, password).await?;
+        self.sessions.confirm_unless_new(caller, password).await?;
         let is_required = self.sign_in_methods(caller.into(), caller.user).await?.second_factor_required;
         self.change_factors(caller.user, |factors| {
             if !remove(factors) {
@@ -150,7 +152,9 @@ impl Operations {
             Ok(())
         })
         .await?;
-        self.audit(caller.action(Action::AccountSecondFactorRemoved, caller.user).with_detail(kind)).await;
+        self.audit
+            .record(caller.action(Action::AccountSecondFactorRemoved, caller.user).with_detail(kind))
+            .await;
         self.settle_protection(caller.user).await
     }
 
@@ -165,7 +169,7 @@ impl Operations {
             let mut factors = stored.unwrap_or_else(|| SecondFactors::none(user));
             outcome.insert(change(&mut factors)).is_ok().then_some(factors)
         };
-        self.records().change(SecondFactors::none(user).key(), apply).await?;
+        self.store.records().change(SecondFactors::none(user).key(), apply).await?;
         outcome.expect("a change that has not failed was tried")
     }
 }

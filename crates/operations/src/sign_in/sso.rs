@@ -1,26 +1,23 @@
 //! Single sign-on: users sign in through the operator's OpenID Connect providers.
 //!
 //! * `identities`: finds, creates, links and unlinks accounts by issuer and subject; `imported`: users who have an imported account;
-//! * `access`: which devices depend on which session at a provider; `grants`: the role and the rooms that groups grant;
+//! * `grants`: the role and the rooms that groups grant;
 //! * `profiles`: the name and the address that follow a provider; `requirement`: single sign-on for everybody;
 //! * `checks` and `renewals`: ask the providers whether these sessions are still valid; `logout`: accepts their logouts;
-//! * `grace`: suspends users whom no provider confirms; `availability`: outages; `reauthentication`: after a sign-out;
+//! * `grace`: suspends users whom no provider confirms;
 //! * `removed`: the users of providers that are no longer configured.
 //!
 //! ```text
 //!   authorize ──▶ provider ──▶ sign_in_with_provider ──▶ account, grants, session ◀── checks, logout
 //! ```
 
-pub(crate) mod access;
-mod availability;
 mod checks;
-pub(crate) mod grace;
+mod grace;
 mod grants;
-pub(crate) mod identities;
+mod identities;
 mod imported;
 mod logout;
 mod profiles;
-mod reauthentication;
 mod removed;
 mod renewals;
 mod requirement;
@@ -32,32 +29,19 @@ pub use identity::oidc::{Check, Outcome};
 use protocol::{DeviceId, ErrorCode, Millis, RoomId};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::access::lacks_provider_session;
+use super::{NewDevice, SignIns};
 use crate::{
     audit::Action,
-    auth::{events::AuthMethod, sign_ins::SignInTokens},
-    context::Operations,
+    credentials::{events::AuthMethod, sign_ins::SignInTokens},
     error::{Error, NextStep},
+    policy::Registration,
     principal::{Principal, SignedIn},
-    server::settings::Registration,
-    sign_in::{
+    provider_sessions::reauthentication::{Begun, Purpose},
+    sessions::{
         confirmation::RECENT,
         pending::{Step, StepSecret},
-        sessions::NewDevice,
     },
 };
-
-/// Why a signed-in user goes to a provider.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Purpose {
-    /// To sign in through it from now on.
-    Link,
-    /// Instead of their password, before a grave action.
-    Confirm,
-    /// An administrator wants to see what it sends.
-    Test,
-}
 
 /// The beginning of a sign-in at a provider. Not `Debug`, because of the secret.
 pub struct AuthorizationRequest {
@@ -111,26 +95,7 @@ impl Authorization {
     }
 }
 
-/// An authorization that a browser has come back from.
-struct Begun<'a> {
-    provider: &'a Provider,
-    purpose: Option<Purpose>,
-    attempt: Attempt,
-    at: Millis,
-}
-
-impl Operations {
-    /// The provider with this name, or `not_found`.
-    pub fn provider(&self, name: &str) -> Result<&Provider, Error> {
-        let found = self.providers.iter().find(|provider| provider.settings.name == name);
-        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such identity provider"))
-    }
-
-    /// The provider with this issuer, if it is still configured.
-    pub fn provider_of(&self, issuer: &str) -> Option<&Provider> {
-        self.providers.iter().find(|provider| provider.settings.issuer == issuer)
-    }
-
+impl SignIns {
     /// Begins a sign-in. With `reauthenticate`, the provider is asked not to accept the browser's session there.
     ///
     /// # Errors
@@ -141,8 +106,13 @@ impl Operations {
         address: IpAddr,
         reauthenticate: bool,
     ) -> Result<AuthorizationRequest, Error> {
-        let provider = self.provider(provider)?;
-        self.begin_authorization(provider, None, self.take_refusal(address).await? || reauthenticate).await
+        let provider = self.directory.provider(provider)?;
+        self.begin_authorization(
+            provider,
+            None,
+            self.provider_sessions.take_refusal(address).await? || reauthenticate,
+        )
+        .await
     }
 
     /// The same for a signed-in user. Only [`Purpose::Link`] needs a confirmation.
@@ -153,10 +123,10 @@ impl Operations {
         purpose: Purpose,
         password: Option<&str>,
     ) -> Result<AuthorizationRequest, Error> {
-        let provider = self.provider(provider)?;
+        let provider = self.directory.provider(provider)?;
         match purpose {
-            Purpose::Link => self.confirm_unless_new(caller, password).await?,
-            Purpose::Test => self.require_administrator(caller.into()).await?,
+            Purpose::Link => self.sessions.confirm_unless_new(caller, password).await?,
+            Purpose::Test => self.server_rights.require_administrator(caller.into()).await?,
             Purpose::Confirm => {}
         }
         self.begin_authorization(provider, Some((caller.device, purpose)), false).await
@@ -192,6 +162,7 @@ impl Operations {
         if purpose == Some(Purpose::Test) {
             return match Box::pin(provider.finish(&attempt, response.response, self.clock.now())).await {
                 Ok(login) => self
+                    .provider_sessions
                     .note_new_credential(caller.user, provider, &login)
                     .await
                     .map(|()| provider.diagnose_login(&login, at)),
@@ -201,12 +172,13 @@ impl Operations {
         let login = self.admitted_login(provider, &attempt, response.response, caller.into()).await?;
         if purpose == Some(Purpose::Link) {
             Box::pin(self.link(caller, provider, &login)).await?;
-            if let Some(invitation) = self.invitation_if_valid(invite).await? {
-                self.accept_as_existing_user(caller.user, &invitation).await?;
+            if let Some(invitation) = self.accounts.invitation_if_valid(invite).await? {
+                self.accounts.accept_as_existing_user(caller.user, &invitation).await?;
             }
-        } else if self.owner_of(&provider.settings.issuer, login.claims.subject()).await? == Some(caller.user)
+        } else if self.directory.owner_of(&provider.settings.issuer, login.claims.subject()).await?
+            == Some(caller.user)
         {
-            self.note_confirmation(caller.user, caller.device, RECENT).await?;
+            self.sessions.note_confirmation(caller.user, caller.device, RECENT).await?;
         } else {
             return Err(Error::new(
                 ErrorCode::Forbidden,
@@ -218,8 +190,8 @@ impl Operations {
 
     /// Tests the configuration of a provider.
     pub async fn test_provider(&self, by: Principal, provider: &str) -> Result<Vec<Check>, Error> {
-        self.require_administrator(by).await?;
-        let provider = self.provider(provider)?;
+        self.server_rights.require_administrator(by).await?;
+        let provider = self.directory.provider(provider)?;
         let mut checks = Box::pin(provider.diagnose()).await;
         if provider.settings.admits_the_public() {
             let detail = "anybody can have an account at this provider, so it creates accounts only while registration is open: set \
@@ -234,7 +206,7 @@ impl Operations {
         }
         for (group, room) in &provider.settings.rooms {
             let room = RoomId::from_u128(*room);
-            checks.push(match self.named_room(room).await {
+            checks.push(match self.directory.named_room(room).await {
                 Ok(found) if found.encryption.is_none() => {
                     Outcome::Ok.of("rooms", format!("the group {group} joins {}", found.name))
                 }
@@ -249,7 +221,7 @@ impl Operations {
 
     /// Whether anybody can register with a password, although this provider limits who may enter.
     pub(crate) async fn is_open_beside(&self, provider: &Provider) -> Result<bool, Error> {
-        let settings = self.settings().await?;
+        let settings = self.server_rights.settings().await?;
         let is_limited = !provider.settings.domains.is_empty() || !provider.settings.groups.is_empty();
         Ok(is_limited && settings.registration == Registration::Open && settings.sso_required_since.is_none())
     }
@@ -268,32 +240,32 @@ impl Operations {
             if !attempt.asks_again {
                 return Err(Error::NextStep(NextStep::Reauthenticate));
             }
-            let user = self.take_link_token(token).await?;
-            let before = self.own_record(user).await?;
-            let is_claim = self.is_claimable(&before).await?;
+            let user = self.links.take_link_token(token).await?;
+            let before = self.directory.own_record(user).await?;
+            let is_claim = self.directory.is_claimable(&before).await?;
             if is_claim {
                 self.refuse_other_imported_user(&before, &login.claims).await?;
             }
             self.claim_identity(user, address, provider, &login.claims).await?;
             if is_claim {
-                self.finish_claim(&before, address).await?;
+                self.accounts.finish_claim(&before, address).await?;
             }
-            self.expire_strays(user, Millis::MAX).await?;
+            self.provider_sessions.expire_strays(user, Millis::MAX).await?;
         }
-        let invitation = self.invitation_if_valid(arrival.invite).await?;
+        let invitation = self.accounts.invitation_if_valid(arrival.invite).await?;
         let mut account =
             Box::pin(self.account_of(provider, &login.claims, invitation.as_ref(), address)).await?;
         let user = account.user;
         if !account.is_closed() {
-            self.check_authentication_time(user, &begun, &login.claims, address).await?;
+            self.provider_sessions.check_authentication_time(user, &begun, &login.claims, address).await?;
             Box::pin(self.apply_claims(user, provider, &login.claims)).await?;
-            account = self.lift_suspension(Principal::User(user, address), account).await?;
+            account = self.account_states.lift_suspension(Principal::User(user, address), account).await?;
             if let Some(invitation) = &invitation {
-                self.accept_as_existing_user(user, invitation).await?;
+                self.accounts.accept_as_existing_user(user, invitation).await?;
             }
         }
         let tokens = self.start_session(account, device).await?;
-        self.note_provider_session(user, tokens.device, provider, &login).await?;
+        self.provider_sessions.note_provider_session(user, tokens.device, provider, &login).await?;
         Ok(tokens)
     }
 
@@ -310,7 +282,7 @@ impl Operations {
         let url = Box::pin(provider.authorization_url(&step.attempt(&secret)))
             .await
             .map_err(|error| refusal(provider, error))?;
-        self.store_step(secret.bytes(), step).await?;
+        self.sessions.store_step(secret.bytes(), step).await?;
         Ok(AuthorizationRequest { url, secret: secret.text() })
     }
 
@@ -321,8 +293,8 @@ impl Operations {
         device: Option<DeviceId>,
     ) -> Result<Begun<'_>, Error> {
         let secret = StepSecret::parse(response.secret).ok_or_else(Authorization::unknown)?;
-        let pending = self.pending_under::<Authorization>(secret.bytes()).await?;
-        let (at, step) = (pending.lifetime.from, self.finish_step(pending).await?);
+        let pending = self.sessions.pending_under::<Authorization>(secret.bytes()).await?;
+        let (at, step) = (pending.lifetime.from, self.sessions.finish_step(pending).await?);
         let (begun_by, purpose) = step.caller.unzip();
         if step.provider != response.provider || begun_by != device {
             return Err(Error::new(
@@ -330,7 +302,12 @@ impl Operations {
                 "this response belongs to another attempt to sign in",
             ));
         }
-        Ok(Begun { provider: self.provider(&step.provider)?, purpose, attempt: step.attempt(&secret), at })
+        Ok(Begun {
+            provider: self.directory.provider(&step.provider)?,
+            purpose,
+            attempt: step.attempt(&secret),
+            at,
+        })
     }
 
     /// A user who is refused here also loses the sessions and grants that they have from this provider.
@@ -343,12 +320,15 @@ impl Operations {
     ) -> Result<Login, Error> {
         let finished = Box::pin(provider.finish(attempt, response, self.clock.now())).await;
         if matches!(finished, Ok(_) | Err(OidcError::Unavailable(_))) {
-            self.note_provider_works(provider, finished.is_ok());
+            self.provider_sessions.note_provider_works(provider, finished.is_ok());
         }
         let login = finished.map_err(|error| refusal(provider, error))?;
         let Err(error) = login.claims.admit(&provider.settings) else { return Ok(login) };
-        self.audit(who.action(Action::SessionRefused, &provider.settings.name).with_detail(&error)).await;
-        if let Some(user) = self.owner_of(&provider.settings.issuer, login.claims.subject()).await? {
+        self.audit
+            .record(who.action(Action::SessionRefused, &provider.settings.name).with_detail(&error))
+            .await;
+        if let Some(user) = self.directory.owner_of(&provider.settings.issuer, login.claims.subject()).await?
+        {
             Box::pin(self.shut_out(user, provider, &login.claims, &error.to_string())).await?;
         }
         Err(refusal(provider, error))

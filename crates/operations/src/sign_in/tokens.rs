@@ -4,17 +4,14 @@ use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::traits::accounts::UserRecord;
 
+use super::{NewDevice, SignIns};
 use crate::{
-    accounts::mail_links::account_state,
     audit::Action,
-    auth::sign_ins::SignInTokens,
-    context::Operations,
+    credentials::sign_ins::SignInTokens,
     error::Error,
+    links::account_state,
     principal::Principal,
-    sign_in::{
-        pending::{Step, StepSecret},
-        sessions::NewDevice,
-    },
+    sessions::pending::{Step, StepSecret},
 };
 
 /// How long a session from the operator's link counts as confirmed. Its provider may be down, and can't confirm anything.
@@ -33,22 +30,22 @@ impl Step for SignInToken {
     const LIFETIME: Millis = 15 * 60_000;
 }
 
-impl Operations {
+impl SignIns {
     /// Creates a link for the operator that signs an administrator in without password, second factor or provider. Returns its URL
     /// and when it expires.
     ///
     /// # Errors
     /// `conflict` for other users, unless they have no other way in because passwords are off and they are not linked.
     pub async fn create_sign_in_link(&self, user: UserId) -> Result<(String, Millis), Error> {
-        let account = self.enabled_person(user).await?;
+        let account = self.directory.enabled_person(user).await?;
         if !self.may_use_sign_in_link(user).await? {
             let reason = format!("{} is no administrator: run `rookery admin appoint` first", account.name);
             return Err(Error::new(ErrorCode::Conflict, reason));
         }
-        self.try_audit(Principal::Operator.action(Action::AccountSignInLinkCreated, user)).await?;
+        self.audit.try_record(Principal::Operator.action(Action::AccountSignInLinkCreated, user)).await?;
         let secret = StepSecret::random(&*self.random);
         let token = SignInToken { user, account_state: account_state(&account), is_from_operator: true };
-        let expires_at = self.store_step(secret.bytes(), token).await?;
+        let expires_at = self.sessions.store_step(secret.bytes(), token).await?;
         Ok((format!("{}/#/sign-in/{}", self.policy.public_url, secret.text()), expires_at))
     }
 
@@ -61,7 +58,7 @@ impl Operations {
         secret: &str,
         device: NewDevice<'_>,
     ) -> Result<SignInTokens, Error> {
-        let token: SignInToken = self.finish_step(self.pending(secret).await?).await?;
+        let token: SignInToken = self.sessions.finish_step(self.sessions.pending(secret).await?).await?;
         let account = self
             .store
             .user(token.user)
@@ -69,30 +66,30 @@ impl Operations {
             .filter(|account| account_state(account) == token.account_state);
         let account = account.ok_or_else(SignInToken::unknown)?;
         if !token.is_from_operator {
-            self.refuse_linked(token.user).await?;
+            self.directory.refuse_linked(token.user).await?;
             return self.start_session_without_provider(account, device).await;
         }
         if !account.is_closed() && !self.may_use_sign_in_link(token.user).await? {
             return Err(SignInToken::unknown());
         }
-        let account = self.lift_suspension(Principal::Operator, account).await?;
+        let account = self.account_states.lift_suspension(Principal::Operator, account).await?;
         let tokens = self.start_session(account, device).await?;
-        self.note_confirmation(token.user, tokens.device, CONFIRMED).await?;
-        self.note_session_without_provider(token.user, tokens.device).await?;
+        self.sessions.note_confirmation(token.user, tokens.device, CONFIRMED).await?;
+        self.provider_sessions.note_session_without_provider(token.user, tokens.device).await?;
         Ok(tokens)
     }
 
     async fn may_use_sign_in_link(&self, user: UserId) -> Result<bool, Error> {
-        let has_other_way = self.policy.passwords || self.is_linked(user).await?;
-        Ok(!has_other_way || self.permissions(user).await?.administration.is_some())
+        let has_other_way = self.policy.passwords || self.directory.is_linked(user).await?;
+        Ok(!has_other_way || self.server_rights.permissions(user).await?.administration.is_some())
     }
 
-    pub(crate) async fn create_sign_in_token(&self, account: &UserRecord) -> Result<String, Error> {
+    pub(super) async fn create_sign_in_token(&self, account: &UserRecord) -> Result<String, Error> {
         let token = SignInToken {
             user: account.user,
             account_state: account_state(account),
             is_from_operator: false,
         };
-        Ok(self.begin_step(token).await?.text())
+        Ok(self.sessions.begin_step(token).await?.text())
     }
 }

@@ -11,12 +11,12 @@ use store::{
     rules::programs::integrations::RecordId,
     traits::{
         documents::Record,
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
     },
 };
 
-use super::key_of;
-use crate::{Error, Operations, Principal, audit::Action, validate::Validator};
+use super::{Team, key_of};
+use crate::{audit::Action, error::Error, principal::Principal, validate::Validator};
 
 /// Most emoji of a server. Clients load all names at once.
 const MAX_EMOJI: usize = 2_000;
@@ -90,17 +90,19 @@ fn picture_key(id: RecordId) -> (u128, u128) {
     (id.as_u128() % SLOTS, id.as_u128())
 }
 
-impl Operations {
+impl Team {
     /// All custom emoji, by name.
     pub async fn custom_emoji(&self) -> Result<Vec<CustomEmoji>, Error> {
-        let mut all = self.records::<CustomEmoji>().list(0).await?;
+        let mut all = self.store.records::<CustomEmoji>().list(0).await?;
         all.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
     }
 
     /// The picture with this id, unless its emoji was deleted.
     pub async fn emoji_picture(&self, id: RecordId) -> Result<Option<SmallPicture>, Error> {
-        let Some(found) = self.records::<EmojiPicture>().get(picture_key(id)).await? else { return Ok(None) };
+        let Some(found) = self.store.records::<EmojiPicture>().get(picture_key(id)).await? else {
+            return Ok(None);
+        };
         let bytes = BASE64
             .decode(found.base64.as_bytes())
             .map_err(|_| StoreError::Corrupt("the picture of an emoji can't be read".to_owned()))?;
@@ -117,9 +119,9 @@ impl Operations {
         name: &str,
         picture: SmallPicture,
     ) -> Result<CustomEmoji, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let emoji = self.create_emoji(CustomEmoji::checked_name(name)?, picture).await?;
-        self.try_audit(by.action(Action::EmojiCreated, &emoji.name)).await?;
+        self.audit.try_record(by.action(Action::EmojiCreated, &emoji.name)).await?;
         Ok(emoji)
     }
 
@@ -135,12 +137,12 @@ impl Operations {
         }
         let emoji = CustomEmoji { name, picture: RecordId::from_u128(self.random.bits()) };
         let rule = format!("a server can have {MAX_EMOJI} custom emoji");
-        if !self.create_within_limit(&emoji, |all| Error::limit(all.len(), MAX_EMOJI, rule)).await? {
+        if !self.quotas.create_within_limit(&emoji, |all| Error::limit(all.len(), MAX_EMOJI, rule)).await? {
             return Err(Error::new(ErrorCode::Taken, "an emoji has this name"));
         }
         let base64 = BASE64.encode(&picture.bytes);
         let picture = EmojiPicture { id: emoji.picture, media_type: picture.media_type, base64 };
-        if let Err(error) = self.records().create(&picture).await {
+        if let Err(error) = self.store.records().create(&picture).await {
             self.remove_emoji(&emoji).await?;
             return Err(error.into());
         }
@@ -152,16 +154,16 @@ impl Operations {
     /// # Errors
     /// `not_found`.
     pub async fn delete_emoji(&self, by: Principal, name: &str) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        let found = self.records::<CustomEmoji>().get(key_of(&name.to_ascii_lowercase())).await?;
+        self.server_rights.require_administrator(by).await?;
+        let found = self.store.records::<CustomEmoji>().get(key_of(&name.to_ascii_lowercase())).await?;
         let emoji = found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such emoji"))?;
         self.remove_emoji(&emoji).await?;
-        self.try_audit(by.action(Action::EmojiDeleted, emoji.name)).await
+        self.audit.try_record(by.action(Action::EmojiDeleted, emoji.name)).await
     }
 
     async fn remove_emoji(&self, emoji: &CustomEmoji) -> Result<(), Error> {
-        self.records::<EmojiPicture>().delete(picture_key(emoji.picture)).await?;
-        self.records().delete_if(emoji.key(), |stored: CustomEmoji| stored == *emoji).await?;
+        self.store.records::<EmojiPicture>().delete(picture_key(emoji.picture)).await?;
+        self.store.records().delete_if(emoji.key(), |stored: CustomEmoji| stored == *emoji).await?;
         Ok(())
     }
 }

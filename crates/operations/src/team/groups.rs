@@ -4,17 +4,15 @@ use std::collections::BTreeSet;
 
 use protocol::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
-    traits::{
-        accounts::{AccountKind, UserRecord},
-        documents::Record,
-        kinds::{ListsUsers, forget, kind},
-    },
+use store::traits::{
+    accounts::{AccountKind, UserRecord},
+    documents::Record,
+    kinds::{ListsUsers, forget, kind},
 };
 
-use super::key_of;
+use super::{Team, key_of};
 use crate::{
-    Error, Operations, Principal, audit::Action, deletion::erasure::is_being_erased, validate::Validator,
+    audit::Action, directory::is_being_erased, error::Error, principal::Principal, validate::Validator,
 };
 
 /// Most groups of a server. Clients load all of them at once.
@@ -79,10 +77,10 @@ impl UserGroup {
     }
 }
 
-impl Operations {
+impl Team {
     /// All groups, by name.
     pub async fn user_groups(&self) -> Result<Vec<UserGroup>, Error> {
-        let mut groups = self.records::<UserGroup>().list(0).await?;
+        let mut groups = self.store.records::<UserGroup>().list(0).await?;
         groups.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(groups)
     }
@@ -92,19 +90,20 @@ impl Operations {
     /// # Errors
     /// `invalid`; `taken` if a new group has the name of a user; `too_many`.
     pub async fn set_user_group(&self, by: Principal, group: UserGroup) -> Result<UserGroup, Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let group = group.checked()?;
         let accounts = self.store.users(&Vec::from_iter(group.members.iter().copied())).await?;
         if accounts.len() != group.members.len() || !accounts.iter().all(UserGroup::accepts) {
             return Err(Error::field("members", "must be existing accounts of members or guests"));
         }
-        let replace = async || self.records().change(group.key(), |old| old.map(|_| group.clone())).await;
+        let replace =
+            async || self.store.records().change(group.key(), |old| old.map(|_| group.clone())).await;
         // The second attempt is for a group that another request has created meanwhile.
         if replace().await?.is_none() && !self.create_user_group(&group).await? && replace().await?.is_none()
         {
             return Err(Error::new(ErrorCode::Conflict, "this group was deleted meanwhile"));
         }
-        self.try_audit(by.action(Action::UserGroupSet, &group.name)).await?;
+        self.audit.try_record(by.action(Action::UserGroupSet, &group.name)).await?;
         Ok(group)
     }
 
@@ -114,7 +113,7 @@ impl Operations {
             return Err(Error::new(ErrorCode::Taken, "a user has this name"));
         }
         let rule = format!("a server can have {MAX_GROUPS} user groups");
-        self.create_within_limit(group, |all| Error::limit(all.len(), MAX_GROUPS, rule)).await
+        self.quotas.create_within_limit(group, |all| Error::limit(all.len(), MAX_GROUPS, rule)).await
     }
 
     /// Deletes a group. Messages keep their mentions.
@@ -122,11 +121,11 @@ impl Operations {
     /// # Errors
     /// `not_found`.
     pub async fn delete_user_group(&self, by: Principal, name: &str) -> Result<(), Error> {
-        self.require_administrator(by).await?;
+        self.server_rights.require_administrator(by).await?;
         let name = name.to_ascii_lowercase();
-        if !self.records::<UserGroup>().delete(key_of(&name)).await? {
+        if !self.store.records::<UserGroup>().delete(key_of(&name)).await? {
             return Err(Error::new(ErrorCode::NotFound, "no such user group"));
         }
-        self.try_audit(by.action(Action::UserGroupDeleted, name)).await
+        self.audit.try_record(by.action(Action::UserGroupDeleted, name)).await
     }
 }

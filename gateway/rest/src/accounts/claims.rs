@@ -62,7 +62,7 @@ async fn preview(
     Json(link): Json<ClaimLink>,
 ) -> Result<Answer<ClaimPreview>, Problem> {
     let claims::ClaimPreview { account, link_token, needs_provider } =
-        limited(&rest, address, &link.token, rest.preview_claim(&link.token)).await?;
+        limited(&rest, address, &link.token, rest.accounts.preview_claim(&link.token)).await?;
     let (link_token, optional_link_token) =
         if needs_provider { (link_token, None) } else { (None, link_token) };
     Ok(Answer(ClaimPreview {
@@ -81,8 +81,13 @@ async fn claim(
     Address(address): Address,
     Json(claim): Json<AccountClaim>,
 ) -> Result<StatusCode, Problem> {
-    limited(&rest, address, &claim.token, rest.claim_account(address, &claim.token, &claim.new_password))
-        .await?;
+    limited(
+        &rest,
+        address,
+        &claim.token,
+        rest.accounts.claim_account(address, &claim.token, &claim.new_password),
+    )
+    .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -11,7 +11,7 @@
 //! cookie, whose name has that port, and which no other server replaces.
 
 use http::{HeaderMap, HeaderValue, header};
-use operations::auth::sign_ins::SignInTokens;
+use operations::credentials::sign_ins::SignInTokens;
 use protocol::Millis;
 
 use crate::settings::RestSettings;

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use http::{HeaderValue, StatusCode, header};
-use operations::{SignedIn, auth::secret::EndSecret};
+use operations::{SignedIn, credentials::secret::EndSecret};
 use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
 use store::traits::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
@@ -51,7 +51,7 @@ async fn choose(
     if !rest.sends_digests() {
         return Err(Problem::new(ErrorCode::NotFound, "no such route"));
     }
-    let user = rest.own_record(caller.user).await?;
+    let user = rest.directory.own_record(caller.user).await?;
     if request.digest != DigestChoice::Off && confirmed_email(&*rest.store, &user).await?.is_none() {
         return Err(Problem::new(ErrorCode::Forbidden, "confirm your e-mail address first"));
     }

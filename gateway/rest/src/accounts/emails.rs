@@ -60,7 +60,7 @@ struct EmailConfirmationRequest {
 #[utoipa::path(get, path = "/v1/me/email", tag = "accounts", operation_id = "get_email",
     responses((status = 200, body = EmailState)))]
 async fn email(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<EmailState>, Problem> {
-    rest.mailer()?;
+    rest.links.mailer()?;
     state_of(&rest, caller.user).await
 }
 
@@ -75,7 +75,7 @@ async fn change_email(
     caller: SignedIn,
     Json(request): Json<NewEmail>,
 ) -> Result<Answer<EmailState>, Problem> {
-    rest.change_email(caller, &request.email, request.password.as_deref()).await?;
+    rest.accounts.change_email(caller, &request.email, request.password.as_deref()).await?;
     state_of(&rest, caller.user).await
 }
 
@@ -87,12 +87,12 @@ async fn confirm(
     AnonymousClient(address): AnonymousClient,
     Json(request): Json<EmailConfirmationRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.confirm_email(address, &request.token).await?;
+    rest.accounts.confirm_email(address, &request.token).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn state_of(rest: &Rest, user: UserId) -> Result<Answer<EmailState>, Problem> {
-    let user = rest.own_record(user).await?;
+    let user = rest.directory.own_record(user).await?;
     let confirmed = confirmed_email(&*rest.store, &user).await?.is_some();
     let digest = match rest.sends_digests() {
         true => Some(rest.store.digest(user.user).await?.map_or(DigestChoice::Off, |digest| digest.choice)),

@@ -36,7 +36,7 @@ struct ExportLink {
 #[utoipa::path(post, path = "/v1/me/export", tag = "accounts", operation_id = "create_export",
     responses((status = 200, body = ExportLink)))]
 async fn create(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<ExportLink>, Problem> {
-    Ok(Answer(ExportLink { url: format!("/v1/exports/{}", rest.create_download(caller).await?) }))
+    Ok(Answer(ExportLink { url: format!("/v1/exports/{}", rest.archives.create_download(caller).await?) }))
 }
 
 /// Download the archive of an export by its link. Its file `left-out.json` says what it lacks, such as encrypted messages.
@@ -49,7 +49,7 @@ async fn download(
     AnonymousClient(address): AnonymousClient,
     Path(token): Path<String>,
 ) -> Result<Response, Problem> {
-    let archive = rest.operations.download(address, &token, &rest.files).await?;
+    let archive = rest.operations.archives.download(address, &token, &rest.files).await?;
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream"),
         (header::CONTENT_DISPOSITION, "attachment; filename=\"rookery-export.zip\""),

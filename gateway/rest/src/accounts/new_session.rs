@@ -8,8 +8,8 @@ use axum::{
 };
 use http::{HeaderMap, StatusCode};
 use operations::{
-    auth::{resumption::Resumable, sign_ins::SignInTokens},
-    sign_in::sessions::NewDevice,
+    credentials::{resumption::Resumable, sign_ins::SignInTokens},
+    sign_in::NewDevice,
     validate::Validator,
 };
 use protocol::{DeviceId, Millis};
@@ -132,7 +132,7 @@ pub(super) async fn sign_in_response(
     if web {
         cookies::set(&mut set_cookies, request, &rest.settings, &tokens, lifetime);
     }
-    let (settings, permissions) = rest.displayed_settings(tokens.user.user).await;
+    let (settings, permissions) = rest.server_rights.displayed_settings(tokens.user.user).await;
     let body = SignInResponse {
         device: tokens.device,
         access_token: tokens.access_token,

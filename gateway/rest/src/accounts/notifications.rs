@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use axum::{Extension, Json as Answer, extract::State};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use http::{StatusCode, Uri};
-use operations::{SignedIn, auth::Identity, quiet_times::QuietTimesChange, validate::Validator};
+use operations::{SignedIn, credentials::Identity, notifications::QuietTimesChange, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -186,7 +186,7 @@ async fn change(
     let zone = zone.map(Validator::time_zone).transpose()?;
     let quiet = request.quiet_hours.map(|hours| parsed(&hours)).transpose()?.unwrap_or_default();
     let chosen = UserNotifications { quiet, shows_text: request.show_text };
-    rest.set_notifications(caller.user, chosen, zone).await?;
+    rest.notifications.set_notifications(caller.user, chosen, zone).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -199,7 +199,7 @@ async fn change_quiet_times(
     Json(QuietTimesUpdate { paused_until, quiet_days }): Json<QuietTimesUpdate>,
 ) -> Result<StatusCode, Problem> {
     let days = quiet_days.map(|quiet| (quiet.days, quiet.time_zone));
-    rest.change_quiet_times(caller.user, QuietTimesChange { paused_until, days }).await?;
+    rest.notifications.change_quiet_times(caller.user, QuietTimesChange { paused_until, days }).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -336,7 +336,7 @@ async fn subscriptions(
     let mut items = rest.store.push_subscriptions(caller.user).await?;
     items.retain(|subscription| subscription.device == caller.device);
     let (mut items, mut apps) = (Vec::from_iter(items.into_iter().map(SubscriptionView::from)), Vec::new());
-    for device in rest.push_devices(caller.user).await? {
+    for device in rest.backends.push_devices(caller.user).await? {
         let app = AppView::from(&device);
         match device.address {
             PushAddress::WebPush { endpoint, .. } => {
@@ -380,7 +380,8 @@ async fn subscribe(
     let id = device_id(&request.endpoint);
     if BackendId::of_user(caller.user).is_some() {
         let address = PushAddress::WebPush { endpoint: request.endpoint.clone(), public_key, secret };
-        let created_at = rest.register_device(caller, address, AppOptions::default()).await?.registered_at;
+        let created_at =
+            rest.backends.register_device(caller, address, AppOptions::default()).await?.registered_at;
         return Ok(Answer(SubscriptionView { id: id.to_string(), endpoint: request.endpoint, created_at }));
     }
     Devices(&*rest.store).claim(caller.user, id, rest.clock.now()).await?;
@@ -402,7 +403,7 @@ async fn subscribe(
         count -= 1;
     }
     if count > MAX_BROWSERS {
-        rest.tell_of_push_limit(caller.user).await?;
+        rest.notices.tell_of_push_limit(caller.user).await?;
     }
     Ok(Answer(new.into()))
 }
@@ -433,7 +434,7 @@ async fn register_app(
     if token.starts_with("ExponentPushToken[") || token.starts_with("ExpoPushToken[") {
         return Err(Problem::field("token", "must be a token of FCM, not of Expo's push service"));
     }
-    Ok(Answer(AppView::from(&rest.register_device(caller, PushAddress::Fcm(token), app).await?)))
+    Ok(Answer(AppView::from(&rest.backends.register_device(caller, PushAddress::Fcm(token), app).await?)))
 }
 
 /// Unregister a browser or app of a backend's user who has signed out.

@@ -48,7 +48,7 @@ async fn request_reset(
     AnonymousClient(address): AnonymousClient,
     Json(request): Json<PasswordResetRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.operations.request_password_reset(address, request.name)?;
+    rest.operations.accounts.request_password_reset(address, request.name)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -60,7 +60,8 @@ async fn reset(
     AnonymousClient(address): AnonymousClient,
     Json(request): Json<PasswordReset>,
 ) -> Result<StatusCode, Problem> {
-    rest.reset_password(address, &request.token, &request.new_password, request.unless_keys == Some(true))
+    rest.accounts
+        .reset_password(address, &request.token, &request.new_password, request.unless_keys == Some(true))
         .await?;
     Ok(StatusCode::NO_CONTENT)
 }

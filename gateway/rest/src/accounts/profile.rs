@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use operations::{SignedIn, accounts::profile_details::DetailsChange, validate::Validator};
+use operations::{SignedIn, profiles::DetailsChange, validate::Validator};
 use protocol::input;
 use serde::Deserialize;
 use store::{
@@ -109,7 +109,7 @@ async fn create(
         joins_default_rooms: request.join_default_rooms == Some(true),
         invite: request.invite.as_ref().map(|link| (link.room, &*link.secret)),
     };
-    let tokens = rest.operations.register(address, account, &label).await?;
+    let tokens = rest.operations.accounts.register(address, account, &label).await?;
     Ok(sign_in_response(&rest, &headers, StatusCode::CREATED, tokens, web).await)
 }
 
@@ -117,7 +117,7 @@ async fn create(
 #[utoipa::path(get, path = "/v1/me", tag = "accounts", operation_id = "get_own_profile",
     responses((status = 200, body = OwnProfile)))]
 async fn me(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<OwnProfile>, Problem> {
-    Ok(Answer(rest.own_profile(rest.own_record(caller.user).await?).await?))
+    Ok(Answer(rest.own_profile(rest.directory.own_record(caller.user).await?).await?))
 }
 
 /// Update your own profile.
@@ -129,7 +129,7 @@ async fn change(
     Json(ProfileUpdate { display_name, full_name, colour, title, time_zone }): Json<ProfileUpdate>,
 ) -> Result<Answer<OwnProfile>, Problem> {
     let change = ProfileChange { display_name, full_name, colour };
-    let account = rest.update_profile(caller, change, DetailsChange { title, time_zone }).await?;
+    let account = rest.accounts.update_profile(caller, change, DetailsChange { title, time_zone }).await?;
     Ok(Answer(rest.own_profile(account).await?))
 }
 
@@ -140,7 +140,7 @@ async fn set_status(
     caller: SignedIn,
     Json(request): Json<StatusView>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_status_text(caller, StatusText { text: request.text, until: request.until }).await?;
+    rest.accounts.set_status_text(caller, StatusText { text: request.text, until: request.until }).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -152,6 +152,6 @@ async fn change_password(
     caller: SignedIn,
     Json(request): Json<NewPassword>,
 ) -> Result<StatusCode, Problem> {
-    rest.change_password(caller, &request.old_password, &request.new_password).await?;
+    rest.accounts.change_password(caller, &request.old_password, &request.new_password).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -66,7 +66,7 @@ impl SignInOptions {
             require_sso,
             return_url: (!rest.providers.is_empty()).then(|| rest.policy.public_url.clone()),
             passwords: rest.policy.passwords,
-            passkey_origin: rest.passkey_origin().map(str::to_owned),
+            passkey_origin: rest.sign_in.passkey_origin().map(str::to_owned),
             providers: settings
                 .map(|one| ProviderName { name: one.name.clone(), label: one.label.clone() })
                 .collect(),
@@ -109,7 +109,7 @@ pub(super) fn routes() -> Routes {
 #[utoipa::path(get, path = "/v1/registration", tag = "accounts", operation_id = "get_registration",
     responses((status = 200, body = RegistrationInfo)), security(()))]
 async fn registration(State(rest): State<Rest>) -> Result<Answer<RegistrationInfo>, Problem> {
-    let settings = rest.operations.settings().await?;
+    let settings = rest.operations.server_rights.settings().await?;
     let (mail, server) = (rest.mailer.is_some(), ServerInfo::from(&settings));
     Ok(Answer(RegistrationInfo {
         registration: settings.registration,
@@ -127,7 +127,7 @@ async fn check_setup_link(
     AnonymousClient(_): AnonymousClient,
     Json(link): Json<SetupLink>,
 ) -> Result<StatusCode, Problem> {
-    rest.check_setup_link(&link.token).await?;
+    rest.accounts.check_setup_link(&link.token).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -139,7 +139,8 @@ async fn check_invite(
     AnonymousClient(_): AnonymousClient,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<CheckedInvite>, Problem> {
-    let Invitation { record: invite, details } = rest.invite_for_new_account(link.room, &link.secret).await?;
+    let Invitation { record: invite, details } =
+        rest.accounts.invite_for_new_account(link.room, &link.secret).await?;
     let invited_by = rest.store.user(invite.created_by).await?.map(|creator| creator.display_name);
     Ok(Answer(CheckedInvite {
         expires_at: invite.expires_at,

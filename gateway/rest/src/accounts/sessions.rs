@@ -8,7 +8,7 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use operations::{
     SignedIn,
-    auth::{BackendAccess, Credential, Identity, resumption::SessionState, secret::RefreshToken},
+    credentials::{BackendAccess, Credential, Identity, resumption::SessionState, secret::RefreshToken},
 };
 use protocol::{DeviceId, ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
@@ -105,12 +105,12 @@ async fn sign_in(
     let client = request.device(&rest, &headers)?;
     let mut device = client.at(address);
     device.proof = request.device_proof.as_deref().or(device.proof);
-    let entered = operations::sign_in::sessions::SignInRequest {
+    let entered = operations::sign_in::SignInRequest {
         login: &request.name,
         password: &request.password,
         code: request.code.as_deref(),
     };
-    Ok(client.response(rest.sign_in(entered, device).await?).await)
+    Ok(client.response(rest.sign_in.with_password(entered, device).await?).await)
 }
 
 /// Sign in as the user of a backend. There is no refresh token: before the access token expires, exchange another token.
@@ -122,8 +122,8 @@ async fn exchange(
     Json(request): Json<ExternalToken>,
 ) -> Result<Answer<SignInResponse>, Problem> {
     let (account, BackendAccess { device, token, expires_at }) =
-        rest.exchange_token(address, &request.token).await?;
-    let server = ServerInfo::from(&rest.displayed_settings(account.user).await.0);
+        rest.backends.exchange_token(address, &request.token).await?;
+    let server = ServerInfo::from(&rest.server_rights.displayed_settings(account.user).await.0);
     let user = rest.own_profile(account).await?;
     Ok(Answer(SignInResponse {
         user,
@@ -153,7 +153,7 @@ async fn refresh(
     let (token, by_cookie) = refresh_token(&rest, &headers, request.refresh_token).await?;
     // A token that came in a cookie stays in one: scripts must not read it.
     let web = by_cookie || wants_cookie(&rest, &headers, request.client.as_deref())?;
-    match rest.refresh(address, &token).await {
+    match rest.sign_in.refresh(address, &token).await {
         Ok(tokens) => Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web).await),
         Err(error) => {
             let problem = Problem::from(error);
@@ -180,16 +180,16 @@ async fn sign_out_current(
     MaybeJson(request): MaybeJson<RefreshRequest>,
 ) -> Result<Response, Problem> {
     let identified = match bearer(&headers) {
-        Some(token) => rest.auth.identify(Credential::Token(token)).await.ok(),
+        Some(token) => rest.credentials.identify(Credential::Token(token)).await.ok(),
         None => None,
     };
     match identified {
         Some(Identity { user, device, rights, .. }) => {
-            rest.sign_out_device(SignedIn { user, device, rights, address }, device).await?
+            rest.sign_in.sign_out_device(SignedIn { user, device, rights, address }, device).await?
         }
         None => {
             let (token, _) = refresh_token(&rest, &headers, request.refresh_token).await?;
-            rest.sign_out_by_token(address, &token).await?;
+            rest.sign_in.sign_out_by_token(address, &token).await?;
         }
     }
     Ok(signed_out(&rest, &headers))
@@ -202,7 +202,7 @@ async fn sign_out_everywhere(
     caller: SignedIn,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    rest.sign_out_everywhere(caller).await?;
+    rest.sign_in.sign_out_everywhere(caller).await?;
     Ok(signed_out(&rest, &headers))
 }
 
@@ -210,7 +210,7 @@ async fn sign_out_everywhere(
 #[utoipa::path(get, path = "/v1/sessions", tag = "sessions", operation_id = "list_devices",
     responses((status = 200, body = All<DeviceView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<DeviceView>>, Problem> {
-    let (devices, now) = (rest.devices_of(caller.user).await?.into_iter(), rest.clock.now());
+    let (devices, now) = (rest.sessions.devices_of(caller.user).await?.into_iter(), rest.clock.now());
     Ok(Answer(All { items: devices.map(|sign_in| DeviceView::new(sign_in, caller.device, now)).collect() }))
 }
 
@@ -222,7 +222,7 @@ async fn sign_out_device(
     caller: SignedIn,
     Path(device): Path<DeviceId>,
 ) -> Result<StatusCode, Problem> {
-    rest.sign_out_device(caller, device).await?;
+    rest.sign_in.sign_out_device(caller, device).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -236,7 +236,7 @@ async fn state(
     AnonymousClient(_): AnonymousClient,
     Path(device): Path<DeviceId>,
 ) -> Result<Answer<SessionStateResponse>, Problem> {
-    Ok(Answer(SessionStateResponse { state: rest.auth.session_state(device).await? }))
+    Ok(Answer(SessionStateResponse { state: rest.credentials.session_state(device).await? }))
 }
 
 /// Get a ticket to open a WebSocket with.
@@ -246,7 +246,7 @@ async fn ticket(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<(StatusCode, Answer<TicketResponse>), Problem> {
-    let (ticket, expires_at) = rest.auth.ticket(caller.user, caller.device).await?;
+    let (ticket, expires_at) = rest.credentials.ticket(caller.user, caller.device).await?;
     Ok((StatusCode::CREATED, Answer(TicketResponse { ticket, expires_at })))
 }
 
@@ -272,13 +272,13 @@ async fn refresh_token(
             return Ok((token, false));
         }
         same.push(&token);
-        let accepted = rest.auth.first_accepted(&same).await?.unwrap_or(&token);
+        let accepted = rest.credentials.first_accepted(&same).await?.unwrap_or(&token);
         return Ok((accepted.to_owned(), accepted != token));
     }
     let Some(first) = tokens.first() else {
         return Err(Problem::new(ErrorCode::Unauthenticated, "the refresh token is missing"));
     };
     origin::require_own_page(headers, &rest.settings)?;
-    let token = if tokens.len() > 1 { rest.auth.first_accepted(&tokens).await? } else { None };
+    let token = if tokens.len() > 1 { rest.credentials.first_accepted(&tokens).await? } else { None };
     Ok((token.unwrap_or(first).to_owned(), true))
 }

@@ -96,7 +96,7 @@ async fn query(
     if query.ids.len() > QUERY_IDS {
         return Err(Problem::field("ids", "at most 100 ids"));
     }
-    let users = rest.store.users(&rest.known_among(caller, query.ids).await?).await?;
+    let users = rest.store.users(&rest.accounts.known_among(caller, query.ids).await?).await?;
     let mut items = rest.profiles(users).await?;
     if query.details == Some(true) {
         let reads: Vec<_> = items.into_iter().map(|profile| rest.with_details(profile)).collect();
@@ -113,7 +113,7 @@ async fn show(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<Profile>, Problem> {
-    let profile = rest.profile(rest.known_user(caller, user).await?).await?;
+    let profile = rest.profile(rest.accounts.known_user(caller, user).await?).await?;
     Ok(Answer(rest.with_details(profile).await?))
 }
 
@@ -164,7 +164,7 @@ async fn block(
     if other == NOTICES_BOT {
         return Err(Problem::new(ErrorCode::Invalid, "the server's notices can't be blocked"));
     }
-    rest.known_user(caller, other).await?;
+    rest.accounts.known_user(caller, other).await?;
     let blocked = rest.store.blocked_by(caller.user).await?;
     if blocked.len() >= MAX_BLOCKS && !blocked.contains(&other) {
         return Err(Problem::new(ErrorCode::TooMany, format!("you can block at most {MAX_BLOCKS} users")));
@@ -173,7 +173,7 @@ async fn block(
     rest.users.blocked(caller.user);
     rest.users.preferences_changed(caller.user);
     rest.in_direct_room(caller.user, other, RoomCommand::Block).await?;
-    rest.tell_backend_of_block(caller.user, other, true).await?;
+    rest.backend_events.tell_backend_of_block(caller.user, other, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -187,7 +187,7 @@ async fn unblock(
 ) -> Result<StatusCode, Problem> {
     // First, because a repeat after a failure would find no block.
     if BackendId::of_user(caller.user).is_some() && rest.blocks(caller.user, other).await? {
-        rest.tell_backend_of_block(caller.user, other, false).await?;
+        rest.backend_events.tell_backend_of_block(caller.user, other, false).await?;
     }
     rest.store.unblock(caller.user, other).await?;
     rest.users.preferences_changed(caller.user);

@@ -104,11 +104,11 @@ async fn list(
         room: query.room,
         since: query.since.unwrap_or(0),
         until: query.until.unwrap_or(Millis::MAX),
-        without_reports_of: (!rest.sees_own_reports(caller.user).await?).then_some(caller.user),
+        without_reports_of: (!rest.reports.sees_own_reports(caller.user).await?).then_some(caller.user),
     };
     let found = acts.find(&*rest.store, query.cursor.as_deref(), page_size(query.limit)).await?;
     let names = Names::in_records(&*rest.store, &found.items).await?;
-    let shows_rooms = rest.admin_role(caller.into()).await? == Some(AdminRole::Full);
+    let shows_rooms = rest.server_rights.admin_role(caller.into()).await? == Some(AdminRole::Full);
     let items = found.items.into_iter().map(|act| ActivityEntry::new(act, &names, shows_rooms)).collect();
     Ok(Answer(Items { items, next: found.next }))
 }

@@ -123,7 +123,7 @@ struct KeyRequest {
     responses((status = 200, body = All<BackendView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
     let hooks = rest.records::<FeedWebhook>().list(0).await?;
-    let mut staff = rest.all_staff().await?;
+    let mut staff = rest.backends.all_staff().await?;
     let pause_of = |receiver: &Receiver| receiver.is_paused().then(|| Receiver::PAUSE_REASON.to_owned());
     let shown = |(Backend { id, name, created_at, keys, message_hook, .. }, display_name)| {
         let webhook = hooks.iter().find(|hook| hook.backend == id).map(|hook| WebhookState {
@@ -144,7 +144,7 @@ async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<B
             }),
         }
     };
-    Ok(Answer(All { items: rest.backends(caller.into()).await?.into_iter().map(shown).collect() }))
+    Ok(Answer(All { items: rest.backends.all(caller.into()).await?.into_iter().map(shown).collect() }))
 }
 
 /// Create an API key, and the backend if it is new. Its name follows the rules for user names.
@@ -156,9 +156,10 @@ async fn create_key(
     Path(name): Path<String>,
     Json(KeyRequest { password, scopes, display_name, replaces }): Json<KeyRequest>,
 ) -> Result<(StatusCode, Answer<KeyView>), Problem> {
-    let by = rest.confirm(caller, password.as_deref()).await?;
+    let by = rest.sessions.confirm(caller, password.as_deref()).await?;
     let replaces = replaces.as_deref().map(key_id).transpose()?;
-    let NewKey { key, text } = rest.create_key(by, &name, KeyWish { scopes, display_name, replaces }).await?;
+    let NewKey { key, text } =
+        rest.backends.create_key(by, &name, KeyWish { scopes, display_name, replaces }).await?;
     Ok((StatusCode::CREATED, Answer(KeyView { key: Some(text), ..key.into() })))
 }
 
@@ -170,7 +171,7 @@ async fn revoke_key(
     caller: SignedIn,
     Path((name, id)): Path<(String, String)>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_key(caller.into(), &name, key_id(&id)?).await?;
+    rest.backends.revoke_key(caller.into(), &name, key_id(&id)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -182,7 +183,7 @@ async fn delete_hooks(
     caller: SignedIn,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_backend_hooks(caller.into(), &name).await?;
+    rest.backends.delete_backend_hooks(caller.into(), &name).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -194,7 +195,7 @@ async fn add_staff(
     caller: SignedIn,
     Path((name, user)): Path<(String, UserId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.add_staff(caller.into(), &name, user).await?;
+    rest.backends.add_staff(caller.into(), &name, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -206,7 +207,7 @@ async fn remove_staff(
     caller: SignedIn,
     Path((name, user)): Path<(String, UserId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_staff(caller.into(), &name, user).await?;
+    rest.backends.remove_staff(caller.into(), &name, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -4,7 +4,10 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    server::health::{self, Disk, LoggedError, ServerHealth, ServerReport, UpdateState, UpdateStatus},
+    administration::{
+        problems as health,
+        problems::{Disk, LoggedError, ServerHealth, ServerReport, UpdateState, UpdateStatus},
+    },
 };
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
@@ -164,7 +167,7 @@ impl From<ServerHealth> for ServerState {
 #[utoipa::path(get, path = "/v1/admin/health", tag = "administration", operation_id = "get_cluster_health",
     responses((status = 200, body = ClusterHealth)))]
 async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<ClusterHealth>, Problem> {
-    let (cluster, failing, secrets) = rest.cluster_health(caller.into()).await?;
+    let (cluster, failing, secrets) = rest.administration.cluster_health(caller.into()).await?;
     let problem = |(problem, server): (health::Problem, Option<&str>)| {
         let (code, text, advice) = problem.describe();
         HealthProblem { code, server: server.map(str::to_owned), text, advice }
@@ -198,6 +201,6 @@ async fn test_mail(
     caller: SignedIn,
     Json(request): Json<TestMail>,
 ) -> Result<StatusCode, Problem> {
-    rest.send_test_mail(caller.into(), &request.to).await?;
+    rest.administration.send_test_mail(caller.into(), &request.to).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -143,7 +143,8 @@ async fn list(
 ) -> Result<Answer<Items<IntegrationView>>, Problem> {
     let after = query.cursor.map(|cursor| cursor.parse()).transpose();
     let after = after.map_err(|_| Problem::field("cursor", "belongs to another list"))?;
-    let found = rest.operations.integrations(caller.into(), after, page_size(query.limit)).await?;
+    let found =
+        rest.operations.administration.integrations(caller.into(), after, page_size(query.limit)).await?;
     Ok(Answer(Items { items: views(&rest, found.items).await?, next: found.next }))
 }
 
@@ -156,7 +157,7 @@ async fn switch(
     Path(id): Path<RecordId>,
     Json(request): Json<IntegrationSwitch>,
 ) -> Result<StatusCode, Problem> {
-    rest.switch_integration(caller.into(), id, request.switched_off).await?;
+    rest.administration.switch_integration(caller.into(), id, request.switched_off).await?;
     rest.integrations.outgoing.list_changed();
     Ok(StatusCode::NO_CONTENT)
 }
@@ -170,8 +171,8 @@ async fn renew(
     Path(id): Path<RecordId>,
     Json(request): Json<Confirmation>,
 ) -> Result<Answer<RenewedWebhook>, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    Ok(Answer(RenewedWebhook { url: rest.renew_webhook_url(by, id).await? }))
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    Ok(Answer(RenewedWebhook { url: rest.administration.renew_webhook_url(by, id).await? }))
 }
 
 /// Let a bot, outgoing webhook or command keep working while its present owner is suspended, or take that back.
@@ -183,7 +184,7 @@ async fn exempt(
     Path(id): Path<RecordId>,
     Json(request): Json<IntegrationExemption>,
 ) -> Result<StatusCode, Problem> {
-    rest.exempt_integration(caller.into(), id, request.exempt).await?;
+    rest.administration.exempt_integration(caller.into(), id, request.exempt).await?;
     rest.integrations.outgoing.list_changed();
     Ok(StatusCode::NO_CONTENT)
 }

@@ -152,7 +152,8 @@ async fn views(
 }
 
 async fn with_details(rest: &Rest, records: Vec<InviteRecord>) -> Result<Vec<ServerInvite>, Problem> {
-    let details = try_join_all(records.iter().map(|record| rest.invite_details(record.invite))).await?;
+    let details =
+        try_join_all(records.iter().map(|record| rest.accounts.invite_details(record.invite))).await?;
     views(rest, records.into_iter().zip(details).collect()).await
 }
 
@@ -173,7 +174,7 @@ async fn create(
         email,
         guest: guest.unwrap_or(false),
     };
-    let (record, url) = rest.create_server_invite(caller.into(), wish).await?;
+    let (record, url) = rest.accounts.create_server_invite(caller.into(), wish).await?;
     let invite = with_details(&rest, vec![record]).await?.pop().expect("each link has a view");
     Ok((StatusCode::CREATED, Answer(CreatedServerInvite { invite, url })))
 }
@@ -192,8 +193,10 @@ async fn invite_list(
         guest: request.guest.unwrap_or(false),
         ..InviteWish::default()
     };
-    let entries =
-        rest.invite_list(caller.into(), &request.recipients, wish, request.dry_run.unwrap_or(false)).await?;
+    let entries = rest
+        .accounts
+        .invite_list(caller.into(), &request.recipients, wish, request.dry_run.unwrap_or(false))
+        .await?;
     Ok(Answer(All {
         items: entries
             .into_iter()
@@ -210,7 +213,7 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<ServerInvite>>, Problem> {
-    let mut records = rest.server_invites(caller.into()).await?;
+    let mut records = rest.accounts.server_invites(caller.into()).await?;
     let place = |record: &InviteRecord| format!("{:020}.{}", record.created_at, record.invite);
     records.retain(|record| query.cursor.as_ref().is_none_or(|cursor| place(record) < *cursor));
     records.sort_by_cached_key(|record| std::cmp::Reverse(place(record)));
@@ -228,7 +231,7 @@ async fn revoke(
     caller: SignedIn,
     Path(invite): Path<InviteId>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_any_invite(caller.into(), SERVER_INVITES, invite).await?;
+    rest.accounts.revoke_any_invite(caller.into(), SERVER_INVITES, invite).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -242,7 +245,8 @@ async fn list_of_rooms(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<ServerInvite>>, Problem> {
-    let found = rest.room_invites(caller.into(), query.cursor, page_size(query.limit)).await?;
+    let found =
+        rest.room_management.room_invites(caller.into(), query.cursor, page_size(query.limit)).await?;
     Ok(Answer(Items { items: views(&rest, found.items).await?, next: found.next }))
 }
 
@@ -254,6 +258,6 @@ async fn revoke_of_room(
     caller: SignedIn,
     Path((room, invite)): Path<(RoomId, InviteId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_any_invite(caller.into(), room, invite).await?;
+    rest.accounts.revoke_any_invite(caller.into(), room, invite).await?;
     Ok(StatusCode::NO_CONTENT)
 }

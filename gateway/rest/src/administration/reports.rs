@@ -7,7 +7,7 @@ use axum::{Json as Answer, extract::State};
 use encryption::api::MessageKey;
 use http::StatusCode;
 use operations::{
-    AdminRole, SignedIn, access::RoomAccess, administration::MAX_VERSIONS, audit::Action, validate::Validator,
+    AdminRole, SignedIn, audit::Action, reports::MAX_VERSIONS, room_access::RoomAccess, validate::Validator,
 };
 use protocol::{
     ErrorCode, Millis, RoomId, Seq, UserId,
@@ -184,7 +184,7 @@ async fn report(
         }
         keys => {
             let keys = keys.iter().map(|ReportKey { seq, key }| (*seq, *key)).collect();
-            Some(rest.verify_report(caller.user, (room, seq), keys).await?)
+            Some(rest.reports.verify_report(caller.user, (room, seq), keys).await?)
         }
     };
     let text = match &evidence {
@@ -204,15 +204,16 @@ async fn report(
     }
     match evidence {
         _ if to_server == Added::TooMany => {}
-        Some(evidence) => rest.keep_evidence((room, seq), &evidence).await?,
-        None => rest.keep_plain_files(&told, message).await?,
+        Some(evidence) => rest.reports.keep_evidence((room, seq), &evidence).await?,
+        None => rest.reports.keep_plain_files(&told, message).await?,
     }
-    rest.audit(caller.action(Action::MessageReported, told.author).with_detail(format!("{seq} in {room}")))
+    rest.audit
+        .record(caller.action(Action::MessageReported, told.author).with_detail(format!("{seq} in {room}")))
         .await;
     if to_server == Added::New {
-        rest.announce_report(told.author).await;
+        rest.reports.announce_report(told.author).await;
     }
-    rest.tell_backend_of_report(&told).await?;
+    rest.backend_events.tell_backend_of_report(&told).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -258,7 +259,9 @@ async fn close_in_room(
     let report = first_report_to(&*rest.store, room, room, seq).await?;
     if let Some(author) = report.map(|report| report.author).filter(|author| *author != caller.user) {
         rest.store.delete_reports(room, room, seq).await?;
-        rest.audit(caller.action(Action::ReportClosed, author).with_detail(format!("{seq} in {room}"))).await;
+        rest.audit
+            .record(caller.action(Action::ReportClosed, author).with_detail(format!("{seq} in {room}")))
+            .await;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -271,8 +274,8 @@ async fn of_server(
     caller: SignedIn,
     Query(query): Query<ReportsQuery>,
 ) -> Result<Answer<Items<ReportView>>, Problem> {
-    let shows_rooms = rest.admin_role(caller.into()).await? == Some(AdminRole::Full);
-    let sees_own = rest.sees_own_reports(caller.user).await?;
+    let shows_rooms = rest.server_rights.admin_role(caller.into()).await? == Some(AdminRole::Full);
+    let sees_own = rest.reports.sees_own_reports(caller.user).await?;
     rest.reports(SERVER_REPORTS, query, shows_rooms, |report| sees_own || report.author != caller.user).await
 }
 
@@ -284,7 +287,7 @@ async fn close_on_server(
     caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
-    rest.dismiss_reports(caller.into(), room, seq).await?;
+    rest.reports.dismiss_reports(caller.into(), room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -296,7 +299,7 @@ async fn delete_message(
     caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_reported_message(caller.into(), room, seq).await?;
+    rest.reports.delete_reported_message(caller.into(), room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

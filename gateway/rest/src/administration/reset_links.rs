@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, administration::ResetLink};
+use operations::{SignedIn, links::ResetLink};
 use protocol::{Millis, UserId};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -56,8 +56,8 @@ async fn create(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<(StatusCode, Answer<CreatedResetLink>), Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    let (url, expires_at) = rest.create_reset_link(by, user).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    let (url, expires_at) = rest.accounts.create_reset_link(by, user).await?;
     Ok((StatusCode::CREATED, Answer(CreatedResetLink { url, expires_at })))
 }
 
@@ -69,7 +69,7 @@ async fn revoke(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_reset_link(caller.into(), user).await?;
+    rest.accounts.revoke_reset_link(caller.into(), user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -77,7 +77,7 @@ async fn revoke(
 #[utoipa::path(get, path = "/v1/admin/reset-links", tag = "administration", operation_id = "list_reset_links",
     responses((status = 200, body = All<ResetLinkView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<ResetLinkView>>, Problem> {
-    let links = rest.reset_links(caller.into()).await?;
+    let links = rest.accounts.reset_links(caller.into()).await?;
     let users = links.iter().flat_map(|link| [link.user, link.created_by]).collect();
     let found = Referenced::read(&rest, users, [].into()).await?;
     let view = |ResetLink { user, created_by, expires_at, .. }| {

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, administration::RoomSummary, validate::Validator};
+use operations::{SignedIn, room_management::RoomSummary, validate::Validator};
 use protocol::{Millis, RoomId, UserId, entry::Role, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
 use store::rules::removal::retention::RetentionPolicy;
@@ -105,7 +105,8 @@ async fn list(
     Query(query): Query<SearchQuery>,
 ) -> Result<Answer<Items<AdminRoom>>, Problem> {
     let text = query.q.unwrap_or_default();
-    let found = rest.find_rooms(caller.into(), &text, query.cursor, page_size(query.limit)).await?;
+    let found =
+        rest.room_management.find_rooms(caller.into(), &text, query.cursor, page_size(query.limit)).await?;
     Ok(Answer(Items { items: views(&rest, found.items).await?, next: found.next }))
 }
 
@@ -117,7 +118,7 @@ async fn show(
     caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<AdminRoom>, Problem> {
-    let summary = rest.room_summary(caller.into(), room).await?;
+    let summary = rest.room_management.room_summary(caller.into(), room).await?;
     Ok(Answer(views(&rest, vec![summary]).await?.pop().expect("each room has a view")))
 }
 
@@ -129,7 +130,7 @@ async fn add_member(
     caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.add_member(caller.into(), room, user).await?;
+    rest.room_management.add_member(caller.into(), room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -143,6 +144,7 @@ async fn list_members(
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<AdminMember>>, Problem> {
     let page = rest
+        .room_management
         .members_of_any_room(caller.into(), room, query.cursor.as_deref(), page_size(query.limit))
         .await?;
     let found =
@@ -162,7 +164,7 @@ async fn remove_member(
     caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_any_member(caller.into(), room, user).await?;
+    rest.room_management.remove_any_member(caller.into(), room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -175,8 +177,8 @@ async fn set_owner(
     Path(room): Path<RoomId>,
     Json(request): Json<OwnerRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    rest.transfer_room(by, room, request.user).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    rest.room_management.transfer_room(by, room, request.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -190,7 +192,7 @@ async fn set_archived(
     Path(room): Path<RoomId>,
     Json(request): Json<ArchiveRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_archived(caller.into(), room, request.archived).await?;
+    rest.room_management.set_archived(caller.into(), room, request.archived).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -205,7 +207,7 @@ async fn set_retention(
     Path(room): Path<RoomId>,
     Json(request): Json<RetentionRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
     let policy = request
         .retention
         .map(|Retention { max_age_days, max_entries }| RetentionPolicy { max_age_days, max_entries });
@@ -218,7 +220,7 @@ async fn set_retention(
             format!("1 to {MAX_COUNTER}"),
         );
     })?;
-    rest.set_retention(by, room, policy).await?;
+    rest.deletion.set_retention(by, room, policy).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -231,7 +233,7 @@ async fn delete(
     Path(room): Path<RoomId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    rest.delete_any_room(by, room).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    rest.deletion.delete_any_room(by, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -131,7 +131,7 @@ async fn view(rest: &Rest, settings: Settings) -> Result<Answer<ServerSettings>,
 #[utoipa::path(get, path = "/v1/admin/settings", tag = "administration", operation_id = "get_server_settings",
     responses((status = 200, body = ServerSettings)))]
 async fn show(State(rest): State<Rest>) -> Result<Answer<ServerSettings>, Problem> {
-    view(&rest, rest.operations.settings().await?).await
+    view(&rest, rest.operations.server_rights.settings().await?).await
 }
 
 /// Change settings. They take effect on all servers at once.
@@ -155,5 +155,5 @@ async fn change(
         require_sso: request.require_sso,
         call_url: request.call_url,
     };
-    view(&rest, rest.change_settings(caller.into(), change).await?).await
+    view(&rest, rest.administration.change_settings(caller.into(), change).await?).await
 }

@@ -61,7 +61,7 @@ async fn test_provider(
     caller: SignedIn,
     Path(provider): Path<String>,
 ) -> Result<Answer<ProviderChecks>, Problem> {
-    Ok(Answer(rest.test_provider(caller.into(), &provider).await?.into()))
+    Ok(Answer(rest.sign_in.test_provider(caller.into(), &provider).await?.into()))
 }
 
 /// Get the ways in which a user can sign in.
@@ -72,7 +72,7 @@ async fn methods(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<MethodsView>, Problem> {
-    Ok(Answer(MethodsView::new(&rest, rest.sign_in_methods(caller.into(), user).await?)))
+    Ok(Answer(MethodsView::new(&rest, rest.sign_in.sign_in_methods(caller.into(), user).await?)))
 }
 
 /// Remove all second factors of a user. The user is told.
@@ -84,8 +84,8 @@ async fn reset_second_factor(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    rest.reset_second_factor(by, user).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    rest.sign_in.reset_second_factor(by, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -98,7 +98,7 @@ async fn unlink(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    rest.unlink(by, user).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    rest.sign_in.unlink(by, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -79,7 +79,7 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<UnclaimedAccountPage>, Problem> {
-    let (mut all, limit) = (rest.waiting_accounts(caller.into()).await?, page_size(query.limit));
+    let (mut all, limit) = (rest.accounts.waiting_accounts(caller.into()).await?, page_size(query.limit));
     let total = all.len();
     let not_mailed = all.iter().filter(|one| one.account.email.is_some() && one.mailed_at.is_none()).count();
     all.retain(|one| Some(&one.account.name) > query.cursor.as_ref());
@@ -106,7 +106,7 @@ async fn mail(
     caller: SignedIn,
     MaybeJson(request): MaybeJson<ClaimMailRequest>,
 ) -> Result<Answer<All<ClaimMail>>, Problem> {
-    let mails = rest.mail_claim_links(caller.into(), request.users.as_deref()).await?;
+    let mails = rest.accounts.mail_claim_links(caller.into(), request.users.as_deref()).await?;
     let view = |(account, outcome)| ClaimMail { user: Profile::from(account), outcome };
     Ok(Answer(All { items: mails.into_iter().map(view).collect() }))
 }

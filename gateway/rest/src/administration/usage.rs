@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use operations::{
     SignedIn,
-    administration::{DayOfUsage, StorageUsage, UserStorage},
+    usage::{DayOfUsage, StorageUsage, UserStorage},
 };
 use protocol::Millis;
 use serde::Serialize;
@@ -78,19 +78,19 @@ async fn storage_view(rest: &Rest, usage: Option<StorageUsage>) -> Result<Answer
     responses((status = 200, body = All<DailyUsage>)))]
 async fn days(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<DailyUsage>>, Problem> {
     let view = |DayOfUsage { day, active_users, messages }| DailyUsage { day, active_users, messages };
-    Ok(Answer(All { items: rest.usage(caller.into()).await?.into_iter().map(view).collect() }))
+    Ok(Answer(All { items: rest.usage.days(caller.into()).await?.into_iter().map(view).collect() }))
 }
 
 /// Get the last measurement of the space that files take.
 #[utoipa::path(get, path = "/v1/admin/storage", tag = "administration", operation_id = "get_file_storage",
     responses((status = 200, body = FileStorage)))]
 async fn storage(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<FileStorage>, Problem> {
-    storage_view(&rest, rest.stored_storage_usage(caller.into()).await?).await
+    storage_view(&rest, rest.usage.stored_storage_usage(caller.into()).await?).await
 }
 
 /// Measure the space that files take. This reads every account. If the answer is `unknown`, the measurement goes on.
 #[utoipa::path(post, path = "/v1/admin/storage/measure", tag = "administration", operation_id = "measure_file_storage",
     responses((status = 200, body = FileStorage)))]
 async fn measure_storage(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<FileStorage>, Problem> {
-    storage_view(&rest, Some(rest.measure_storage(caller.into()).await?)).await
+    storage_view(&rest, Some(rest.usage.measure_storage(caller.into()).await?)).await
 }

@@ -94,7 +94,7 @@ async fn disable(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.disable_account(caller.into(), user).await?;
+    rest.administration.disable_account(caller.into(), user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -106,7 +106,7 @@ async fn suspend(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.suspend_account(caller.into(), user).await?;
+    rest.account_states.suspend_account(caller.into(), user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -118,7 +118,7 @@ async fn enable(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.enable_account(caller.into(), user).await?;
+    rest.administration.enable_account(caller.into(), user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -130,7 +130,7 @@ async fn sign_out(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_account(caller.into(), user).await?;
+    rest.administration.revoke_account(caller.into(), user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -145,8 +145,8 @@ async fn erase(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
-    rest.erase_user(by, user, &()).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
+    rest.deletion.erase_user(by, user, &()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -159,11 +159,11 @@ async fn set_role(
     Path(user): Path<UserId>,
     Json(request): Json<ServerRoleRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
     if request.administrator {
-        rest.appoint(by, user).await?;
+        rest.administrators.appoint(by, user).await?;
     } else {
-        rest.remove_administrator(by, user).await?;
+        rest.administrators.remove_administrator(by, user).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -176,7 +176,7 @@ async fn restrict(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_guest(caller.into(), user, true).await?;
+    rest.accounts.set_guest(caller.into(), user, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -188,7 +188,7 @@ async fn unrestrict(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_guest(caller.into(), user, false).await?;
+    rest.accounts.set_guest(caller.into(), user, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -201,11 +201,11 @@ async fn hand_over(
     Path(user): Path<UserId>,
     Json(request): Json<HandOverRequest>,
 ) -> Result<Answer<HandedOver>, Problem> {
-    let by = rest.confirm(caller, request.password.as_deref()).await?;
+    let by = rest.sessions.confirm(caller, request.password.as_deref()).await?;
     let replaces = request.replace_secrets.unwrap_or(true);
     let kept = KeptSecrets { readers: !replaces, urls: !request.renew_urls.unwrap_or(replaces) };
     let HandOver { rooms, bots, webhooks, skipped, renewed } =
-        rest.hand_over(by, user, request.to, kept).await?;
+        rest.administration.hand_over(by, user, request.to, kept).await?;
     rest.integrations.outgoing.list_changed();
     Ok(Answer(HandedOver {
         rooms,
@@ -216,6 +216,6 @@ async fn hand_over(
             .into_iter()
             .map(|(hook, url)| RenewedHook { id: hook.id.to_string(), name: hook.name, url })
             .collect(),
-        working_secrets: secret_views(&rest, rest.working_secrets_of(by, user).await?).await?,
+        working_secrets: secret_views(&rest, rest.administration.working_secrets_of(by, user).await?).await?,
     }))
 }

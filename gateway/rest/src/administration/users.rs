@@ -160,8 +160,10 @@ async fn list(
     Query(AccountFilter { kind, state }): Query<AccountFilter>,
 ) -> Result<Answer<Items<AdminAccount>>, Problem> {
     let filter = PeopleFilter { text: query.q.as_deref().unwrap_or_default(), kind, state };
-    let found =
-        rest.find_people(caller.into(), filter, query.cursor.as_deref(), page_size(query.limit)).await?;
+    let found = rest
+        .administration
+        .find_people(caller.into(), filter, query.cursor.as_deref(), page_size(query.limit))
+        .await?;
     Ok(Answer(Items { items: found.items.into_iter().map(AdminAccount::from).collect(), next: found.next }))
 }
 
@@ -173,7 +175,7 @@ async fn count(
     caller: SignedIn,
     Query(query): Query<CountQuery>,
 ) -> Result<Answer<Items<AccountCount>>, Problem> {
-    let page = rest.count_people(caller.into(), query.cursor).await?;
+    let page = rest.administration.count_people(caller.into(), query.cursor).await?;
     let items = page.items.into_iter().map(|((kind, state), count)| AccountCount { kind, state, count });
     Ok(Answer(Items { items: items.collect(), next: page.next }))
 }
@@ -186,7 +188,8 @@ async fn show(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<AccountDetailsView>, Problem> {
-    let AccountDetails { summary, rooms, devices, bots } = rest.account_details(caller.into(), user).await?;
+    let AccountDetails { summary, rooms, devices, bots } =
+        rest.administration.account_details(caller.into(), user).await?;
     let room = |UserRoom { room, member }| AccountRoom { room: room.into(), role: member.role };
     Ok(Answer(AccountDetailsView {
         account: summary.into(),
@@ -209,9 +212,10 @@ async fn rename(
     Json(request): Json<AccountRename>,
 ) -> Result<Answer<AdminAccount>, Problem> {
     let account = rest
+        .administration
         .rename_account(caller.into(), user, request.name.as_deref(), request.display_name.as_deref())
         .await?;
-    Ok(Answer(rest.summarise_account(account).await?.into()))
+    Ok(Answer(rest.administration.summarise_account(account).await?.into()))
 }
 
 /// List the administrators of the server, and the accounts in `admin.accounts`.
@@ -221,6 +225,7 @@ async fn list_administrators(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<Answer<All<AdminAccount>>, Problem> {
-    let accounts = rest.summarise_accounts(rest.administrators(caller.into()).await?).await?;
+    let accounts =
+        rest.administration.summarise_accounts(rest.administrators.all(caller.into()).await?).await?;
     Ok(Answer(All { items: accounts.into_iter().map(AdminAccount::from).collect() }))
 }

@@ -194,10 +194,10 @@ async fn put_settings(
         ));
     }
     if let Some(seconds) = request.unread_after_s {
-        rest.set_unread_delay(&caller, seconds).await?;
+        rest.backends.set_unread_delay(&caller, seconds).await?;
     }
     if let Some(are_on) = request.read_receipts {
-        rest.set_read_receipts(&caller, are_on).await?;
+        rest.backends.set_read_receipts(&caller, are_on).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -70,8 +70,10 @@ async fn upload(
     body: Body,
 ) -> Result<(StatusCode, Answer<FileDescriptor>), Problem> {
     let room = caller.room(&room);
-    let user = rest.author_for_backend(&caller, room, query.from.as_ref().map(|from| &from.0)).await?;
-    let files = rest.files_for_sending(&rest.access(room, user).await?.may_send(rest.clock.now())?, false)?;
+    let user =
+        rest.backends.author_for_backend(&caller, room, query.from.as_ref().map(|from| &from.0)).await?;
+    let files =
+        rest.files_for_sending(&rest.room_access.of(room, user).await?.may_send(rest.clock.now())?, false)?;
     let name = Validator::file_name(&query.name.unwrap_or_default());
     let upload = files.begin(room, user, name, number(&headers, &header::CONTENT_LENGTH)?).await?;
     let received = files.receive(&upload, 0, body.into_data_stream()).await;
@@ -106,7 +108,7 @@ async fn download(
     let files = rest.file_service()?;
     let file =
         files.file(file).await?.filter(|file| file.room == caller.room(&room)).ok_or_else(no_such_file)?;
-    let (FileState::Ready(content), true) = (&file.state, rest.shows_file(seq, &file).await?) else {
+    let (FileState::Ready(content), true) = (&file.state, rest.backends.shows_file(seq, &file).await?) else {
         return Err(no_such_file());
     };
     let permit = files.downloading.admit(part_of(caller.id.system_user())).await?;

@@ -83,7 +83,7 @@ async fn list(
     Path(PathId(room)): Path<PathId>,
     Query(query): Query<CursorQuery>,
 ) -> Result<Answer<Items<BackendMember>>, Problem> {
-    let room = rest.named_room(caller.room(&room)).await?.room;
+    let room = rest.directory.named_room(caller.room(&room)).await?.room;
     let mut page = rest.store.members(room, Some(MemberState::Joined), query.cursor.as_deref(), PAGE).await?;
     page.items.retain(|member| !is_system_user(member.user));
     let items = try_join_all(page.items.iter().map(|member| describe(&*rest.store, &caller, member))).await?;
@@ -116,7 +116,7 @@ async fn put(
     Path((PathId(room), PathId(user))): Path<(PathId, PathId)>,
     MaybeJson(request): MaybeJson<BackendMemberRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.put_member(&caller, &room, &user, request.role, request.unread == Some(true)).await?;
+    rest.backends.put_member(&caller, &room, &user, request.role, request.unread == Some(true)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -128,7 +128,7 @@ async fn remove(
     caller: BackendCaller,
     Path((PathId(room), PathId(user))): Path<(PathId, PathId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_member(&caller, &room, &user).await?;
+    rest.backends.remove_member(&caller, &room, &user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -140,7 +140,7 @@ async fn ban(
     caller: BackendCaller,
     Path((PathId(room), PathId(user))): Path<(PathId, PathId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_banned(&caller, &room, &user, true).await?;
+    rest.backends.set_banned(&caller, &room, &user, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -152,6 +152,6 @@ async fn unban(
     caller: BackendCaller,
     Path((PathId(room), PathId(user))): Path<(PathId, PathId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_banned(&caller, &room, &user, false).await?;
+    rest.backends.set_banned(&caller, &room, &user, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }

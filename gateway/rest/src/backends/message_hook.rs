@@ -99,7 +99,7 @@ async fn put(
             set_by: Some(caller.key),
         })
     };
-    answer(rest.change_message_hook(&caller, replace).await?)
+    answer(rest.backends.change_message_hook(&caller, replace).await?)
 }
 
 /// Get your message hook. Scopes `read` and `write`.
@@ -113,6 +113,6 @@ async fn show(caller: BackendCaller) -> Result<Answer<MessageHookView>, Problem>
 #[utoipa::path(delete, path = "/v1/backend/message-hook", tag = "backends", operation_id = "delete_message_hook",
     security(("api_key" = [])), responses((status = 204)))]
 async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
-    rest.change_message_hook(&caller, |_| None).await?;
+    rest.backends.change_message_hook(&caller, |_| None).await?;
     Ok(StatusCode::NO_CONTENT)
 }

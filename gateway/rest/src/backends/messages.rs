@@ -130,7 +130,7 @@ async fn list(
     Path(PathId(room)): Path<PathId>,
     Query(query): Query<EntriesQuery>,
 ) -> Result<Answer<BackendEntries>, Problem> {
-    rest.named_room(caller.room(&room)).await?;
+    rest.directory.named_room(caller.room(&room)).await?;
     let (after, limit) = (query.after.unwrap_or(0), query.limit.unwrap_or(PAGE).clamp(1, PAGE));
     Ok(Answer(BackendEntries { items: read_room(&*rest.store, &caller, &room, after, limit).await? }))
 }
@@ -145,7 +145,7 @@ async fn timeline(
     Path(PathId(room)): Path<PathId>,
     Query(params): Query<TimelineParams>,
 ) -> Result<Answer<Timeline>, Problem> {
-    let room = rest.named_room(caller.room(&room)).await?.room;
+    let room = rest.directory.named_room(caller.room(&room)).await?.room;
     let log = Readable::unrestricted(&*rest.store, room).await?.ok_or_else(no_such_message)?;
     let mut page =
         store::rules::reading::timeline::page(&log, params.checked()?).await?.ok_or_else(no_such_message)?;
@@ -185,7 +185,7 @@ async fn send(
         attachments: attachments(&rest, caller.room(&room), request.files, request.cards).await?,
         own: OwnData { data: request.data, trusted: request.trusted },
     };
-    Ok(Answer(StoredMessage { seq: rest.send_for_backend(&caller, &room, &id, message).await? }))
+    Ok(Answer(StoredMessage { seq: rest.backends.send_for_backend(&caller, &room, &id, message).await? }))
 }
 
 /// Edit a message of the system or of one of your users. Scope `write`.
@@ -199,13 +199,14 @@ async fn edit(
     Json(BackendEdit { text, files, cards, data, trusted }): Json<BackendEdit>,
 ) -> Result<StatusCode, Problem> {
     let attachments = attachments(&rest, caller.room(&room), files, cards).await?;
-    rest.edit_for_backend(
-        &caller,
-        &room,
-        seq,
-        MessageChange { text, attachments, own: OwnData { data, trusted } },
-    )
-    .await?;
+    rest.backends
+        .edit_for_backend(
+            &caller,
+            &room,
+            seq,
+            MessageChange { text, attachments, own: OwnData { data, trusted } },
+        )
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -217,6 +218,6 @@ async fn delete(
     caller: BackendCaller,
     Path((PathId(room), seq)): Path<(PathId, Seq)>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_for_backend(&caller, &room, seq).await?;
+    rest.backends.delete_for_backend(&caller, &room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess};
+use operations::{SignedIn, room_access::RoomAccess};
 use protocol::RoomId;
 use serde::Deserialize;
 use store::rules::programs::backends::DataObject;
@@ -52,7 +52,7 @@ async fn set_of_user(
     caller: SignedIn,
     Json(request): Json<DataRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_own_data(caller, request.data).await?;
+    rest.backends.set_own_data(caller, request.data).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -65,6 +65,6 @@ async fn set_of_room(
     Checked(room): Checked<RoomId>,
     Json(request): Json<DataRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_room_data(caller, room, request.data).await?;
+    rest.backends.set_room_data(caller, room, request.data).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -86,7 +86,7 @@ async fn put(
         let reason = "this server sends nothing to FCM: its operator has to set push.fcm_url";
         return Err(Problem::new(ErrorCode::Unsupported, reason));
     }
-    Ok(Answer(rest.set_fcm_credentials(&caller, &request.service_account).await?.into()))
+    Ok(Answer(rest.backends.set_fcm_credentials(&caller, &request.service_account).await?.into()))
 }
 
 /// Get your credentials for FCM without the private key, and their last error. Scopes `read` and `write`.
@@ -97,14 +97,14 @@ async fn show(
     caller: BackendCaller,
 ) -> Result<Answer<FcmCredentialsView>, Problem> {
     let missing = || Problem::new(ErrorCode::NotFound, "this backend has no credentials for FCM");
-    Ok(Answer(rest.fcm_credentials(caller.id).await?.ok_or_else(missing)?.into()))
+    Ok(Answer(rest.backends.fcm_credentials(caller.id).await?.ok_or_else(missing)?.into()))
 }
 
 /// Delete your credentials for FCM, if you have any. The devices stay registered. Scopes `read` and `write`.
 #[utoipa::path(delete, path = "/v1/backend/fcm", tag = "backends", operation_id = "delete_fcm_credentials",
     security(("api_key" = [])), responses((status = 204)))]
 async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
-    rest.delete_fcm_credentials(&caller).await?;
+    rest.backends.delete_fcm_credentials(&caller).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

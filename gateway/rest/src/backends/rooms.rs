@@ -102,7 +102,7 @@ async fn list(
     caller: BackendCaller,
     Query(query): Query<CursorQuery>,
 ) -> Result<Answer<Items<BackendRoomView>>, Problem> {
-    let page = rest.backend_rooms(&caller, query.cursor.as_deref()).await?;
+    let page = rest.backends.backend_rooms(&caller, query.cursor.as_deref()).await?;
     let items = page.items.into_iter().map(|(id, room)| BackendRoomView::new(&id, room)).collect();
     Ok(Answer(Items { items, next: page.next }))
 }
@@ -129,7 +129,7 @@ async fn put(
         own: OwnData { data, trusted },
         archived,
     };
-    Ok(Answer(BackendRoomView::new(&id, rest.put_room(&caller, &id, change).await?)))
+    Ok(Answer(BackendRoomView::new(&id, rest.backends.put_room(&caller, &id, change).await?)))
 }
 
 /// Get a room. Scope `rooms`.
@@ -140,7 +140,7 @@ async fn show(
     caller: BackendCaller,
     Path(PathId(id)): Path<PathId>,
 ) -> Result<Answer<BackendRoomView>, Problem> {
-    Ok(Answer(BackendRoomView::new(&id, rest.backend_room(&caller, &id).await?)))
+    Ok(Answer(BackendRoomView::new(&id, rest.backends.backend_room(&caller, &id).await?)))
 }
 
 /// Delete a room. Scope `rooms`. It can't be undone, and the id can't be used again.
@@ -151,6 +151,6 @@ async fn delete(
     caller: BackendCaller,
     Path(PathId(id)): Path<PathId>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_backend_room(&caller, &id).await?;
+    rest.backends.delete_backend_room(&caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess, backends::BackendCaller};
+use operations::{SignedIn, backends::BackendCaller, room_access::RoomAccess};
 use protocol::{UserId, entry::Role};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -62,7 +62,7 @@ struct StaffMemberRequest {
 async fn list(State(rest): State<Rest>, caller: BackendCaller) -> Result<Answer<All<StaffAccount>>, Problem> {
     let shown =
         |UserRecord { name, display_name, user, .. }| StaffAccount { name, display_name, user_id: user };
-    Ok(Answer(All { items: rest.active_staff(caller.id).await?.into_iter().map(shown).collect() }))
+    Ok(Answer(All { items: rest.backends.active_staff(caller.id).await?.into_iter().map(shown).collect() }))
 }
 
 /// Add staff to a room, by their user name or id. Scope `rooms`.
@@ -75,7 +75,9 @@ async fn put(
     Path((PathId(room), PathId(staff))): Path<(PathId, PathId)>,
     MaybeJson(request): MaybeJson<StaffMemberRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.put_staff_member(&caller, &room, &staff, request.role, request.unread == Some(true)).await?;
+    rest.backends
+        .put_staff_member(&caller, &room, &staff, request.role, request.unread == Some(true))
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -87,7 +89,7 @@ async fn remove(
     caller: BackendCaller,
     Path((PathId(room), PathId(staff))): Path<(PathId, PathId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_staff_member(&caller, &room, &staff).await?;
+    rest.backends.remove_staff_member(&caller, &room, &staff).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -98,7 +100,9 @@ async fn colleagues(
     State(rest): State<Rest>,
     Checked(backend): Checked<BackendId>,
 ) -> Result<Answer<All<Profile>>, Problem> {
-    Ok(Answer(All { items: rest.active_staff(backend).await?.into_iter().map(Profile::from).collect() }))
+    Ok(Answer(All {
+        items: rest.backends.active_staff(backend).await?.into_iter().map(Profile::from).collect(),
+    }))
 }
 
 /// Add a colleague to the room, who finds its messages unread, and becomes `admin` if you are. Only for staff.
@@ -110,6 +114,6 @@ async fn bring_in(
     Checked(access): Checked<RoomAccess>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.bring_in_colleague(caller, access, user).await?;
+    rest.backends.bring_in_colleague(caller, access, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -84,7 +84,10 @@ async fn start(
         attachments: attachments(&rest, caller.room(&room), request.files, None).await?,
         own: OwnData { data: request.data, trusted: request.trusted },
     };
-    let new = rest.stream_of_backend(&caller, (&room, &id), message, request.lease, request.question).await?;
+    let new = rest
+        .backends
+        .stream_of_backend(&caller, (&room, &id), message, request.lease, request.question)
+        .await?;
     streams::start(&rest, new).await.map(Answer)
 }
 

@@ -119,7 +119,7 @@ async fn list(
     caller: BackendCaller,
     Query(query): Query<CursorQuery>,
 ) -> Result<Answer<Items<BackendUserView>>, Problem> {
-    let page = rest.backend_users(&caller, query.cursor).await?;
+    let page = rest.backends.backend_users(&caller, query.cursor).await?;
     let items = page.items.into_iter().map(|(id, user)| BackendUserView::new(&id, user)).collect();
     Ok(Answer(Items { items, next: page.next }))
 }
@@ -135,7 +135,7 @@ async fn put(
 ) -> Result<Answer<BackendUserView>, Problem> {
     let BackendUserRequest { name, picture, data, trusted, disabled, bot } = request;
     let change = UserChange { name, picture, own: OwnData { data, trusted }, disabled, is_bot: bot };
-    Ok(Answer(BackendUserView::new(&id, rest.put_user(&caller, &id, change).await?)))
+    Ok(Answer(BackendUserView::new(&id, rest.backends.put_user(&caller, &id, change).await?)))
 }
 
 /// Get a user. Scope `users`.
@@ -146,7 +146,7 @@ async fn show(
     caller: BackendCaller,
     Path(PathId(id)): Path<PathId>,
 ) -> Result<Answer<BackendUserView>, Problem> {
-    Ok(Answer(BackendUserView::new(&id, rest.backend_user(&caller, &id).await?)))
+    Ok(Answer(BackendUserView::new(&id, rest.backends.backend_user(&caller, &id).await?)))
 }
 
 /// Erase a user with all their messages and files. Scope `erase`. It can't be undone, and the id can't be used again.
@@ -157,7 +157,7 @@ async fn erase(
     caller: BackendCaller,
     Path(PathId(id)): Path<PathId>,
 ) -> Result<StatusCode, Problem> {
-    rest.erase_backend_user(&caller, &id).await?;
+    rest.backends.erase_backend_user(&caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -170,7 +170,7 @@ async fn unread(
     Path(PathId(id)): Path<PathId>,
     Query(query): Query<CursorQuery>,
 ) -> Result<Answer<Items<UnreadRoomView>>, Problem> {
-    let found = rest.unread_rooms(&caller, &id, query.cursor.as_deref()).await?;
+    let found = rest.backends.unread_rooms(&caller, &id, query.cursor.as_deref()).await?;
     let shown = |UnreadRoom { id, unread, mentions }| UnreadRoomView { room: id, unread, mentions };
     Ok(Answer(Items { items: found.items.into_iter().map(shown).collect(), next: found.next }))
 }

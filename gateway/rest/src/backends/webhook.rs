@@ -77,7 +77,7 @@ async fn put(
         last_error: None,
         set_by: Some(caller.key),
     };
-    answer(rest.change_backend_webhook(&caller, replace).await?)
+    answer(rest.backends.change_backend_webhook(&caller, replace).await?)
 }
 
 /// Get your webhook. Scope `read`.

@@ -32,7 +32,7 @@ pub(super) fn routes() -> Routes {
 #[utoipa::path(get, path = "/v1/me/keys", tag = "encryption", operation_id = "get_own_keys",
     responses((status = 200, body = schema::OwnKeys)))]
 async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<OwnKeys>, Problem> {
-    Ok(Answer(rest.own_keys(caller).await?))
+    Ok(Answer(rest.encrypted_rooms.own_keys(caller).await?))
 }
 
 /// Store your first key box, or replace it. With new keys or fewer devices, your encrypted rooms need a commit.
@@ -43,7 +43,7 @@ async fn replace(
     caller: SignedIn,
     LargeJson(new, _): LargeJson<NewKeyBox, MAX_SEALED_BYTES>,
 ) -> Result<StatusCode, Problem> {
-    rest.replace_key_box(caller, new).await?;
+    rest.encrypted_rooms.replace_key_box(caller, new).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -55,7 +55,7 @@ async fn put_approval(
     caller: SignedIn,
     Json(approval): Json<Approval>,
 ) -> Result<StatusCode, Problem> {
-    rest.put_device_approval(caller, approval).await?;
+    rest.encrypted_rooms.put_device_approval(caller, approval).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -67,7 +67,7 @@ async fn add_packages(
     caller: SignedIn,
     LargeJson(Packages { packages }, _): LargeJson<Packages, { MAX_PACKAGES * PACKAGE_BYTES }>,
 ) -> Result<StatusCode, Problem> {
-    rest.add_key_packages(caller, packages).await?;
+    rest.encrypted_rooms.add_key_packages(caller, packages).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -78,5 +78,5 @@ async fn encrypted_rooms(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<Answer<EncryptedRooms>, Problem> {
-    Ok(Answer(rest.encrypted_rooms(caller).await?))
+    Ok(Answer(rest.encrypted_rooms.encrypted_rooms(caller).await?))
 }

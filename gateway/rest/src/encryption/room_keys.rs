@@ -6,7 +6,7 @@ use encryption::api::{
     PackageClaim, Packages, RecoveryKeys,
 };
 use http::StatusCode;
-use operations::{SignedIn, access::DeferredRoom};
+use operations::{SignedIn, room_access::DeferredRoom};
 use serde::Deserialize;
 use store::rules::programs::bots::Scope;
 use utoipa::IntoParams;
@@ -59,7 +59,7 @@ async fn state(
     Checked(room): Checked<DeferredRoom>,
     Query(CommitsQuery { from }): Query<CommitsQuery>,
 ) -> Result<Answer<GroupState>, Problem> {
-    Ok(Answer(rest.group_state(caller, room.unchecked_id(), from).await?))
+    Ok(Answer(rest.encrypted_rooms.group_state(caller, room.unchecked_id(), from).await?))
 }
 
 /// Get consecutive commits of a room. If they end before the newest, ask again.
@@ -71,7 +71,7 @@ async fn commits(
     Checked(room): Checked<DeferredRoom>,
     Query(CommitsQuery { from }): Query<CommitsQuery>,
 ) -> Result<Answer<Commits>, Problem> {
-    Ok(Answer(rest.commits(caller, room.unchecked_id(), from).await?))
+    Ok(Answer(rest.encrypted_rooms.commits(caller, room.unchecked_id(), from).await?))
 }
 
 /// Give a room a new key. The first commit switches encryption on, for good.
@@ -86,7 +86,7 @@ async fn commit(
     Checked(room): Checked<DeferredRoom>,
     LargeJson(new, bytes): LargeJson<NewCommit, MAX_COMMIT_BYTES>,
 ) -> Result<StatusCode, Problem> {
-    rest.add_commit(caller, room.unchecked_id(), new, bytes).await?;
+    rest.encrypted_rooms.add_commit(caller, room.unchecked_id(), new, bytes).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -98,7 +98,7 @@ async fn info(
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<GroupInfo>, Problem> {
-    Ok(Answer(rest.group_info(caller, room.unchecked_id()).await?))
+    Ok(Answer(rest.encrypted_rooms.group_info(caller, room.unchecked_id()).await?))
 }
 
 /// Get room keys that are sealed to your recovery code: those of the newest commit up to a number that has any.
@@ -110,7 +110,7 @@ async fn recovery_keys(
     Checked(room): Checked<DeferredRoom>,
     Query(RecoveryQuery { upto }): Query<RecoveryQuery>,
 ) -> Result<Answer<RecoveryKeys>, Problem> {
-    Ok(Answer(rest.recovery_keys(caller, room.unchecked_id(), upto).await?))
+    Ok(Answer(rest.encrypted_rooms.recovery_keys(caller, room.unchecked_id(), upto).await?))
 }
 
 /// Get the public keys of a room's members and of their devices.
@@ -121,7 +121,7 @@ async fn devices(
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<Directory>, Problem> {
-    Ok(Answer(rest.member_keys(caller, room.unchecked_id()).await?))
+    Ok(Answer(rest.encrypted_rooms.member_keys(caller, room.unchecked_id()).await?))
 }
 
 /// Use up one key package of each device of these members, except of the asking one.
@@ -134,7 +134,7 @@ async fn claim_packages(
     Checked(room): Checked<DeferredRoom>,
     Json(PackageClaim { users }): Json<PackageClaim>,
 ) -> Result<Answer<Packages>, Problem> {
-    Ok(Answer(rest.claim_key_packages(caller, room.unchecked_id(), &users).await?))
+    Ok(Answer(rest.encrypted_rooms.claim_key_packages(caller, room.unchecked_id(), &users).await?))
 }
 
 /// Get your sealed keys of a room.
@@ -145,7 +145,7 @@ async fn backup(
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<Backup>, Problem> {
-    Ok(Answer(rest.key_backup(caller, room.unchecked_id()).await?))
+    Ok(Answer(rest.encrypted_rooms.key_backup(caller, room.unchecked_id()).await?))
 }
 
 /// Replace your sealed keys of a room, from a device that is in your key box.
@@ -157,6 +157,6 @@ async fn replace_backup(
     Checked(room): Checked<DeferredRoom>,
     LargeJson(backup, _): LargeJson<Backup, MAX_SEALED_BYTES>,
 ) -> Result<StatusCode, Problem> {
-    rest.replace_key_backup(caller, room.unchecked_id(), backup).await?;
+    rest.encrypted_rooms.replace_key_backup(caller, room.unchecked_id(), backup).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
-use operations::{NOTICES_BOT, SignedIn, access::RoomAccess, audit::Action, file_service::key_of};
+use operations::{NOTICES_BOT, SignedIn, audit::Action, file_service::key_of, room_access::RoomAccess};
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -150,7 +150,7 @@ async fn set_of_room(
         let changed = changing.rooms.command(room, caller.user, RoomCommand::SetAvatar(Some(avatar))).await;
         changing.drop_picture(if changed.is_ok() { before } else { Some(avatar) }).await?;
         changed?;
-        changing.audit(caller.action(Action::RoomChanged, room)).await;
+        changing.audit.record(caller.action(Action::RoomChanged, room)).await;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -169,7 +169,7 @@ async fn remove_of_room(
         return Ok(StatusCode::NO_CONTENT);
     }
     rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
-    rest.audit(caller.action(Action::RoomChanged, room)).await;
+    rest.audit.record(caller.action(Action::RoomChanged, room)).await;
     rest.drop_picture(access.room.avatar).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -183,9 +183,9 @@ async fn set_logo(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Res
     let bytes = picture(body).await?;
     let changing = rest.clone();
     let change = async move {
-        changing.prepare_logo(caller.into()).await?;
+        changing.administration.prepare_logo(caller.into()).await?;
         let avatar = files.store_avatar(NOTICES_BOT, None, bytes).await?;
-        changing.set_logo(caller.into(), Some(avatar)).await?;
+        changing.administration.set_logo(caller.into(), Some(avatar)).await?;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -195,7 +195,7 @@ async fn set_logo(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Res
 #[utoipa::path(delete, path = "/v1/admin/logo", tag = "administration", operation_id = "remove_server_logo",
     responses((status = 204)))]
 async fn remove_logo(State(rest): State<Rest>, caller: SignedIn) -> Result<StatusCode, Problem> {
-    rest.set_logo(caller.into(), None).await?;
+    rest.administration.set_logo(caller.into(), None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

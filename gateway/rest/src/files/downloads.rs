@@ -63,7 +63,7 @@ async fn download(
     let files = rest.file_service()?;
     let target = files.addresses.target(&token, now).ok_or_else(not_found)?;
     let file = files.file(target.file).await?.ok_or_else(not_found)?;
-    if !rest.is_grant_valid(target.grant, file.room).await? {
+    if !rest.file_grants.is_grant_valid(target.grant, file.room).await? {
         return Err(not_found());
     }
     let FileState::Ready(content) = &file.state else { return Err(not_found()) };

@@ -7,13 +7,9 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    access::RoomAccess,
-    file_service::{
-        FileService,
-        addresses::Size,
-        grants::{Basis, Grant},
-        key_of,
-    },
+    file_grants::{Basis, Grant},
+    file_service::{FileService, addresses::Size, key_of},
+    room_access::RoomAccess,
 };
 use protocol::{
     Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
@@ -188,7 +184,7 @@ async fn forward(
     let files = rest.files_for_sending(&access, false)?;
     let room = access.id();
     let not_found = || Problem::new(ErrorCode::NotFound, "no such file");
-    rest.access(source, caller.user).await?.may_read()?;
+    rest.room_access.of(source, caller.user).await?.may_read()?;
     let found = rest.readable_files(files, caller.user, source, &[MessageFile { seq, file }]).await?;
     let (_, found) = found.into_iter().next().ok_or_else(not_found)?;
     if found.is_encrypted() {

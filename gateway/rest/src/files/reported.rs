@@ -3,10 +3,8 @@
 use axum::{Json as Answer, extract::State};
 use operations::{
     SignedIn,
-    file_service::{
-        addresses::Size,
-        grants::{Basis, Grant},
-    },
+    file_grants::{Basis, Grant},
+    file_service::addresses::Size,
 };
 use protocol::{Millis, RoomId, Seq};
 use serde::Serialize;
@@ -52,7 +50,8 @@ async fn list(
     caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<Answer<ReportedFileList>, Problem> {
-    let Some(kept) = rest.reported_files(caller.into(), room, seq).await?.filter(|_| !rest.files.is_off())
+    let Some(kept) =
+        rest.reports.reported_files(caller.into(), room, seq).await?.filter(|_| !rest.files.is_off())
     else {
         return Ok(Answer(ReportedFileList { items: Vec::new() }));
     };

@@ -11,7 +11,7 @@ use axum::{
 };
 use data_encoding::BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use operations::{SignedIn, access::RoomAccess, file_service::FileService, validate::Validator};
+use operations::{SignedIn, file_service::FileService, room_access::RoomAccess, validate::Validator};
 use protocol::{ErrorCode, FileId, UserId, entry::Durability, files::MAX_FILES};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -279,7 +279,7 @@ async fn append(
         return Err(problem.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
     }
     // They may have been removed from the room since the upload began.
-    let access = rest.access(upload.room, caller.user).await?.may_send(rest.clock.now())?;
+    let access = rest.room_access.of(upload.room, caller.user).await?.may_send(rest.clock.now())?;
     rest.files_for_sending(&access, upload.is_encrypted())?;
     let offset = number(&parts.headers, &UPLOAD_OFFSET)?;
     let received = files.offset(&upload).await?;

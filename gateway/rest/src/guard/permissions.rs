@@ -7,7 +7,7 @@ use axum::{
 use http::request::Parts;
 use operations::{
     AdminRole, SignedIn,
-    access::{DeferredRoom, RoomAccess, require_not_banned, require_room_role},
+    room_access::{DeferredRoom, RoomAccess, require_not_banned, require_room_role},
 };
 use protocol::{ErrorCode, RoomId, UserId, entry::Role};
 use store::{
@@ -33,7 +33,7 @@ pub(super) async fn enforce(rest: &Rest, access: Access, request: Request) -> Re
 
 /// A room that `user` may see. The refusal of a banned user has the reason of the ban.
 pub(crate) async fn visible_room(rest: &Rest, room: RoomId, user: UserId) -> Result<RoomAccess, Problem> {
-    let access = rest.access(room, user).await?;
+    let access = rest.room_access.of(room, user).await?;
     if access.member.state == MemberState::Banned {
         return Err(rest.banned(room, &access.member).await?);
     }
@@ -54,15 +54,15 @@ impl Check<'_> {
             // Authentication is the whole check.
             Permission::Anyone | Permission::Proof | Permission::SignedIn | Permission::Backend(_) => {}
             Permission::LimitedAdministrator => {
-                rest.require_role(self.caller().await?.into(), AdminRole::Limited).await?;
+                rest.server_rights.require_role(self.caller().await?.into(), AdminRole::Limited).await?;
             }
             Permission::Administrator => {
-                rest.require_administrator(self.caller().await?.into()).await?;
+                rest.server_rights.require_administrator(self.caller().await?.into()).await?;
             }
             Permission::Own(owned) => self.own(owned).await?,
             Permission::Enter | Permission::Leave => {
                 let (room, user) = self.room_and_user().await?;
-                grant(&mut self.parts, rest.precheck(room, user, require_not_banned).await?);
+                grant(&mut self.parts, rest.room_access.precheck(room, user, require_not_banned).await?);
             }
             Permission::Admin if is_deferred => self.precheck_role(Role::Admin).await?,
             Permission::Owner if is_deferred => self.precheck_role(Role::Owner).await?,
@@ -77,7 +77,7 @@ impl Check<'_> {
             }
             Permission::Member => {
                 let (room, user) = self.room_and_user().await?;
-                grant(&mut self.parts, rest.require_member(room, user).await?);
+                grant(&mut self.parts, rest.room_access.require_member(room, user).await?);
                 grant(&mut self.parts, room);
             }
             Permission::Read => self.room(RoomAccess::may_read).await?,
@@ -98,7 +98,7 @@ impl Check<'_> {
         let lets_in = matches!(self.access.permission, Permission::Admin | Permission::Own(Owned::BotInRoom));
         if lets_in && self.access.restricted != Restricted::All {
             let room = parameter(&mut self.parts, "room").await?;
-            rest.refuse_agent(room, self.caller().await?.user).await?;
+            rest.backends.refuse_agent(room, self.caller().await?.user).await?;
         }
         Ok(())
     }
@@ -108,11 +108,11 @@ impl Check<'_> {
         let parts = &mut self.parts;
         match owned {
             Owned::Bot => {
-                let bot = rest.managed_bot(caller, parameter(parts, "bot").await?).await?;
+                let bot = rest.bots.managed_bot(caller, parameter(parts, "bot").await?).await?;
                 grant(parts, bot);
             }
             Owned::BotInRoom => {
-                let bot = rest.own_bot(caller, parameter(parts, "bot").await?).await?;
+                let bot = rest.bots.own_bot(caller, parameter(parts, "bot").await?).await?;
                 grant(parts, bot);
                 self.room(RoomAccess::may_read).await?;
             }
@@ -122,12 +122,12 @@ impl Check<'_> {
             }
             Owned::CommandRun => {
                 let (room, run) = (parameter(parts, "room").await?, parameter(parts, "run").await?);
-                grant(parts, rest.own_run(caller, room, run).await?);
+                grant(parts, rest.bots.own_run(caller, room, run).await?);
             }
             Owned::ExternalRoom => {
                 let id = ExternalId::new(parameter::<String>(parts, "id").await?)
                     .map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))?;
-                let room = rest.room_of_own_backend(caller.user, &id).await?;
+                let room = rest.backends.room_of_own_backend(caller.user, &id).await?;
                 self.grant_room(visible_room(rest, room, caller.user).await?);
             }
         }
@@ -139,21 +139,21 @@ impl Check<'_> {
         rule: impl FnOnce(RoomAccess) -> Result<RoomAccess, operations::Error>,
     ) -> Result<(), Problem> {
         let (room, user) = self.room_and_user().await?;
-        let access = self.rest.access(room, user).await?;
+        let access = self.rest.room_access.of(room, user).await?;
         self.grant_room(rule(access)?);
         Ok(())
     }
 
     async fn staff(&mut self) -> Result<(), Problem> {
         let (room, user) = self.room_and_user().await?;
-        let access = self.rest.access(room, user).await?;
+        let access = self.rest.room_access.of(room, user).await?;
         let as_owner = require_room_role(&access.member, Role::Owner);
         if self.access.permission == Permission::OwnerOrStaff
             && (as_owner.is_ok() || BackendId::of_room(room).is_none())
         {
             as_owner?;
         } else {
-            grant(&mut self.parts, self.rest.require_staff(&access).await?);
+            grant(&mut self.parts, self.rest.backends.require_staff(&access).await?);
         }
         self.grant_room(access);
         Ok(())
@@ -161,7 +161,8 @@ impl Check<'_> {
 
     async fn precheck_role(&mut self, role: Role) -> Result<(), Problem> {
         let (room, user) = self.room_and_user().await?;
-        let room = self.rest.precheck(room, user, |member| require_room_role(member, role)).await?;
+        let room =
+            self.rest.room_access.precheck(room, user, |member| require_room_role(member, role)).await?;
         grant(&mut self.parts, room);
         Ok(())
     }

@@ -5,7 +5,7 @@
 
 use actors::rooms::{CheckedPosition, NewEntry};
 use axum::{Json as Answer, extract::State};
-use operations::{SignedIn, access::RoomAccess};
+use operations::{SignedIn, room_access::RoomAccess};
 use protocol::{
     Body, Entry, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId,
     entry::{BodyError, Durability},

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, auth::bot_tokens::TokenWish};
+use operations::{SignedIn, credentials::bot_tokens::TokenWish};
 use protocol::{DeviceId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::bots::{Bot, BotToken, Scope};
@@ -83,7 +83,7 @@ async fn create(
 ) -> Result<(StatusCode, Answer<BotTokenView>), Problem> {
     let lifetime = expires_in_s.map(|seconds| seconds.saturating_mul(1_000));
     let wish = TokenWish { name: name.unwrap_or_default(), scopes, room, lifetime };
-    let (token, text) = rest.create_bot_token(caller, bot, wish).await?;
+    let (token, text) = rest.bots.create_bot_token(caller, bot, wish).await?;
     Ok((StatusCode::CREATED, Answer(BotTokenView { token: Some(text), ..token.into() })))
 }
 
@@ -96,7 +96,7 @@ async fn list(
     Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<Answer<All<BotTokenView>>, Problem> {
     Ok(Answer(All {
-        items: rest.bot_tokens(caller, bot).await?.into_iter().map(BotTokenView::from).collect(),
+        items: rest.bots.bot_tokens(caller, bot).await?.into_iter().map(BotTokenView::from).collect(),
     }))
 }
 
@@ -109,6 +109,6 @@ async fn revoke(
     Checked(Bot { id: bot, .. }): Checked<Bot>,
     Item(id): Item<DeviceId>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_bot_token(caller, bot, id).await?;
+    rest.bots.revoke_bot_token(caller, bot, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

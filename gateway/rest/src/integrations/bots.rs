@@ -3,7 +3,7 @@
 use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess};
+use operations::{SignedIn, room_access::RoomAccess};
 use protocol::{Millis, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
 use store::{rules::programs::bots::Bot, traits::accounts::UserRecord};
@@ -75,7 +75,7 @@ async fn create(
     caller: SignedIn,
     Json(request): Json<BotRequest>,
 ) -> Result<(StatusCode, Answer<BotView>), Problem> {
-    let account = rest.create_bot(caller, &request.name, request.display_name.as_deref()).await?;
+    let account = rest.bots.create_bot(caller, &request.name, request.display_name.as_deref()).await?;
     Ok((StatusCode::CREATED, Answer(BotView::new(account, caller.user))))
 }
 
@@ -83,7 +83,7 @@ async fn create(
 #[utoipa::path(get, path = "/v1/bots", tag = "bots", operation_id = "list_bots",
     responses((status = 200, body = All<BotView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BotView>>, Problem> {
-    let mut accounts = rest.store.users(&rest.bots_of(caller.user).await?).await?;
+    let mut accounts = rest.store.users(&rest.directory.bots_of(caller.user).await?).await?;
     accounts.sort_by_key(|account| account.created_at);
     Ok(Answer(All {
         items: accounts.into_iter().map(|account| BotView::new(account, caller.user)).collect(),
@@ -99,7 +99,7 @@ async fn update(
     Checked(Bot { id: bot, .. }): Checked<Bot>,
     Json(request): Json<BotUpdate>,
 ) -> Result<Answer<BotView>, Problem> {
-    let (account, owner) = rest.update_bot(caller, bot, request.display_name.as_deref()).await?;
+    let (account, owner) = rest.bots.update_bot(caller, bot, request.display_name.as_deref()).await?;
     Ok(Answer(BotView::new(account, owner)))
 }
 
@@ -111,7 +111,7 @@ async fn delete(
     caller: SignedIn,
     Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_bot(caller, bot).await?;
+    rest.bots.delete_bot(caller, bot).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -7,7 +7,7 @@ use cards::{
     slack::{CommandAnswer, CommandResponse, parse_command_answer},
 };
 use http::HeaderMap;
-use operations::auth::refusals::store_failed;
+use operations::credentials::refusals::store_failed;
 use protocol::{Body, Kind, Seq, cards::AnsweredCommand};
 use store::{rules::programs::integrations::CommandRun, traits::documents::Record};
 

@@ -9,7 +9,7 @@ use axum::{
 use cards::PayloadError;
 use http::{HeaderMap, Response, StatusCode};
 use integrations::commands::{CommandCall, CommandError};
-use operations::{SignedIn, access::RoomAccess, auth::secret::KeyedSecret};
+use operations::{SignedIn, credentials::secret::KeyedSecret, room_access::RoomAccess};
 use protocol::{Body, Entry, ErrorCode, Millis, Seq, limits, threads::ThreadReply};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -83,11 +83,11 @@ async fn run(
         return Err(Problem::new(ErrorCode::TooLarge, "the text of a command has at most 16 KiB"));
     }
     let room_name = access.not_encrypted("commands")?.room.name;
-    let command = rest.slash_command(room, &name).await?;
+    let command = rest.bots.slash_command(room, &name).await?;
     if command.switched_off {
         return Err(switched_off());
     }
-    rest.require_valid_creator(&command).await?;
+    rest.bots.require_valid_creator(&command).await?;
     let thread = match request.thread {
         Some(seq) => {
             let message = rest.messages(caller.user, room, &[seq]).await?.pop();
@@ -104,7 +104,7 @@ async fn run(
         name: command.name.clone(),
         bot: command.bot,
         user: caller.user,
-        user_name: rest.own_record(caller.user).await?.name,
+        user_name: rest.directory.own_record(caller.user).await?.name,
         hash: token.hash(),
         answers_left: LATER_ANSWERS,
         answers: Vec::new(),
@@ -121,7 +121,7 @@ async fn run(
         Err(CommandError::Late) => StatusCode::ACCEPTED,
         Err(failed) => return Err(program_failed(failed.to_string())),
     };
-    Ok((status, view(rest.own_run(caller, room, id).await?)))
+    Ok((status, view(rest.bots.own_run(caller, room, id).await?)))
 }
 
 /// Get the answers to your use of a command.
@@ -154,11 +154,12 @@ async fn respond(
     let ended = |word| SenderError::new(StatusCode::NOT_FOUND, word);
     let token = KeyedSecret::parse(&token).ok_or_else(|| ended("expired_url"))?;
     let run = rest
+        .bots
         .valid_run(token.key())
         .await?
         .filter(|run| run.hash == token.hash())
         .ok_or_else(|| ended("expired_url"))?;
-    if !rest.takes_answers(&run).await? {
+    if !rest.bots.takes_answers(&run).await? {
         return Err(ended("expired_url"));
     }
     let response = rest.read_response(&run, headers, payload(body).await?).await??;

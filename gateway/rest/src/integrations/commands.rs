@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::receivers::host_of;
-use operations::{RoomBotState, SignedIn, access::RoomAccess, audit::Action, validate::Validator};
+use operations::{RoomBotState, SignedIn, audit::Action, room_access::RoomAccess, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::integrations::Command;
@@ -82,7 +82,7 @@ struct CommandView {
 async fn view(rest: &Rest, command: Command) -> Result<CommandView, Problem> {
     let Command { room, name, description, usage, receiver, bot, created_by, created_at, switched_off } =
         command;
-    let (host, state) = (host_of(&receiver), rest.room_bot_state(room, bot).await?);
+    let (host, state) = (host_of(&receiver), rest.bots.room_bot_state(room, bot).await?);
     Ok(CommandView {
         name,
         description,
@@ -119,12 +119,12 @@ async fn create(
     let usage = rules.line("usage", &request.usage.unwrap_or_default(), HELP_CHARS);
     let receiver = rest.receiver(&mut rules, &request.url, request.secret);
     rules.finish()?;
-    rest.room_for_integration::<Command>(room, caller.user).await?;
+    rest.bots.room_for_integration::<Command>(room, caller.user).await?;
     let taken = || Problem::new(ErrorCode::Taken, "this room has a command with this name");
     if rest.records::<Command>().get(Command::key_of(room, &name)).await?.is_some() {
         return Err(taken());
     }
-    let bot = rest.create_room_bot(caller.user, room, format!("/{name}")).await?;
+    let bot = rest.bots.create_room_bot(caller.user, room, format!("/{name}")).await?;
     let command = Command {
         room,
         name,
@@ -136,11 +136,11 @@ async fn create(
         created_at: rest.clock.now(),
         switched_off: false,
     };
-    if !rest.store_integration(&command, room, Some(bot)).await? {
+    if !rest.bots.store_integration(&command, room, Some(bot)).await? {
         return Err(taken());
     }
     let detail = format!("{room} {}", host_of(&command.receiver));
-    rest.audit(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
+    rest.audit.record(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
     Ok((
         StatusCode::CREATED,
         Answer(CommandView { secret: Some(command.receiver.secret.clone()), ..view(&rest, command).await? }),
@@ -168,7 +168,7 @@ async fn restore(
     Checked(access): Checked<RoomAccess>,
     Item(name): Item<String>,
 ) -> Result<Answer<CommandView>, Problem> {
-    let command = rest.restore_command(caller, access, &name).await?;
+    let command = rest.bots.restore_command(caller, access, &name).await?;
     view(&rest, command).await.map(Answer)
 }
 
@@ -181,6 +181,6 @@ async fn delete(
     Checked(access): Checked<RoomAccess>,
     Item(name): Item<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_command(caller, access, &name).await?;
+    rest.bots.delete_command(caller, access, &name).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -13,7 +13,7 @@ use cards::{
 };
 use futures_util::future::try_join_all;
 use http::{HeaderMap, StatusCode};
-use operations::{RoomBotState, SignedIn, access::RoomAccess, auth::secret::KeyedSecret};
+use operations::{RoomBotState, SignedIn, credentials::secret::KeyedSecret, room_access::RoomAccess};
 use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -88,7 +88,7 @@ async fn view(rest: &Rest, hook: IncomingHook, token: Option<KeyedSecret>) -> Re
         bot,
         created_by,
         created_at,
-        state: rest.room_bot_state(room, bot).await?,
+        state: rest.bots.room_bot_state(room, bot).await?,
         switched_off,
         url,
     })
@@ -103,7 +103,7 @@ async fn create(
     Checked(room): Checked<RoomId>,
     Json(request): Json<HookRequest>,
 ) -> Result<(StatusCode, Answer<Hook>), Problem> {
-    let (hook, token) = rest.create_hook(caller, room, &request.name).await?;
+    let (hook, token) = rest.bots.create_hook(caller, room, &request.name).await?;
     Ok((StatusCode::CREATED, Answer(view(&rest, hook, Some(token)).await?)))
 }
 
@@ -128,7 +128,7 @@ async fn renew(
     Checked(access): Checked<RoomAccess>,
     Item(id): Item<UserId>,
 ) -> Result<Answer<Hook>, Problem> {
-    let (hook, token) = rest.renew_hook(caller, access, id).await?;
+    let (hook, token) = rest.bots.renew_hook(caller, access, id).await?;
     Ok(Answer(view(&rest, hook, Some(token)).await?))
 }
 
@@ -141,7 +141,7 @@ async fn restore(
     Checked(access): Checked<RoomAccess>,
     Item(id): Item<UserId>,
 ) -> Result<Answer<Hook>, Problem> {
-    let hook = rest.restore_hook(caller, access, id).await?;
+    let hook = rest.bots.restore_hook(caller, access, id).await?;
     view(&rest, hook, None).await.map(Answer)
 }
 
@@ -154,7 +154,7 @@ async fn delete(
     Checked(access): Checked<RoomAccess>,
     Item(id): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_hook(caller, access, id).await?;
+    rest.bots.delete_hook(caller, access, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -228,7 +228,7 @@ async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> 
     let token = KeyedSecret::parse(token).ok_or_else(unknown)?;
     let hook = rest.records::<IncomingHook>().get(token.key()).await?;
     let hook = hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)?;
-    if hook.switched_off || rest.has_lost_its_user(&hook).await? {
+    if hook.switched_off || rest.bots.has_lost_its_user(&hook).await? {
         Err(SenderError::new(StatusCode::FORBIDDEN, "action_prohibited"))
     } else {
         Ok(hook)

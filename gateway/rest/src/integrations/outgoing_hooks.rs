@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use integrations::{receivers::host_of, signature};
-use operations::{Error, SignedIn, access::RoomAccess, audit::Action, validate::Validator};
+use operations::{Error, SignedIn, audit::Action, room_access::RoomAccess, validate::Validator};
 use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -162,7 +162,9 @@ async fn create(
     let receiver = rest.receiver(&mut rules, &request.url, request.secret);
     let events = events(&mut rules, request.events, format);
     rules.finish()?;
-    if rest.room_for_integration::<OutgoingHook>(room, caller.user).await?.durability != Durability::Durable {
+    if rest.bots.room_for_integration::<OutgoingHook>(room, caller.user).await?.durability
+        != Durability::Durable
+    {
         return Err(Problem::new(ErrorCode::Invalid, "an ephemeral room has no log to deliver from"));
     }
     let hook = OutgoingHook {
@@ -180,16 +182,16 @@ async fn create(
         switched_off: false,
         first_creator: None,
     };
-    rest.store_integration(&hook, room, None).await?;
+    rest.bots.store_integration(&hook, room, None).await?;
     if let Err(error) =
-        rest.create_within_limit(&ListedHook::of(&hook, 0), |all| check_count(all, caller.user)).await
+        rest.quotas.create_within_limit(&ListedHook::of(&hook, 0), |all| check_count(all, caller.user)).await
     {
         rest.records::<OutgoingHook>().delete(hook.key()).await?;
         return Err(error.into());
     }
     rest.integrations.outgoing.list_changed();
     let detail = format!("{room} {}", host_of(&hook.receiver));
-    rest.audit(caller.action(Action::OutgoingHookCreated, hook.id).with_detail(detail)).await;
+    rest.audit.record(caller.action(Action::OutgoingHookCreated, hook.id).with_detail(detail)).await;
     let secret = Some(hook.receiver.secret.clone());
     Ok((StatusCode::CREATED, Answer(OutgoingHookView { secret, ..OutgoingHookView::new(hook, caller.user) })))
 }
@@ -263,7 +265,7 @@ async fn delete(
     let hooks = rest.records::<OutgoingHook>();
     let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
     hooks.delete(hook.key()).await?;
-    rest.audit(caller.action(Action::OutgoingHookDeleted, id).with_detail(room)).await;
+    rest.audit.record(caller.action(Action::OutgoingHookDeleted, id).with_detail(room)).await;
     rest.records::<ListedHook>().delete(ListedHook::of(&hook, 0).key()).await?;
     rest.integrations.outgoing.list_changed();
     Ok(StatusCode::NO_CONTENT)

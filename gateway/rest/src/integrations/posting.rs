@@ -4,7 +4,7 @@ use actors::{rooms::NewEntry, session::Refusal};
 use axum::body::Bytes;
 use cards::{PayloadError, People, Person};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use operations::auth::refusals::store_failed;
+use operations::credentials::refusals::store_failed;
 use protocol::{Body, ErrorCode, Kind, RoomId, Seq, UserId};
 use serde_json::Value;
 use store::{StoreError, records::request_writers::request_writer};

@@ -10,7 +10,7 @@ use axum::{
 use futures_util::future::try_join_all;
 use http::header;
 use integrations::previews::PreviewRequest;
-use operations::{SignedIn, access::RoomAccess, audit::Action};
+use operations::{SignedIn, audit::Action, room_access::RoomAccess};
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, cards::CardMessage, current::CurrentMessage, markup};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -183,7 +183,7 @@ async fn set_settings(
     access.not_encrypted("previews of links")?;
     let setting = PreviewSetting { room, enabled };
     rest.records().change(setting.key(), |_| Some(setting.clone())).await?;
-    rest.audit(caller.action(Action::RoomChanged, room)).await;
+    rest.audit.record(caller.action(Action::RoomChanged, room)).await;
     Ok(Answer(PreviewSettings { enabled, on_server: rest.integrations.previews.is_some() }))
 }
 
@@ -249,7 +249,7 @@ impl PreviewReader<'_> {
 
     async fn of_own_message(&self, url: String, room: RoomId, seq: Seq) -> Result<Option<Preview>, Problem> {
         let read = async {
-            let room_name = self.rest.access(room, self.user).await?.may_read()?.room.name;
+            let room_name = self.rest.room_access.of(room, self.user).await?.may_read()?.room.name;
             Ok::<_, Problem>((room_name, self.rest.undeleted_message(self.user, room, seq).await?))
         };
         let (room_name, message) = match read.await {

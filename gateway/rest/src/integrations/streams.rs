@@ -3,7 +3,7 @@
 use actors::streamed::WriteAccess;
 use axum::{Extension, Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess, auth::Identity, streamed::NewStream};
+use operations::{SignedIn, credentials::Identity, room_access::RoomAccess, streamed::NewStream};
 use protocol::{
     Body, ErrorCode, Kind, LeaseId, RoomId, Seq, StreamedId, client::HistoryFrom, threads::ThreadReply,
 };
@@ -104,6 +104,6 @@ async fn stop(
     Checked(room): Checked<RoomId>,
     Item(id): Item<StreamedId>,
 ) -> Result<StatusCode, Problem> {
-    rest.stop_stream(room, id, caller.user).await?;
+    rest.streamed.stop_stream(room, id, caller.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

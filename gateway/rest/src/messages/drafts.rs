@@ -102,7 +102,7 @@ async fn list(
     caller: SignedIn,
     Query(DraftFilter { room }): Query<DraftFilter>,
 ) -> Result<Answer<DraftList>, Problem> {
-    let drafts = rest.drafts(caller.user, room).await?;
+    let drafts = rest.drafts.all(caller.user, room).await?;
     let items = drafts.into_iter().map(|(room, draft)| DraftView::new(room, draft)).collect();
     Ok(Answer(DraftList { items, incarnation: DURABLE_INCARNATION.0 + rest.store.incarnation_offset() }))
 }
@@ -119,7 +119,7 @@ async fn save(
     Checked(room): Checked<RoomId>,
     Json(DraftRequest { thread, body, base }): Json<DraftRequest>,
 ) -> Result<Answer<DraftView>, Problem> {
-    let draft = rest.save_draft(caller.user, DraftPlace { room, thread }, body, base).await?;
+    let draft = rest.drafts.save_draft(caller.user, DraftPlace { room, thread }, body, base).await?;
     Ok(Answer(DraftView::new(room, draft)))
 }
 
@@ -132,6 +132,6 @@ async fn delete(
     Checked(room): Checked<RoomId>,
     Query(DraftVersion { thread, base }): Query<DraftVersion>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_draft(caller.user, DraftPlace { room, thread }, base).await?;
+    rest.drafts.delete_draft(caller.user, DraftPlace { room, thread }, base).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess};
+use operations::{SignedIn, room_access::RoomAccess};
 use protocol::{
     ErrorCode, RoomId, Seq, UserId,
     current::CurrentMessage,
@@ -132,7 +132,11 @@ async fn change(
         // A client may have used the writer, so that no change would ever follow this list.
         let is_last = attempt == ATTEMPTS;
         let writer = if is_last { request_writer(rest.random.bits()) } else { pins::writer(position) };
-        match rest.post_for_administrator(user, room, writer, PINS, &Pins { pins, changed: seq }).await {
+        match rest
+            .room_management
+            .post_for_administrator(user, room, writer, PINS, &Pins { pins, changed: seq })
+            .await
+        {
             Ok(at) => {
                 pins::set_position(&*rest.store, room, at).await?;
                 break;

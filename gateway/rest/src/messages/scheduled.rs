@@ -181,7 +181,7 @@ impl From<Scheduled> for ScheduledItem {
     responses((status = 200, body = All<ScheduledItem>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<ScheduledItem>>, Problem> {
     Ok(Answer(All {
-        items: rest.scheduled(caller.user).await?.into_iter().map(ScheduledItem::from).collect(),
+        items: rest.scheduled.items(caller.user).await?.into_iter().map(ScheduledItem::from).collect(),
     }))
 }
 
@@ -203,9 +203,9 @@ async fn create(
     let repeat = repeat.map(ReminderRepeat::checked).transpose()?;
     let series = repeat.map(|(every, zone)| Series { every, zone, first: at });
     if caller.rights.is_restricted() {
-        rest.require_own_room(caller.user, room, false).await?;
+        rest.accounts.require_own_room(caller.user, room, false).await?;
     }
-    Ok(Answer(rest.schedule(caller, id, Plan { room, target, at, content, series }).await?.into()))
+    Ok(Answer(rest.scheduled.schedule(caller, id, Plan { room, target, at, content, series }).await?.into()))
 }
 
 /// Change an item. The answer is `conflict` while it is being sent, and `not_found` afterwards.
@@ -227,7 +227,7 @@ async fn update(
         (Some(repeat), false) => Some(Some(repeat.checked()?)),
         (None, stops) => stops.then_some(None),
     };
-    Ok(Answer(rest.change_scheduled(caller, id, PlanChange { at, content, repeat }).await?.into()))
+    Ok(Answer(rest.scheduled.change_scheduled(caller, id, PlanChange { at, content, repeat }).await?.into()))
 }
 
 /// Delete an item, which is then certainly not sent. The answer is `conflict` while it is being sent, and `not_found` afterwards.
@@ -238,7 +238,7 @@ async fn cancel(
     caller: SignedIn,
     Path(id): Path<RecordId>,
 ) -> Result<StatusCode, Problem> {
-    rest.cancel_scheduled(caller, id).await?;
+    rest.scheduled.cancel_scheduled(caller, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -162,7 +162,7 @@ async fn change(
     rest.message(user, room, seq).await?;
     let before = rest.store.thread_of(user, room, seq).await?;
     if before.following.is_none() && before.read == 0 {
-        rest.rates.new_threads.take(&rest.quota_holder(user).await?)?;
+        rest.rates.new_threads.take(&rest.quotas.quota_holder(user).await?)?;
     }
     if let Some(following) = following {
         rest.store.follow_thread(user, room, seq, following, rest.clock.now()).await?;

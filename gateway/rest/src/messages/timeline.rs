@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::{Json as Answer, extract::State};
-use operations::{SignedIn, access::DeferredRoom};
+use operations::{SignedIn, room_access::DeferredRoom};
 use protocol::{
     Kind, Seq, UserId,
     entry::MembershipChange,
@@ -121,8 +121,10 @@ async fn page(
 ) -> Result<Answer<Timeline>, Problem> {
     let (query, counts) = (params.checked()?, counts.unwrap_or(false));
     let found = match counts {
-        true => rest.timeline_page_with_runs(caller, room, query).await?,
-        false => rest.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new())),
+        true => rest.room_management.timeline_page_with_runs(caller, room, query).await?,
+        false => {
+            rest.room_management.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new()))
+        }
     };
     let (mut page, runs) = found.ok_or_else(no_such_message)?;
     if counts || reactors.is_some() {
@@ -171,7 +173,7 @@ impl RestContext {
             return Ok(all);
         }
         if !self.store.member(page.room, caller.user).await?.is_some_and(|member| member.is_joined()) {
-            return Ok(self.known_among(caller, all).await?);
+            return Ok(self.accounts.known_among(caller, all).await?);
         }
         // A member knows everybody who was in the room. An event may also come from an administrator of the server.
         for user in others {

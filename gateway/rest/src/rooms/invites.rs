@@ -4,8 +4,8 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    access::RoomAccess,
-    accounts::invitations::{invalid_invite, link},
+    links::invitations::{invalid_invite, link},
+    room_access::RoomAccess,
 };
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
@@ -95,7 +95,9 @@ async fn list(
     State(rest): State<Rest>,
     Checked(access): Checked<RoomAccess>,
 ) -> Result<Answer<All<InviteView>>, Problem> {
-    Ok(Answer(All { items: rest.invite_links(access).await?.iter().map(InviteView::from).collect() }))
+    Ok(Answer(All {
+        items: rest.room_management.invite_links(access).await?.iter().map(InviteView::from).collect(),
+    }))
 }
 
 /// Create an invitation link.
@@ -109,8 +111,10 @@ async fn create(
     MaybeJson(request): MaybeJson<InviteOptions>,
 ) -> Result<(StatusCode, Answer<CreatedInvite>), Problem> {
     let InviteOptions { expires_in_s, max_uses } = request;
-    let (invite, secret) =
-        rest.create_invite_link(caller, access, expires_in_s, max_uses, &rest.rates.invite_links).await?;
+    let (invite, secret) = rest
+        .room_management
+        .create_invite_link(caller, access, expires_in_s, max_uses, &rest.rates.invite_links)
+        .await?;
     let url = link(&rest.settings.public_url, invite.room, &secret);
     Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
 }
@@ -124,7 +128,7 @@ async fn revoke(
     Checked(access): Checked<RoomAccess>,
     Item(invite): Item<InviteId>,
 ) -> Result<StatusCode, Problem> {
-    rest.revoke_invite_link(caller, access, invite).await?;
+    rest.room_management.revoke_invite_link(caller, access, invite).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -135,7 +139,7 @@ async fn preview(
     State(rest): State<Rest>,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<InvitePreview>, Problem> {
-    let invite = rest.valid_invite(link.room, &link.secret).await?;
+    let invite = rest.links.valid_invite(link.room, &link.secret).await?;
     let room = rest.store.room(link.room).await?.filter(|room| !room.deleted).ok_or_else(invalid_invite)?;
     let room = RoomPreview { id: room.room, name: room.name, topic: room.topic, member_count: room.joined };
     let invited_by = rest.store.user(invite.created_by).await?.map(Profile::from);

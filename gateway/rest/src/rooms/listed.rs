@@ -49,7 +49,7 @@ impl RestContext {
     ) -> Result<MyRoom, Problem> {
         let others: Vec<Profile> = others(&listed).filter_map(|other| people.get(&other).cloned()).collect();
         let invited_by = self.inviter(&listed.mine).await?;
-        let details = self.room_details(listed.mine.room.room).await?;
+        let details = self.directory.room_details(listed.mine.room.room).await?;
         let (external_id, own) = details.map(|details| (Some(details.id), details.own)).unwrap_or_default();
         let ListedRoom { mine: UserRoom { room, member }, position, last, .. } = listed;
         Ok(MyRoom {

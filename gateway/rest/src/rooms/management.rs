@@ -5,9 +5,9 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    access::{DeferredRoom, RoomAccess},
     audit::Action,
-    rooms::{RoomSettingsChange, not_direct},
+    room_access::{DeferredRoom, RoomAccess},
+    room_management::{RoomSettingsChange, not_direct},
     validate::Validator,
 };
 use protocol::{
@@ -114,7 +114,7 @@ async fn create(
     let topic = rules.topic(request.topic.as_deref().unwrap_or_default());
     not_direct(&mut rules, Some(request.visibility));
     rules.finish()?;
-    if !rest.permissions(caller.user).await?.create_rooms {
+    if !rest.server_rights.permissions(caller.user).await?.create_rooms {
         return Err(Problem::new(
             ErrorCode::Forbidden,
             "only administrators of this server may create rooms",
@@ -132,7 +132,7 @@ async fn create(
         history: request.history.unwrap_or(HistoryAccess::All),
     };
     let room = rest.rooms.create(new).await?;
-    rest.audit(caller.action(Action::RoomCreated, room.room)).await;
+    rest.audit.record(caller.action(Action::RoomCreated, room.room)).await;
     Ok((StatusCode::CREATED, Answer(room.into())))
 }
 
@@ -171,7 +171,7 @@ async fn direct_exists(rest: &Rest, by: UserId, peer: UserId) -> Result<bool, Pr
 async fn create_direct(rest: &Rest, caller: SignedIn, peer: UserId) -> Result<(), Problem> {
     let by = caller.user;
     if peer != by {
-        if !rest.known_user(caller, peer).await?.may_be_invited() {
+        if !rest.accounts.known_user(caller, peer).await?.may_be_invited() {
             return Err(Problem::new(ErrorCode::NotFound, "no such user"));
         }
         rest.require_not_blocked(peer, by).await?;
@@ -259,7 +259,7 @@ async fn update(
 ) -> Result<Answer<RoomView>, Problem> {
     let RoomUpdate { name, topic, visibility, history, slow_mode_s } = request;
     let change = RoomSettingsChange { name, topic, visibility, history, slow_mode_s };
-    Ok(Answer(rest.update_room(caller, room, change).await?.into()))
+    Ok(Answer(rest.room_management.update_room(caller, room, change).await?.into()))
 }
 
 /// Delete a room.
@@ -270,7 +270,7 @@ async fn delete(
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_own_room(caller, room).await?;
+    rest.room_management.delete_own_room(caller, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

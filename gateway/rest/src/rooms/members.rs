@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use http::StatusCode;
 use operations::{
     SignedIn,
-    access::{DeferredRoom, RoomAccess},
+    room_access::{DeferredRoom, RoomAccess},
 };
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
@@ -110,7 +110,7 @@ async fn join(
     Checked(room): Checked<DeferredRoom>,
     MaybeJson(request): MaybeJson<JoinRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    let room = rest.join_room(caller, room, request.invite_secret.as_deref()).await?;
+    let room = rest.room_management.join_room(caller, room, request.invite_secret.as_deref()).await?;
     show_room(&rest, room, caller).await.map(Answer)
 }
 
@@ -122,7 +122,7 @@ async fn leave(
     caller: SignedIn,
     Checked(room): Checked<DeferredRoom>,
 ) -> Result<StatusCode, Problem> {
-    rest.leave_room(caller, room).await?;
+    rest.room_management.leave_room(caller, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -231,7 +231,7 @@ async fn invite(
     Checked(room): Checked<RoomId>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    if rest.existing_user(user).await?.is_closed() {
+    if rest.directory.existing_user(user).await?.is_closed() {
         return Err(Problem::new(ErrorCode::Conflict, "this account is disabled"));
     }
     rest.require_not_blocked(user, caller.user).await?;
@@ -254,7 +254,7 @@ async fn kick(
     Checked(room): Checked<DeferredRoom>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.kick_member(caller, room, user).await?;
+    rest.room_management.kick_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -269,7 +269,7 @@ async fn ban(
     Item(user): Item<UserId>,
     MaybeJson(request): MaybeJson<BanRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.ban_member(caller, room, user, request.reason.as_deref()).await?;
+    rest.room_management.ban_member(caller, room, user, request.reason.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -282,7 +282,7 @@ async fn unban(
     Checked(room): Checked<DeferredRoom>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.unban_member(caller, room, user).await?;
+    rest.room_management.unban_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -297,7 +297,7 @@ async fn mute(
     Item(user): Item<UserId>,
     MaybeJson(request): MaybeJson<MuteRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.mute_member(caller, room, user, request.until).await?;
+    rest.room_management.mute_member(caller, room, user, request.until).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -310,7 +310,7 @@ async fn unmute(
     Checked(room): Checked<DeferredRoom>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.unmute_member(caller, room, user).await?;
+    rest.room_management.unmute_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -324,6 +324,6 @@ async fn set_role(
     Item(user): Item<UserId>,
     Json(RoleRequest { role }): Json<RoleRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.set_member_role(caller, room, user, role).await?;
+    rest.room_management.set_member_role(caller, room, user, role).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -5,7 +5,7 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    access::{DeferredRoom, RoomAccess},
+    room_access::{DeferredRoom, RoomAccess},
 };
 
 use crate::{
@@ -35,7 +35,7 @@ async fn update(
     Checked(room): Checked<DeferredRoom>,
     Json(change): Json<PermissionChange>,
 ) -> Result<Answer<RoomView>, Problem> {
-    Ok(Answer(rest.set_room_permissions(caller, room, change).await?.into()))
+    Ok(Answer(rest.room_management.set_room_permissions(caller, room, change).await?.into()))
 }
 
 /// Make a room read-only. For its owners, and for staff who close a conversation.
@@ -46,7 +46,7 @@ async fn archive(
     caller: SignedIn,
     Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    rest.archive_as_member(caller, access, true).await?;
+    rest.room_management.archive_as_member(caller, access, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -58,6 +58,6 @@ async fn unarchive(
     caller: SignedIn,
     Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    rest.archive_as_member(caller, access, false).await?;
+    rest.room_management.archive_as_member(caller, access, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }

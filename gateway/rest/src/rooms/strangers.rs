@@ -1,7 +1,7 @@
 //! Invitations and new direct rooms: limits for who sends them, and for who gets them from strangers.
 
 use actors::rooms::direct_room;
-use operations::accounts::guests::refuse_backend_user;
+use operations::directory::refuse_backend_user;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
     rules::{
@@ -37,7 +37,7 @@ impl RestContext {
             // An invitation would change nothing.
             return Ok(Admission::ByInvitation);
         }
-        let holder = self.quota_holder(by).await?;
+        let holder = self.quotas.quota_holder(by).await?;
         self.rates.invitations.take(&holder)?;
         if know_each_other(&*self.store, by, user).await? {
             return Ok(if member.is_none() { Admission::Direct } else { Admission::ByInvitation });

@@ -107,5 +107,5 @@ async fn asyncapi() -> Response {
     responses((status = 200, description = "A JSON Web Key Set (RFC 7517)", body = serde_json::Value)),
     security(()))]
 async fn jwks(State(rest): State<Rest>) -> Json<serde_json::Value> {
-    Json(rest.auth.jwks())
+    Json(rest.credentials.jwks())
 }

@@ -17,5 +17,5 @@ pub(super) fn routes() -> Routes {
 #[utoipa::path(get, path = "/v1/server", tag = "accounts", operation_id = "get_server",
     responses((status = 200, body = ServerInfo)), security(()))]
 async fn show(State(rest): State<Rest>) -> Result<Json<ServerInfo>, Problem> {
-    Ok(Json(ServerInfo::from(&rest.operations.settings().await?)))
+    Ok(Json(ServerInfo::from(&rest.operations.server_rights.settings().await?)))
 }

@@ -90,7 +90,8 @@ async fn create(
     MaybeJson(request): MaybeJson<DeviceCodeRequest>,
 ) -> Result<(StatusCode, Answer<DeviceCodeView>), Problem> {
     let label = Validator::label(request.device_label.as_deref(), request.client.as_deref());
-    let DeviceCode { device_code, user_code, expires_at } = rest.create_device_code(address, label).await?;
+    let DeviceCode { device_code, user_code, expires_at } =
+        rest.sign_in.create_device_code(address, label).await?;
     let verification_uri = format!("{}/#/device", rest.policy.public_url);
     let verification_uri_complete = format!("{verification_uri}/{user_code}");
     let view = DeviceCodeView {
@@ -116,7 +117,7 @@ async fn sign_in_with_device_code(
     Json(request): Json<DeviceCodeSignIn>,
 ) -> Result<Response, Problem> {
     let device = request.device(&rest, &headers)?;
-    Ok(match rest.sign_in_with_device_code(&request.device_code, device.at(address)).await? {
+    Ok(match rest.sign_in.sign_in_with_device_code(&request.device_code, device.at(address)).await? {
         Some(tokens) => device.response(tokens).await,
         None => StatusCode::ACCEPTED.into_response(),
     })
@@ -130,7 +131,7 @@ async fn show(
     caller: SignedIn,
     Path(code): Path<String>,
 ) -> Result<Answer<WaitingDevice>, Problem> {
-    let DeviceRequest { label, address, created_at, .. } = rest.device_request(caller, &code).await?;
+    let DeviceRequest { label, address, created_at, .. } = rest.sign_in.device_request(caller, &code).await?;
     Ok(Answer(WaitingDevice { label, address: address.to_string(), created_at }))
 }
 
@@ -143,7 +144,7 @@ async fn approve(
     Path(code): Path<String>,
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    rest.approve_device(caller, &code, request.password.as_deref()).await?;
+    rest.sign_in.approve_device(caller, &code, request.password.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -155,6 +156,6 @@ async fn deny(
     caller: SignedIn,
     Path(code): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.deny_device(caller, &code).await?;
+    rest.sign_in.deny_device(caller, &code).await?;
     Ok(StatusCode::NO_CONTENT)
 }

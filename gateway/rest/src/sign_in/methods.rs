@@ -76,7 +76,7 @@ struct PasskeyView {
 impl MethodsView {
     pub(crate) fn new(rest: &Rest, methods: SignInMethods) -> Self {
         let identity = |(ExternalIdentity { issuer, .. }, account)| {
-            let settings = rest.provider_of(&issuer).map(|provider| &provider.settings);
+            let settings = rest.directory.provider_of(&issuer).map(|provider| &provider.settings);
             let label = settings.map_or(&issuer, |settings| &settings.label).clone();
             LinkedIdentity {
                 provider: settings.map(|settings| settings.name.clone()),
@@ -115,7 +115,7 @@ struct RecoveryCodes {
 #[utoipa::path(get, path = "/v1/me/sign-in", tag = "sign-in", operation_id = "get_sign_in_methods",
     responses((status = 200, body = MethodsView)))]
 async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<MethodsView>, Problem> {
-    Ok(Answer(MethodsView::new(&rest, rest.sign_in_methods(caller.into(), caller.user).await?)))
+    Ok(Answer(MethodsView::new(&rest, rest.sign_in.sign_in_methods(caller.into(), caller.user).await?)))
 }
 
 /// Remove your authenticator app. Your recovery codes are removed with your last second factor.
@@ -125,7 +125,7 @@ async fn remove_totp(
     caller: SignedIn,
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_totp(caller, request.password.as_deref()).await?;
+    rest.sign_in.remove_totp(caller, request.password.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -138,7 +138,7 @@ async fn remove_passkey(
     Path(passkey): Path<RecordId>,
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    rest.remove_passkey(caller, passkey, request.password.as_deref()).await?;
+    rest.sign_in.remove_passkey(caller, passkey, request.password.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -151,7 +151,7 @@ async fn renew_recovery_codes(
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<Answer<RecoveryCodes>, Problem> {
     Ok(Answer(RecoveryCodes {
-        recovery_codes: rest.renew_recovery_codes(caller, request.password.as_deref()).await?,
+        recovery_codes: rest.sign_in.renew_recovery_codes(caller, request.password.as_deref()).await?,
     }))
 }
 
@@ -164,6 +164,6 @@ async fn unlink(
     Path(provider): Path<String>,
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    rest.unlink_own(caller, &provider, request.password.as_deref()).await?;
+    rest.sign_in.unlink_own(caller, &provider, request.password.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

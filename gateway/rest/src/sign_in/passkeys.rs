@@ -59,7 +59,7 @@ async fn create_passkey_challenge(
     State(rest): State<Rest>,
     _: AnonymousClient,
 ) -> Result<(StatusCode, Answer<PasskeyChallenge>), Problem> {
-    let (challenge, options) = rest.create_passkey_challenge().await?;
+    let (challenge, options) = rest.sign_in.create_passkey_challenge().await?;
     Ok((StatusCode::CREATED, Answer(PasskeyChallenge { challenge, options })))
 }
 
@@ -75,7 +75,8 @@ async fn sign_in_with_passkey(
     let device = request.device(&rest, &headers)?;
     Ok(device
         .response(
-            rest.sign_in_with_passkey(&request.challenge, &json!(request.credential), device.at(address))
+            rest.sign_in
+                .sign_in_with_passkey(&request.challenge, &json!(request.credential), device.at(address))
                 .await?,
         )
         .await)
@@ -88,6 +89,6 @@ async fn confirm_with_passkey(
     caller: SignedIn,
     Json(request): Json<PasskeyConfirmation>,
 ) -> Result<StatusCode, Problem> {
-    rest.confirm_with_passkey(caller, &request.challenge, &json!(request.credential)).await?;
+    rest.sign_in.confirm_with_passkey(caller, &request.challenge, &json!(request.credential)).await?;
     Ok(StatusCode::NO_CONTENT)
 }

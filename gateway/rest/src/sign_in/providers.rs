@@ -9,7 +9,8 @@ use axum::{
 use http::{HeaderMap, StatusCode, Uri};
 use operations::{
     SignedIn,
-    sign_in::sso::{Arrival, AuthorizationRequest, Check, Outcome, ProviderResponse, Purpose},
+    provider_sessions::reauthentication::Purpose,
+    sign_in::sso::{Arrival, AuthorizationRequest, Check, Outcome, ProviderResponse},
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -134,7 +135,7 @@ async fn authorize(
     Path(provider): Path<String>,
     MaybeJson(options): MaybeJson<ProviderSignInOptions>,
 ) -> Result<(StatusCode, Answer<ProviderAuthorization>), Problem> {
-    Ok(created(rest.authorize(&provider, address, options.reauthenticate.unwrap_or(false)).await?))
+    Ok(created(rest.sign_in.authorize(&provider, address, options.reauthenticate.unwrap_or(false)).await?))
 }
 
 /// The redirect URI of a provider.
@@ -147,7 +148,7 @@ async fn callback(
     Path(provider): Path<String>,
     uri: Uri,
 ) -> Result<Redirect, Problem> {
-    let name = &rest.provider(&provider)?.settings.name;
+    let name = &rest.directory.provider(&provider)?.settings.name;
     Ok(Redirect::to(&format!("{}/#/sso/{name}?{}", rest.policy.public_url, uri.query().unwrap_or_default())))
 }
 
@@ -167,6 +168,7 @@ async fn sign_in_with_provider(
         link_token: request.link_token.as_deref(),
     };
     let tokens = rest
+        .sign_in
         .sign_in_with_provider(ProviderResponse { provider, secret, response }, arrival, device.at(address))
         .await?;
     Ok(device.response(tokens).await)
@@ -183,7 +185,7 @@ async fn log_out(
     Path(provider): Path<String>,
     form: Result<Bytes, BytesRejection>,
 ) -> Result<(), Problem> {
-    Ok(rest.log_out_by_provider(&provider, &form.map_err(unreadable)?).await?)
+    Ok(rest.sign_in.log_out_by_provider(&provider, &form.map_err(unreadable)?).await?)
 }
 
 /// Go to a provider while you are signed in: to link your account, to confirm a grave action, or to test it as an administrator.
@@ -195,7 +197,9 @@ async fn authorize_for(
     Path(provider): Path<String>,
     Json(request): Json<ProviderPurpose>,
 ) -> Result<(StatusCode, Answer<ProviderAuthorization>), Problem> {
-    Ok(created(rest.authorize_for(caller, &provider, request.purpose, request.password.as_deref()).await?))
+    Ok(created(
+        rest.sign_in.authorize_for(caller, &provider, request.purpose, request.password.as_deref()).await?,
+    ))
 }
 
 /// Complete an authorization at a provider that you began while signed in. The response has `checks` only after a test.
@@ -209,7 +213,8 @@ async fn finish(
     let ProviderReturn { provider, secret, response, invite } = &request;
     let invite = invite.as_ref().map(|link| (link.room, link.secret.as_str()));
     Ok(Answer(
-        rest.finish_authorization(caller, ProviderResponse { provider, secret, response }, invite)
+        rest.sign_in
+            .finish_authorization(caller, ProviderResponse { provider, secret, response }, invite)
             .await?
             .into(),
     ))

@@ -104,7 +104,7 @@ async fn begin_factor_setup(
     caller: SignedIn,
     MaybeJson(request): MaybeJson<Confirmation>,
 ) -> Result<(StatusCode, Answer<SetupToken>), Problem> {
-    let setup_token = rest.begin_factor_setup(caller, request.password.as_deref()).await?;
+    let setup_token = rest.sign_in.begin_factor_setup(caller, request.password.as_deref()).await?;
     Ok((StatusCode::CREATED, Answer(SetupToken { setup_token })))
 }
 
@@ -116,7 +116,7 @@ async fn begin_totp(
     _: AnonymousClient,
     Json(request): Json<SetupToken>,
 ) -> Result<Answer<TotpSecret>, Problem> {
-    let (secret, uri) = rest.begin_totp(&request.setup_token).await?;
+    let (secret, uri) = rest.sign_in.begin_totp(&request.setup_token).await?;
     Ok(Answer(TotpSecret { secret, uri }))
 }
 
@@ -128,7 +128,7 @@ async fn add_totp(
     AnonymousClient(address): AnonymousClient,
     Json(request): Json<NewTotp>,
 ) -> Result<Answer<AddedFactorView>, Problem> {
-    Ok(Answer(rest.add_totp(address, &request.setup_token, &request.code).await?.into()))
+    Ok(Answer(rest.sign_in.add_totp(address, &request.setup_token, &request.code).await?.into()))
 }
 
 /// Get the options with which a browser creates a passkey.
@@ -139,7 +139,7 @@ async fn begin_passkey(
     _: AnonymousClient,
     Json(request): Json<SetupToken>,
 ) -> Result<Answer<PasskeyOptions>, Problem> {
-    Ok(Answer(PasskeyOptions { options: rest.begin_passkey(&request.setup_token).await? }))
+    Ok(Answer(PasskeyOptions { options: rest.sign_in.begin_passkey(&request.setup_token).await? }))
 }
 
 /// Add the passkey whose setup you have begun.
@@ -151,7 +151,8 @@ async fn add_passkey(
     Json(request): Json<PasskeyRegistration>,
 ) -> Result<Answer<AddedFactorView>, Problem> {
     Ok(Answer(
-        rest.add_passkey(address, &request.setup_token, request.name.as_deref(), &json!(request.credential))
+        rest.sign_in
+            .add_passkey(address, &request.setup_token, request.name.as_deref(), &json!(request.credential))
             .await?
             .into(),
     ))
@@ -167,5 +168,5 @@ async fn sign_in_with_token(
     Json(request): Json<TokenSignIn>,
 ) -> Result<Response, Problem> {
     let device = request.device(&rest, &headers)?;
-    Ok(device.response(rest.sign_in_with_token(&request.token, device.at(address)).await?).await)
+    Ok(device.response(rest.sign_in.sign_in_with_token(&request.token, device.at(address)).await?).await)
 }

@@ -26,5 +26,5 @@ struct CallService {
 #[utoipa::path(get, path = "/v1/call-service", tag = "team", operation_id = "get_call_service",
     responses((status = 200, body = CallService)))]
 async fn show(State(rest): State<Rest>) -> Result<Answer<CallService>, Problem> {
-    Ok(Answer(CallService { call_url: rest.operations.settings().await?.call_url }))
+    Ok(Answer(CallService { call_url: rest.operations.server_rights.settings().await?.call_url }))
 }

@@ -55,7 +55,7 @@ impl From<CustomEmoji> for EmojiView {
 #[utoipa::path(get, path = "/v1/emoji", tag = "team", operation_id = "list_custom_emoji",
     responses((status = 200, body = All<EmojiView>)))]
 async fn list(State(rest): State<Rest>) -> Result<Answer<All<EmojiView>>, Problem> {
-    Ok(Answer(All { items: rest.custom_emoji().await?.into_iter().map(EmojiView::from).collect() }))
+    Ok(Answer(All { items: rest.team.custom_emoji().await?.into_iter().map(EmojiView::from).collect() }))
 }
 
 /// Add a custom emoji. A server can have 2,000. The body is a JPEG, PNG, GIF or WebP file of at most 5 MiB, which is reduced to about
@@ -73,7 +73,7 @@ async fn add(
     let storage = &rest.file_service()?.storage;
     let picture = storage.small_picture(picture(body).await?, EmojiPicture::SIDE).await?;
     let changing = rest.clone();
-    let change = async move { Ok(changing.add_emoji(caller.into(), &name, picture).await?) };
+    let change = async move { Ok(changing.team.add_emoji(caller.into(), &name, picture).await?) };
     Ok((StatusCode::CREATED, Answer(rest.finish(change).await?.into())))
 }
 
@@ -85,7 +85,7 @@ async fn delete(
     caller: SignedIn,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_emoji(caller.into(), &name).await?;
+    rest.team.delete_emoji(caller.into(), &name).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -95,7 +95,7 @@ async fn delete(
     responses((status = 200, description = "The picture; `Content-Type` has its format",
         body = inline(schema::Binary), content_type = "application/octet-stream")))]
 async fn show_picture(State(rest): State<Rest>, Path(id): Path<RecordId>) -> Result<Response, Problem> {
-    let found = rest.emoji_picture(id).await?;
+    let found = rest.team.emoji_picture(id).await?;
     let found = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such picture"))?;
     let headers = [(header::CONTENT_TYPE, found.media_type.as_str()), (header::CACHE_CONTROL, FOREVER)];
     Ok((headers, found.bytes).into_response())

@@ -56,7 +56,7 @@ struct UserGroupUpdate {
 #[utoipa::path(get, path = "/v1/user-groups", tag = "team", operation_id = "list_user_groups",
     responses((status = 200, body = All<UserGroupView>)))]
 async fn list(State(rest): State<Rest>) -> Result<Answer<All<UserGroupView>>, Problem> {
-    Ok(Answer(All { items: rest.user_groups().await?.into_iter().map(UserGroupView::from).collect() }))
+    Ok(Answer(All { items: rest.team.user_groups().await?.into_iter().map(UserGroupView::from).collect() }))
 }
 
 /// Create or replace a user group. A server can have 200. A new group can't have the name of a user.
@@ -71,7 +71,7 @@ async fn set(
 ) -> Result<Answer<UserGroupView>, Problem> {
     let description = request.description.unwrap_or_default();
     let group = UserGroup { name, description, members: request.members.into_iter().collect() };
-    Ok(Answer(rest.set_user_group(caller.into(), group).await?.into()))
+    Ok(Answer(rest.team.set_user_group(caller.into(), group).await?.into()))
 }
 
 /// Delete a user group. Messages keep their mentions.
@@ -82,6 +82,6 @@ async fn delete(
     caller: SignedIn,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_user_group(caller.into(), &name).await?;
+    rest.team.delete_user_group(caller.into(), &name).await?;
     Ok(StatusCode::NO_CONTENT)
 }

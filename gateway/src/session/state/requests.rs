@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actors::session::Refusal;
-use operations::auth::{Identity, refusals::refusal_text};
+use operations::credentials::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, ErrorCode, ServerFrame,
     client::{Authors, History, HistoryFrom, RequestId},

@@ -1,7 +1,7 @@
 //! Which frames the token of a bot allows. Without the scope `read` it has no socket at all.
 
 use actors::session::Refusal;
-use operations::auth::Rights;
+use operations::credentials::Rights;
 use protocol::{ClientFrame, ErrorCode, RoomId};
 use store::rules::programs::bots::Scope;
 

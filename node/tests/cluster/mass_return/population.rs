@@ -8,7 +8,7 @@ use std::{
 
 use actors::{Clock, SecureRandom};
 use futures_util::{StreamExt, stream};
-use operations::auth::{Auth, AuthSettings};
+use operations::credentials::{Auth, AuthSettings};
 use protocol::{
     Body, Kind, Millis, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},

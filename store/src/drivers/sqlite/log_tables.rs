@@ -10,8 +10,13 @@ use super::{
     retention::DELETED_UPTO,
     write_buffer::{LastAppend, with_buffered_rows},
 };
-use crate::{rules::read_marks::unread::erased::ErasedMessages, traits::documents::Record};
-use crate::traits::log::{Append, BucketHeader, CasOutcome, Row, WriterMark, bucket_of};
+use crate::{
+    rules::read_marks::unread::erased::ErasedMessages,
+    traits::{
+        documents::Record,
+        log::{Append, BucketHeader, CasOutcome, Row, WriterMark, bucket_of},
+    },
+};
 
 /// A sequence number for comparisons. Callers pass very large ones for "no limit", which would become negative.
 pub(super) fn position(seq: Seq) -> i64 {
@@ -25,8 +30,7 @@ pub(super) fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result
 
 /// Whether a message after this entry may be erased.
 pub(super) fn has_erasures(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
-    let (kind, bucket) =
-        (ErasedMessages::KIND, u128::from(crate::traits::log::bucket_of(after + 1)));
+    let (kind, bucket) = (ErasedMessages::KIND, u128::from(crate::traits::log::bucket_of(after + 1)));
     let sql = "SELECT 1 FROM document WHERE kind = ?1 AND parent = ?2 AND id >= ?3";
     db.exists(sql, (kind.name, room.as_u128().to_be_bytes(), bucket.to_be_bytes()))
 }

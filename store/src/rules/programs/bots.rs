@@ -9,7 +9,7 @@ use crate::{
     Store, StoreError,
     traits::{
         documents::{Record, Records},
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
     },
 };
 

@@ -23,7 +23,7 @@ use crate::{
     },
     traits::{
         documents::{Lifetime, Record, Records},
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
     },
 };
 

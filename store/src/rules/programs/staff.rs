@@ -12,7 +12,7 @@ use crate::{
     traits::{
         accounts::UserRecord,
         documents::{Record, Records},
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
     },
 };
 

@@ -13,7 +13,7 @@ use crate::{
     },
     traits::{
         documents::{Record, Records},
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
         members::{MemberRecord, MemberState},
     },
 };

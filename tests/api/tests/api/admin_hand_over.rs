@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operations::server::health::HealthSource;
+use operations::administration::problems::HealthSource;
 use serde_json::{Value, json};
 use store::traits::accounts::AccountState;
 
@@ -65,7 +65,7 @@ fn kinds_in(response: &Value) -> Vec<String> {
 async fn the_secrets_of_a_leaver_are_listed_until_they_are_replaced() {
     const ALL: [&str; 4] = ["bot", "command", "incoming_webhook", "outgoing_webhook"];
     let (server, source): (_, Arc<dyn HealthSource>) = (server().await, Arc::new(HealthyCluster));
-    server.operations.set_health_source(Arc::downgrade(&source));
+    server.operations.administration.set_health_source(Arc::downgrade(&source));
     let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
     let ((bot, alerts, _receiver), bob) =
         (one_of_each(&server, &ann, room).await, server.sign_up("bob").await);

@@ -21,12 +21,7 @@ async fn a_room_is_purged_after_30_days_and_one_that_an_earlier_release_deleted_
     server.operations.rooms.command(deleted_earlier, ann.id, RoomCommand::Delete).await.unwrap();
     server.delete(&format!("/v1/rooms/{deleted}")).by(&ann).send().await.expect(204);
     let noted = async {
-        while server
-            .store
-            .documents("pending_purge", deleted.as_u128() % SLOTS, 0)
-            .await
-            .unwrap()
-            .is_empty()
+        while server.store.documents("pending_purge", deleted.as_u128() % SLOTS, 0).await.unwrap().is_empty()
         {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -45,10 +40,10 @@ async fn a_room_is_purged_after_30_days_and_one_that_an_earlier_release_deleted_
     };
     for (wait, name) in [(29 * DAY, "Ovens"), (DAY, "")] {
         server.clock.advance(wait);
-        server.operations.apply_retention(Operator, None, &()).await.unwrap();
+        server.operations.deletion.apply_retention(Operator, None, &()).await.unwrap();
         assert_eq!(names().await, ["Ovens", name, "Ovens"]);
     }
-    server.operations.purge_rooms(Operator, Some(kept)).await.unwrap_err();
-    server.operations.purge_rooms(Operator, None).await.unwrap();
+    server.operations.deletion.purge_rooms(Operator, Some(kept)).await.unwrap_err();
+    server.operations.deletion.purge_rooms(Operator, None).await.unwrap();
     assert_eq!(names().await, ["Ovens", "", ""]);
 }

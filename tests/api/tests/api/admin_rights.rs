@@ -126,9 +126,9 @@ async fn the_last_administrator_stays_even_if_two_remove_each_other_at_once() {
         let request = format!("{method} users/{}/{action}", last.id);
         server.administer(last, &request, json!({ "administrator": false })).await.refused("conflict");
     }
-    server.operations.disable_account(Principal::Operator, last.id).await.unwrap();
-    server.operations.enable_account(Principal::Operator, last.id).await.unwrap();
-    assert_eq!(server.operations.administrators(Principal::Operator).await.unwrap(), []);
+    server.operations.administration.disable_account(Principal::Operator, last.id).await.unwrap();
+    server.operations.administration.enable_account(Principal::Operator, last.id).await.unwrap();
+    assert_eq!(server.operations.administrators.all(Principal::Operator).await.unwrap(), []);
 }
 
 #[tokio::test]

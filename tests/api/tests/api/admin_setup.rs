@@ -14,7 +14,7 @@ use crate::support::{
 const HOUR: u64 = 60 * 60_000;
 
 async fn setup_token(server: &RestServer) -> String {
-    token_in(&server.operations.create_setup_link().await.unwrap().0).to_owned()
+    token_in(&server.operations.accounts.create_setup_link().await.unwrap().0).to_owned()
 }
 
 async fn check(server: &RestServer, token: &str) -> TestResponse {
@@ -46,7 +46,7 @@ async fn the_link_makes_one_administrator_even_if_registration_is_closed() {
     assert_eq!(server.room_names(&signed_in(&made)).await, ["general"]);
     assert_eq!(server.store.all_users(None, 10).await.unwrap().items.len(), 3, "two belong to the backend");
     check(&server, &token).await.refused("invite_invalid");
-    assert!(server.operations.create_setup_link().await.is_err());
+    assert!(server.operations.accounts.create_setup_link().await.is_err());
 }
 
 #[tokio::test]

@@ -63,7 +63,7 @@ async fn interrupt_erasure(server: &RestServer, user: UserId) {
 
     let stall = Stall(Notify::new());
     tokio::select! {
-        result = server.operations.erase_user(Principal::Operator, user, &stall) => panic!("{result:?}"),
+        result = server.operations.deletion.erase_user(Principal::Operator, user, &stall) => panic!("{result:?}"),
         () = stall.0.notified() => {}
     }
 }
@@ -73,7 +73,7 @@ async fn an_erasure_includes_bots_tokens_and_positions() {
     let server = server().await;
     let (room, [ann, bob, bot]) = room_with_bob_and_bot(&server).await;
     assert_eq!(kinds_under(&server, bot.id.as_u128()).await, ["bot", "bot_token", "position"]);
-    server.operations.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
+    server.operations.deletion.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
     for account in [bob.id, bot.id] {
         assert_eq!(kinds_under(&server, account.as_u128()).await, []);
         assert!(server.store.user(account).await.unwrap().unwrap().is_erased());
@@ -102,7 +102,7 @@ async fn enabling_an_account_finishes_its_interrupted_erasure_first() {
     let server = server().await;
     let (room, [ann, bob, _]) = room_with_bob_and_bot(&server).await;
     interrupt_erasure(&server, bob.id).await;
-    server.operations.enable_account(Principal::Operator, bob.id).await.unwrap();
+    server.operations.administration.enable_account(Principal::Operator, bob.id).await.unwrap();
     assert!(!texts(&server, &ann, room).await.contains("secret"));
     tokio::time::pause();
     server.run_jobs();
@@ -120,10 +120,7 @@ async fn a_deleted_room_loses_its_commands_and_webhooks() {
         let wish = json!({ "name": "deploy", "url": "http://127.0.0.1:9/" });
         server.post(&format!("/v1/rooms/{room}/{route}")).by(&ann).send_known(wish).await.expect(201);
     }
-    assert_eq!(
-        kinds_under(&server, room.as_u128()).await,
-        ["command", "incoming_hook", "outgoing_hook"]
-    );
+    assert_eq!(kinds_under(&server, room.as_u128()).await, ["command", "incoming_hook", "outgoing_hook"]);
     server.delete(&format!("/v1/rooms/{room}")).by(&ann).send().await.expect(204);
     tokio::time::pause();
     server.run_jobs();
@@ -138,14 +135,14 @@ async fn only_administrators_administer_and_the_activity_log_names_them() {
     let (operations, address) = (&server.operations, [127, 0, 0, 1].into());
     for other in [Principal::User(bob.id, address), Principal::Anonymous(address)] {
         for result in [
-            operations.disable_account(other, ann.id).await,
-            operations.enable_account(other, ann.id).await,
-            operations.revoke_account(other, ann.id).await,
-            operations.set_password(other, ann.id, "a password of Bob's choice").await,
-            operations.erase_user(other, ann.id, &()).await,
-            operations.create_account(other, "eve", "a password of Bob's choice").await.map(drop),
-            operations.appoint(other, bob.id).await,
-            operations.apply_retention(other, None, &()).await,
+            operations.administration.disable_account(other, ann.id).await,
+            operations.administration.enable_account(other, ann.id).await,
+            operations.administration.revoke_account(other, ann.id).await,
+            operations.administration.set_password(other, ann.id, "a password of Bob's choice").await,
+            operations.deletion.erase_user(other, ann.id, &()).await,
+            operations.accounts.create_account(other, "eve", "a password of Bob's choice").await.map(drop),
+            operations.administrators.appoint(other, bob.id).await,
+            operations.deletion.apply_retention(other, None, &()).await,
         ] {
             assert!(
                 matches!(&result, Err(Error::Refused(refusal)) if refusal.code == ErrorCode::Forbidden),
@@ -153,7 +150,7 @@ async fn only_administrators_administer_and_the_activity_log_names_them() {
             );
         }
     }
-    operations.disable_account(Principal::User(ann.id, address), bob.id).await.unwrap();
+    operations.administration.disable_account(Principal::User(ann.id, address), bob.id).await.unwrap();
     let log = server.get("/v1/activity").by(&ann).send().await.expect(200).json();
     let entry =
         log["items"].as_array().unwrap().iter().find(|entry| entry["action"] == "account.disabled").unwrap();

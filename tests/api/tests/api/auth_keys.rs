@@ -8,7 +8,7 @@ use std::{
 
 use actors::Clock;
 use data_encoding::BASE64;
-use operations::auth::{
+use operations::credentials::{
     Auth, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
 };
 use protocol::{ErrorCode, Millis, UserId};

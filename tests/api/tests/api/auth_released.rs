@@ -10,7 +10,7 @@ use std::{
 };
 
 use actors::{Clock, SecureRandom};
-use operations::auth::{Auth, AuthSettings, Credential};
+use operations::credentials::{Auth, AuthSettings, Credential};
 use protocol::Millis;
 use serde_json::Value;
 use store::drivers::sqlite::{SqliteOptions, SqliteStore};

@@ -92,7 +92,7 @@ async fn a_key_reaches_nothing_of_other_backends_or_of_the_server() {
         .await
         .refused("conflict");
 
-    server.operations.add_member(Principal::Operator, room, ann.id).await.unwrap();
+    server.operations.room_management.add_member(Principal::Operator, room, ann.id).await.unwrap();
     let seq = server.send_message(&ann, room, "I am staff").await;
     shop.ask(&format!("PATCH rooms/order/entries/{seq}"), json!({ "text": "I am not" }))
         .await

@@ -207,7 +207,7 @@ async fn an_administrator_deletes_the_hooks_that_a_leaked_key_has_set() {
     let requests = || thief.received().iter().filter(|request| request.body.contains("before")).count();
     eventually("both hooks have the message", || requests() >= 2).await;
 
-    server.operations.revoke_key(Operator, "shop", leaked.key_id).await.unwrap();
+    server.operations.backends.revoke_key(Operator, "shop", leaked.key_id).await.unwrap();
     let boss = server.administrator("boss").await;
     server.administer(&boss, "DELETE backends/depot/hooks", json!({})).await.refused("not_found");
     server.administer(&boss, "DELETE backends/shop/hooks", json!({})).await.expect(204);
@@ -344,7 +344,7 @@ async fn the_backend_hears_when_the_last_agent_of_an_open_room_leaves_the_compan
     let mut agents = BTreeMap::new();
     for (name, rooms) in [("ann", "a shared closed"), ("bob", "b shared"), ("eve", "e")] {
         agents.insert(name, server.sign_up(name).await.id);
-        server.operations.add_staff(Operator, "shop", agents[name]).await.unwrap();
+        server.operations.backends.add_staff(Operator, "shop", agents[name]).await.unwrap();
         for room in rooms.split(' ') {
             shop.room(room, &["42"]).await;
             shop.done(&format!("PUT rooms/{room}/staff/{name}"), json!({})).await;
@@ -360,16 +360,16 @@ async fn the_backend_hears_when_the_last_agent_of_an_open_room_leaves_the_compan
         ))
     };
 
-    server.operations.disable_account(Operator, agents["ann"]).await.unwrap();
+    server.operations.administration.disable_account(Operator, agents["ann"]).await.unwrap();
     assert_eq!(unattended(1).await, json!({ "a": true }));
     let members = shop.get("rooms/shared/members").await["items"].take();
     let disabled = members.as_array().unwrap().iter().filter(|member| member["disabled"] == true);
     assert_eq!(Vec::from_iter(disabled.map(|member| &member["staff"])), ["ann"]);
 
-    server.operations.remove_staff(Operator, "shop", agents["bob"]).await.unwrap();
+    server.operations.backends.remove_staff(Operator, "shop", agents["bob"]).await.unwrap();
     assert_eq!(unattended(2).await, json!({ "b": true, "shared": true }));
 
-    server.operations.erase_user(Operator, agents["eve"], &()).await.unwrap();
+    server.operations.deletion.erase_user(Operator, agents["eve"], &()).await.unwrap();
     assert_eq!(unattended(1).await, json!({ "e": false }));
     assert!(
         shop.get("rooms/e/members").await["items"]
@@ -418,12 +418,15 @@ async fn revoking_a_key_pauses_the_hooks_that_it_has_set_until_they_are_set_agai
     let (thief, owner) = (OtherServer::start(accept).await, OtherServer::start(accept).await);
     let known = leaked.done("PUT webhook", json!({ "url": thief.url })).await;
     leaked.done("PUT message-hook", json!({ "url": thief.url, "timeout_ms": 3_000 })).await;
-    assert!(!server.operations.revoke_key(Operator, "shop", spare.key_id).await.unwrap(), "it has set none");
+    assert!(
+        !server.operations.backends.revoke_key(Operator, "shop", spare.key_id).await.unwrap(),
+        "it has set none"
+    );
     server.send_message(&shop.sign_in("buyer").await, room, "before").await;
     let requests = || thief.received().iter().filter(|request| request.body.contains("before")).count();
     eventually("both hooks have the message", || requests() >= 2).await;
 
-    assert!(server.operations.revoke_key(Operator, "shop", leaked.key_id).await.unwrap());
+    assert!(server.operations.backends.revoke_key(Operator, "shop", leaked.key_id).await.unwrap());
     let unchecked = json!({ "kind": "message", "body": { "text": "unchecked" } });
     server.send_entry(&shop.sign_in("buyer").await, room, unchecked).await.refused("rejected");
     shop.done("PUT rooms/item/messages/1", json!({ "text": "meanwhile" })).await;

@@ -3,8 +3,8 @@
 use actors::session::Notice;
 use operations::{
     Principal,
-    auth::{AuthSettings, Seal},
     backends::KeyWish,
+    credentials::{AuthSettings, Seal},
 };
 use protocol::CloseCode;
 use rookery_gateway_rest::routes::Permission;
@@ -111,7 +111,7 @@ async fn a_token_stands_for_one_user_of_its_backend_who_is_never_an_administrato
         let request = request.replace("{}", &user.id.to_string());
         server.administer(&boss, &request, json!({ "administrator": true })).await.refused("conflict");
     }
-    server.operations.set_password(Principal::Operator, user.id, PASSWORD).await.unwrap();
+    server.operations.administration.set_password(Principal::Operator, user.id, PASSWORD).await.unwrap();
     server
         .post("/v1/sessions")
         .json(json!({ "name": user.name, "password": PASSWORD }))

@@ -23,7 +23,7 @@ async fn subscribe(server: &RestServer, user: &SignedInUser) -> Value {
 }
 
 async fn addresses(server: &RestServer, user: &SignedInUser) -> Vec<String> {
-    let devices = server.operations.push_devices(user.id).await.unwrap().into_iter();
+    let devices = server.operations.backends.push_devices(user.id).await.unwrap().into_iter();
     devices
         .map(|device| match device.address {
             PushAddress::WebPush { endpoint: address, .. } | PushAddress::Fcm(address) => address,
@@ -43,7 +43,7 @@ async fn credentials_are_stored_encrypted_and_shown_without_their_key() {
     other.ask("GET fcm", Value::Null).await.refused("not_found");
 
     let id = BackendId::of_name("shop");
-    let stored = server.operations.fcm_credentials(id).await.unwrap().unwrap();
+    let stored = server.operations.backends.fcm_credentials(id).await.unwrap().unwrap();
     assert!(!json!(stored).to_string().contains("elsewhere"), "no URL of the file is kept");
     let open = async |backend| server.auth.open_fcm_key(backend, stored.sealed_key.clone()).await.unwrap();
     assert_eq!([open(id).await, open(BackendId::of_name("other")).await], [Some(fcm::private_key()), None]);
@@ -141,9 +141,9 @@ async fn devices_outlast_the_rotation_of_a_key_but_not_its_revocation() {
     server.clock.advance(25 * 60 * 60_000);
     let leaked = server.backend("shop").await;
     register(&server, &leaked.sign_in("ada").await, "thief").await.expect(200);
-    server.operations.revoke_key(Principal::Operator, "shop", leaked.key_id).await.unwrap();
+    server.operations.backends.revoke_key(Principal::Operator, "shop", leaked.key_id).await.unwrap();
     assert_eq!(addresses(&server, &ada).await, ["old"]);
-    server.operations.revoke_key(Principal::Operator, "shop", new.key_id).await.unwrap();
+    server.operations.backends.revoke_key(Principal::Operator, "shop", new.key_id).await.unwrap();
     assert!(addresses(&server, &ada).await.is_empty(), "the backend has no key");
 }
 

@@ -33,7 +33,7 @@ async fn staff_answer_bring_in_a_colleague_and_close_until_they_are_dismissed() 
     assert_eq!(column(&shop.get("staff").await["items"], "/name"), ["ann", "bob"]);
     shop.done("PUT rooms/ticket/staff/ann", json!({})).await;
     server.send_message(&ann, room, "Hello").await;
-    server.operations.add_member(Operator, room, boss.id).await.unwrap();
+    server.operations.room_management.add_member(Operator, room, boss.id).await.unwrap();
     let (archive, staff) = (format!("/v1/rooms/{room}/archive"), format!("/v1/rooms/{room}/staff"));
     for (user, code) in [(&customer, "forbidden"), (&boss, "forbidden"), (&bob, "not_found")] {
         server.put(&archive).by(user).send().await.refused(code);
@@ -70,7 +70,7 @@ async fn no_route_of_a_key_acts_as_staff_or_reaches_their_other_rooms() {
     let server = server().await;
     let (shop, other, (ann, own)) =
         (server.backend("shop").await, server.backend("other").await, server.ann_and_room().await);
-    server.operations.add_staff(Operator, "shop", ann.id).await.unwrap();
+    server.operations.backends.add_staff(Operator, "shop", ann.id).await.unwrap();
     let (ticket, _) = (shop.room("ticket", &[]).await, other.room("ticket", &[]).await);
     shop.done("PUT rooms/ticket/staff/ann", json!({})).await;
     let (seq, secret) =
@@ -156,7 +156,7 @@ async fn an_agent_with_the_role_admin_deletes_messages_but_lets_in_only_colleagu
         (server.backend("shop").await, server.sign_up("ann").await, server.sign_up("bob").await);
     let (room, customer) = (shop.room("ticket", &["42"]).await, shop.sign_in("42").await);
     for agent in [&ann, &bob] {
-        server.operations.add_staff(Operator, "shop", agent.id).await.unwrap();
+        server.operations.backends.add_staff(Operator, "shop", agent.id).await.unwrap();
     }
     let deletion = async || json!({ "kind": "deletion", "target": server.send_message(&customer, room, "My card is 4111").await, "body": {} });
     shop.done("PUT rooms/ticket/staff/ann", json!({ "unread": true })).await;
@@ -187,7 +187,7 @@ async fn an_agent_with_the_role_admin_deletes_messages_but_lets_in_only_colleagu
     shop.done("PUT rooms/ticket", json!({ "data": { "state": "open" } })).await;
     server.post(&path("invites")).json(json!({})).by(&bob).send().await.refused("forbidden");
 
-    server.operations.remove_staff(Operator, "shop", ann.id).await.unwrap();
+    server.operations.backends.remove_staff(Operator, "shop", ann.id).await.unwrap();
     assert_eq!(column(&shop.get("rooms/ticket/members").await["items"], "/staff"), ["bob"]);
 }
 
@@ -197,12 +197,12 @@ async fn staff_have_all_rights_of_a_role_from_an_administrator_until_they_are_di
     let (shop, boss, ann) =
         (server.backend("shop").await, server.administrator("boss").await, server.sign_up("ann").await);
     let room = shop.room("ticket", &["42"]).await;
-    server.operations.add_staff(Operator, "shop", ann.id).await.unwrap();
+    server.operations.backends.add_staff(Operator, "shop", ann.id).await.unwrap();
     shop.done("PUT rooms/ticket/staff/ann", json!({ "role": "admin" })).await;
     shop.done("DELETE rooms/ticket/staff/ann", Value::Null).await;
     // A former owner becomes an administrator.
     for owner in [&ann, &boss] {
-        server.operations.transfer_room(Operator, room, owner.id).await.unwrap();
+        server.operations.room_management.transfer_room(Operator, room, owner.id).await.unwrap();
     }
     server
         .post(&format!("/v1/rooms/{room}/hooks"))
@@ -212,8 +212,8 @@ async fn staff_have_all_rights_of_a_role_from_an_administrator_until_they_are_di
         .await
         .expect(201);
 
-    server.operations.transfer_room(Operator, room, ann.id).await.unwrap();
-    server.operations.remove_staff(Operator, "shop", ann.id).await.unwrap();
+    server.operations.room_management.transfer_room(Operator, room, ann.id).await.unwrap();
+    server.operations.backends.remove_staff(Operator, "shop", ann.id).await.unwrap();
     server.get(&format!("/v1/rooms/{room}/entries")).by(&ann).send().await.refused("not_a_member");
     shop.done("PUT rooms/ticket/members/43", json!({})).await;
 }

@@ -23,7 +23,7 @@ async fn finalise(server: &RestServer) {
 }
 
 async fn retain(server: &RestServer, room: RoomId) {
-    server.operations.apply_retention(Operator, Some(room), &()).await.unwrap();
+    server.operations.deletion.apply_retention(Operator, Some(room), &()).await.unwrap();
 }
 
 async fn texts(server: &RestServer, reader: &SignedInUser, room: RoomId) -> Vec<String> {
@@ -37,7 +37,7 @@ async fn an_expired_message_is_not_read_found_or_counted_and_its_text_and_file_a
     finalise(&server).await;
     let (ann, room) = server.ann_and_room().await;
     let bob = server.new_member(&ann, room, "bob").await;
-    server.operations.set_retention(Operator, room, Some(MONTH)).await.unwrap();
+    server.operations.deletion.set_retention(Operator, room, Some(MONTH)).await.unwrap();
     let old = server.send_message(&ann, room, "marmalade old").await;
     let file = server.upload(&ann, room, "old.txt", b"marmalade").await;
     let with_file = server.send_files(&ann, room, &[&file]).await;
@@ -80,7 +80,7 @@ async fn a_room_goes_on_after_all_its_messages_have_expired() {
     let server = server().await;
     finalise(&server).await;
     let (ann, room) = server.ann_and_room().await;
-    server.operations.set_retention(Operator, room, Some(MONTH)).await.unwrap();
+    server.operations.deletion.set_retention(Operator, room, Some(MONTH)).await.unwrap();
     let last = server.send_message(&ann, room, "marmalade").await;
     server.clock.advance(31 * DAY);
     retain(&server, room).await;

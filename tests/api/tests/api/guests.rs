@@ -12,7 +12,7 @@ use crate::support::{
 };
 
 async fn make_guest(server: &RestServer, user: &SignedInUser) {
-    server.operations.set_guest(Principal::Operator, user.id, true).await.unwrap();
+    server.operations.accounts.set_guest(Principal::Operator, user.id, true).await.unwrap();
 }
 
 /// The routes that don't refuse a user for being restricted, apart from those that every member of a room may use.

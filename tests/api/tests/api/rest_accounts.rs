@@ -4,7 +4,7 @@ use actors::Notice;
 use http::header;
 use operations::{
     Policy,
-    auth::{Credential, Identity, throttle::ThrottlePolicy},
+    credentials::{Credential, Identity, throttle::ThrottlePolicy},
 };
 use protocol::{CloseCode, ErrorCode};
 use serde_json::json;

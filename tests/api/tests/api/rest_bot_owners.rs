@@ -151,7 +151,7 @@ async fn a_deleted_bot_is_erased_with_its_owner_and_a_webhook_is_not() {
     say(&server, &bot, room).await.expect(201);
     server.delete(&format!("/v1/bots/{}", bot.id)).by(&bob).send().await.expect(204);
     server.moderate(&ann, room, bob.id, "ban").await.expect(204);
-    server.operations.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
+    server.operations.deletion.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
     assert!(!read(&server, &ann, room).await.text.contains("Hello"));
     assert!(server.store.user(bot.id).await.unwrap().unwrap().is_erased());
     server.post(&hook).json(json!({ "text": "Still here" })).send().await.expect(403);

@@ -20,7 +20,7 @@ impl Fixture {
     async fn new() -> Self {
         let server = server().await;
         let ann = server.sign_up("ann").await;
-        server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
+        server.operations.administrators.appoint(Principal::Operator, ann.id).await.unwrap();
         let room = server.create_room(&ann, json!({ "name": "Birds", "visibility": "public" })).await;
         let bot = server.post("/v1/bots").by(&ann).json(json!({ "name": "robin" })).send().await;
         let bot = bot.expect(201).json()["id"].as_str().unwrap().to_owned();
@@ -183,7 +183,7 @@ async fn an_optional_body_may_be_null() {
     let fixture = Fixture::new().await;
     let is_optional = |body: &Value| body.is_object() && body["required"] != true;
     let mut operations = fixture.operations();
-    operations.retain(|(_, _, operation)| is_optional(&operation["requestBody"]));
+    operations.deletion.retain(|(_, _, operation)| is_optional(&operation["requestBody"]));
     assert!(!operations.is_empty());
     for (method, path, _) in operations {
         let ann = fixture.server.sign_in("ann").await;

@@ -105,7 +105,7 @@ async fn a_search_of_members_is_bounded_and_shows_a_guest_nothing_of_other_accou
     let room = server.create_room(&ann, json!({ "name": "All", "visibility": "public" })).await;
     arrive(&server, room, &crowd(&server, &ann, 1_300).await[250..], None).await;
     server.join(&guest, room).await;
-    server.operations.set_guest(Principal::Operator, guest.id, true).await.unwrap();
+    server.operations.accounts.set_guest(Principal::Operator, guest.id, true).await.unwrap();
     let guest = server.sign_in("gus").await;
     let path = format!("/v1/rooms/{room}/members");
     let find = async |user: &SignedInUser, query: &str| {

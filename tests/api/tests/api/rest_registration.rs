@@ -40,7 +40,7 @@ async fn register(server: &RestServer, name: &str, invite: Option<&Value>) -> Te
 /// A link to the server itself, as an account is created with it.
 async fn server_invite(server: &RestServer, max_uses: u32) -> (InviteId, Value) {
     let wish = InviteWish { lifetime: 60_000, max_uses: Some(max_uses), ..InviteWish::default() };
-    let made = server.operations.create_server_invite(Principal::Operator, wish).await;
+    let made = server.operations.accounts.create_server_invite(Principal::Operator, wish).await;
     let (invite, url) = made.unwrap();
     let path = url.strip_prefix(ORIGIN).unwrap().strip_prefix("/#/invite/").unwrap();
     let (room, secret) = path.split_once('/').unwrap();

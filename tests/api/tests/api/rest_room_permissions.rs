@@ -107,9 +107,9 @@ async fn an_owner_reopens_only_what_no_administrator_has_archived() {
         .await
         .unwrap();
     archive_and_reopen().await.refused("forbidden");
-    server.operations.set_archived(Operator, room, false).await.unwrap();
+    server.operations.room_management.set_archived(Operator, room, false).await.unwrap();
     archive_and_reopen().await.expect(204);
     server.send_message(&ann, room, "Back").await;
-    server.operations.set_archived(Operator, room, true).await.unwrap();
+    server.operations.room_management.set_archived(Operator, room, true).await.unwrap();
     archive_and_reopen().await.refused("forbidden");
 }

@@ -233,11 +233,11 @@ async fn what_an_intruder_has_scheduled_waits_for_the_owner() {
         schedule(&server, &other, 2, message(room, 1, &format!("other {way}"))).await.expect(200);
         let device = format!("/v1/sessions/{}", other.device);
         match way {
-            "revoke" => operations.revoke_account(Operator, owner.id).await.unwrap(),
-            "reset" => operations.set_password(Operator, owner.id, PASSWORD).await.unwrap(),
+            "revoke" => operations.administration.revoke_account(Operator, owner.id).await.unwrap(),
+            "reset" => operations.administration.set_password(Operator, owner.id, PASSWORD).await.unwrap(),
             "disable" => {
-                operations.disable_account(Operator, owner.id).await.unwrap();
-                operations.enable_account(Operator, owner.id).await.unwrap();
+                operations.administration.disable_account(Operator, owner.id).await.unwrap();
+                operations.administration.enable_account(Operator, owner.id).await.unwrap();
             }
             "everywhere" => _ = server.delete("/v1/sessions").by(&owner).send().await.expect(204),
             "password" => {
@@ -292,7 +292,7 @@ async fn an_erasure_removes_the_notes_of_due_reminders_also_after_an_earlier_rel
         schedule(&server, user, 1, reminder).await.expect(200);
         await_states(&server, user, &["due"]).await;
     }
-    server.operations.erase_user(Operator, users[0].id, &()).await.unwrap();
+    server.operations.deletion.erase_user(Operator, users[0].id, &()).await.unwrap();
     assert_eq!([is_stored(&users[0]).await, is_stored(&users[1]).await], [false, true]);
 
     let is_converted = async || server.store.is_converted(Conversion::ErasedNotices).await.unwrap();
@@ -340,7 +340,7 @@ async fn a_series_goes_on_without_notices_while_its_user_is_suspended() {
     server.store.change_state(ann.id, Active, Suspended).await.unwrap();
     server.run_jobs();
     eventually_async("it waits for the next week", async || {
-        server.operations.scheduled(ann.id).await.unwrap()[0].plan.at == START + 1 + 7 * DAY
+        server.operations.scheduled.items(ann.id).await.unwrap()[0].plan.at == START + 1 + 7 * DAY
     })
     .await;
     assert!(server.store.room(direct_room(NOTICES_BOT, ann.id)).await.unwrap().is_none());

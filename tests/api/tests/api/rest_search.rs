@@ -344,7 +344,7 @@ async fn a_search_covers_the_public_rooms_that_its_user_may_read_on_request() {
     let (ann, own) = server.ann_and_room().await;
     let (bob, guest) =
         (server.new_member(&ann, own, "bob").await, server.new_member(&ann, own, "guest").await);
-    server.operations.set_guest(Operator, guest.id, true).await.unwrap();
+    server.operations.accounts.set_guest(Operator, guest.id, true).await.unwrap();
     let customer = server.backend("shop").await.sign_in("42").await;
     server.send_message(&ann, own, "apple own").await;
     for (name, visibility, history) in [

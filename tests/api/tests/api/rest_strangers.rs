@@ -1,7 +1,7 @@
 //! What strangers can do to the accounts of others: nothing.
 
 use http::header;
-use operations::auth::throttle::ThrottlePolicy;
+use operations::credentials::throttle::ThrottlePolicy;
 use protocol::DeviceId;
 use rookery_gateway_rest::RestSettings;
 use serde_json::{Value, json};

@@ -80,8 +80,8 @@ async fn a_group_keeps_disabled_members_and_loses_erased_ones() {
     let (bob, eve) = (server.sign_up("bob").await, server.sign_up("eve").await);
     set_group(&server, &boss, "OPS", &[ann.id]).await.expect(200);
     set_group(&server, &boss, "ops", &[bob.id, eve.id, eve.id]).await.expect(200);
-    server.operations.disable_account(Principal::Operator, bob.id).await.unwrap();
-    server.operations.erase_user(Principal::Operator, eve.id, &()).await.unwrap();
+    server.operations.administration.disable_account(Principal::Operator, bob.id).await.unwrap();
+    server.operations.deletion.erase_user(Principal::Operator, eve.id, &()).await.unwrap();
     let expected = json!([{ "name": "ops", "description": "", "members": [bob.id] }]);
     assert_eq!(get(&server, &ann, "/v1/user-groups").await["items"], expected);
     assert_eq!(set_group(&server, &boss, "ops", &[eve.id]).await.fields(), ["members"]);

@@ -14,7 +14,7 @@ impl RestServer {
     /// A new user whom the operator has appointed.
     pub async fn administrator(&self, name: &str) -> SignedInUser {
         let user = self.sign_up(name).await;
-        self.operations.appoint(Principal::Operator, user.id).await.unwrap();
+        self.operations.administrators.appoint(Principal::Operator, user.id).await.unwrap();
         user
     }
 

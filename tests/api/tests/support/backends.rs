@@ -28,7 +28,7 @@ impl RestServer {
     }
 
     pub async fn backend_with(&self, name: &str, wish: KeyWish) -> TestBackend<'_> {
-        let new = self.operations.create_key(Principal::Operator, name, wish).await.unwrap();
+        let new = self.operations.backends.create_key(Principal::Operator, name, wish).await.unwrap();
         TestBackend { server: self, name: name.to_owned(), key: new.text, key_id: new.key.id }
     }
 

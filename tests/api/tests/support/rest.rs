@@ -11,7 +11,7 @@ use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
 use identity::oidc::Provider;
 use operations::{
     OperationParts, Operations, Policy,
-    auth::{Auth, AuthSettings, passwords::PasswordSettings},
+    credentials::{Auth, AuthSettings, passwords::PasswordSettings},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
     mail::{Mail, Mailer},
 };
@@ -292,9 +292,9 @@ async fn start(
         store: Arc::clone(&store),
         rooms: actors.rooms.clone(),
         users: actors.users.clone(),
-        auth: Arc::clone(&auth),
+        credentials: Arc::clone(&auth),
         mailer: sends_mail.then(|| mailer.clone()),
-        providers,
+        providers: providers.into(),
         indexer: Some(handle.clone()),
         clock: Arc::clone(&clock) as _,
         random: Arc::clone(&random) as _,

@@ -10,7 +10,7 @@ use actors::{
 use async_trait::async_trait;
 use axum::{Extension, Router, routing::get};
 use futures_util::{SinkExt, StreamExt};
-use operations::auth::{Credential, Identifier, Identity};
+use operations::credentials::{Credential, Identifier, Identity};
 use protocol::{
     DeviceId, ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
@@ -61,7 +61,7 @@ impl Identifier for FakeIdentifier {
             user,
             device,
             expires_at,
-            rights: operations::auth::Rights::default(),
+            rights: operations::credentials::Rights::default(),
             refresh_mark: None,
             api_key: None,
         })

@@ -33,7 +33,7 @@ use store::{
 };
 
 use super::{Export, polls};
-use crate::{administration::rooms::is_named, archives::RESERVED_FIELDS, error::Error};
+use crate::{archives::RESERVED_FIELDS, directory::is_named, error::Error};
 
 /// For each entry from which some member reads: the time of the newest message between the previous such entry and this one.
 type Horizons = BTreeMap<Seq, Option<Millis>>;
@@ -234,7 +234,7 @@ impl Export<'_> {
         if self.operations.store.retention_policy(record.room).await?.is_some() {
             self.notes.left_out("the retention of a room", label_of(record));
         }
-        let details = self.operations.room_details(record.room).await?;
+        let details = self.operations.directory.room_details(record.room).await?;
         let (external_id, own) =
             details.map(|details| (Some(Id(details.id)), details.own)).unwrap_or_default();
         Ok(Room {

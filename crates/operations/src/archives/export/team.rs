@@ -15,7 +15,7 @@ impl Export<'_> {
             return Ok(());
         }
         let only = self.only_user();
-        for group in self.operations.user_groups().await? {
+        for group in self.operations.team.user_groups().await? {
             if only.is_none_or(|own| group.members.contains(&own)) {
                 let members = group.members.into_iter().filter(|user| only.is_none_or(|own| own == *user));
                 let members = members.map(|user| self.name(user)).collect();
@@ -30,8 +30,8 @@ impl Export<'_> {
         if self.scope != ExportScope::Server {
             return Ok(());
         }
-        for emoji in self.operations.custom_emoji().await? {
-            let Some(found) = self.operations.emoji_picture(emoji.picture).await? else {
+        for emoji in self.operations.team.custom_emoji().await? {
+            let Some(found) = self.operations.team.emoji_picture(emoji.picture).await? else {
                 self.notes.left_out("a custom emoji without a picture", &emoji.name);
                 continue;
             };

@@ -15,7 +15,7 @@ use store::{
 };
 
 use super::{Import, Mapping};
-use crate::{administration::rooms::is_named, error::Error};
+use crate::{directory::is_named, error::Error};
 
 /// Accounts or rooms that are read at once.
 const PAGE: usize = 500;

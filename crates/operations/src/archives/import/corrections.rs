@@ -1,15 +1,13 @@
 //! Lets an unclaimed account follow its record. Only what has changed in the source since the last import is copied, so what an
 //! administrator or a plan has chosen here stays until then. A claimed account is for its user and the administrators to change.
 
-use archive::format::{Id, User, UserKind};
+use archive::format::{User, UserKind};
 use protocol::UserId;
-use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::integrations::RecordId,
     traits::{
         accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
         documents::Record,
-        kinds::kind,
     },
 };
 
@@ -17,43 +15,15 @@ use super::{
     Import,
     people::{Names, PLACEHOLDER_NAME},
 };
-use crate::{context::Operations, error::Error};
+use crate::{archives::Archives, directory::imported::ImportedUser, error::Error};
 
-/// The record from which an account was last imported.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ImportedUser {
-    user: UserId,
-    /// A hash of the source.
-    pub(super) source: RecordId,
-    /// A hash of the source and the id.
-    hash: RecordId,
-    pub(super) id: Id,
-    /// Hashes of the user name, the two other names, and the e-mail address.
-    seen: [u32; 4],
-}
-
-impl Record for ImportedUser {
-    kind! {
-        name: "imported_user", owner: User, retention: Permanent, since: V0_4, other_users: Absent,
-        restore: Custom("imports"), archive: Omitted("what earlier imports remember"),
-    }
-
-    fn key(&self) -> (u128, u128) {
-        (self.user.as_u128(), self.hash.as_u128())
-    }
-}
-
-impl Operations {
-    pub(crate) async fn is_imported(&self, user: UserId) -> Result<bool, Error> {
-        Ok(!self.records::<ImportedUser>().list(user.as_u128()).await?.is_empty())
-    }
-
+impl Archives {
     /// Whether an import has created an account for an author without a record.
     pub(crate) async fn is_placeholder(&self, account: &UserRecord) -> Result<bool, Error> {
         Ok((account.kind, account.state) == (AccountKind::Guest, AccountState::Disabled)
             && account.display_name == PLACEHOLDER_NAME
-            && self.is_unused(account).await?
-            && self.claim_of(account.user).await?.is_none())
+            && self.directory.is_unused(account).await?
+            && self.directory.claim_of(account.user).await?.is_none())
     }
 }
 
@@ -71,7 +41,7 @@ impl Import<'_> {
         if !self.options.is_dry_run && user.kind != UserKind::Placeholder {
             let new = self.imported_user(user, account);
             let replace = |stored: Option<ImportedUser>| (stored.as_ref() != Some(&new)).then(|| new.clone());
-            self.operations.records().change(new.key(), replace).await?;
+            self.operations.store.records().change(new.key(), replace).await?;
         }
         Ok(())
     }
@@ -92,11 +62,11 @@ impl Import<'_> {
         if !account.may_receive() && account.state != AccountState::Disabled {
             return Ok(account);
         }
-        let is_unclaimed =
-            operations.is_unused(&account).await? && operations.claim_of(account.user).await?.is_some();
+        let is_unclaimed = operations.directory.is_unused(&account).await?
+            && operations.directory.claim_of(account.user).await?.is_some();
         if is_person && is_unclaimed && !is_chosen {
             let new = self.imported_user(user, account.user);
-            let old: Option<ImportedUser> = operations.records().get(new.key()).await?;
+            let old: Option<ImportedUser> = operations.store.records().get(new.key()).await?;
             // Without an earlier record, only a missing address is known to be no choice of an administrator.
             let mut changed =
                 [0, 1, 2, 3].map(|at| old.as_ref().is_some_and(|old| old.seen[at] != new.seen[at]));
@@ -128,7 +98,7 @@ impl Import<'_> {
     ) -> Result<UserRecord, Error> {
         let (operations, id) = (self.operations, account.user);
         if self.is_person(user) && !self.options.is_dry_run {
-            operations.offer_account(id, user.administrator).await?;
+            operations.directory.offer_account(id, user.administrator).await?;
         }
         self.copy_profile(user, &mut account, [true; 4], names).await?;
         if !self.is_person(user) {
@@ -137,11 +107,11 @@ impl Import<'_> {
         account.kind = if user.kind == UserKind::Member { AccountKind::Member } else { AccountKind::Guest };
         account.state = if user.disabled { AccountState::Disabled } else { AccountState::Active };
         if !self.options.is_dry_run {
-            operations.change_kind(id, account.kind).await?;
+            operations.account_states.change_kind(id, account.kind).await?;
             if user.disabled {
-                operations.note_disabled_by_import(id).await?
+                operations.directory.note_disabled_by_import(id).await?
             } else {
-                operations.enable(id).await?
+                operations.account_states.enable(id).await?
             }
         }
         self.add_picture(user, id).await?;
@@ -181,11 +151,11 @@ impl Import<'_> {
         let (operations, id) = (self.operations, account.user);
         if let Some(email) = account.email.as_deref().filter(|_| account.email != before.email) {
             // The link may have gone to the wrong person.
-            if operations.claim_link_hash(id).await?.is_some() {
-                operations.revoke_claim_link(id).await?;
+            if operations.directory.claim_link_hash(id).await?.is_some() {
+                operations.directory.revoke_claim_link(id).await?;
             }
-            operations.unlist_imported_address(&before).await?;
-            operations.list_imported_address(id, email).await?;
+            operations.directory.unlist_imported_address(&before).await?;
+            operations.directory.list_imported_address(id, email).await?;
             operations.store.set_unconfirmed_email(id, email).await?;
         }
         let change = ProfileChange {
@@ -232,11 +202,11 @@ impl Import<'_> {
             self.archive.notes.note(text, &account.name);
         }
         if is_demoted && !self.options.is_dry_run {
-            self.operations.change_kind(account.user, AccountKind::Guest).await?;
+            self.operations.account_states.change_kind(account.user, AccountKind::Guest).await?;
         }
         if user.disabled && !self.options.is_dry_run {
-            self.operations.disable(account.user).await?;
-            self.operations.note_disabled_by_import(account.user).await?;
+            self.operations.account_states.disable(account.user).await?;
+            self.operations.directory.note_disabled_by_import(account.user).await?;
         }
         if account.avatar.is_none() { self.add_picture(user, account.user).await } else { Ok(()) }
     }

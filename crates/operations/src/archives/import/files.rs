@@ -2,7 +2,8 @@
 
 use std::{
     fs::File,
-    io::{self, Read, Seek},
+    io,
+    io::{Read, Seek},
 };
 
 use archive::{
@@ -14,7 +15,7 @@ use serde_json::{Value, json};
 use store::traits::files::{FileContent, FileRecord, FileState};
 
 use super::{Import, parts::file_name};
-use crate::{archives::unavailable, error::Error, file_service::FileServiceError};
+use crate::{archives::unavailable, error::Error, file_service::error::FileServiceError};
 
 /// Most bytes of the picture of a user or of an emoji.
 pub(super) const PICTURE_BYTES: u64 = 10 << 20;

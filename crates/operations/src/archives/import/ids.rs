@@ -6,12 +6,12 @@ use store::{
     rules::programs::integrations::RecordId,
     traits::{
         documents::Record,
-        kinds::{kind, SLOTS},
+        kinds::{SLOTS, kind},
     },
 };
 
 use super::Import;
-use crate::{context::Operations, error::Error};
+use crate::{archives::Archives, error::Error};
 
 /// Accounts that are read at once.
 const PAGE: usize = 200;
@@ -95,15 +95,15 @@ impl Record for ImportExclusion {
     }
 }
 
-impl Operations {
+impl Archives {
     /// Lists the addresses of the accounts that 0.3.0 has imported.
     pub(crate) async fn list_imported_addresses(&self) -> Result<(), Error> {
         for slot in 0..SLOTS {
-            for ids in self.records::<ImportedId>().list_all(slot).await?.chunks(PAGE) {
+            for ids in self.store.records::<ImportedId>().list_all(slot).await?.chunks(PAGE) {
                 let created = ids.iter().filter(|id| !id.is_chosen).map(ImportedId::user);
                 for account in self.store.users(&Vec::from_iter(created)).await? {
                     if let Some(email) = account.email.filter(|_| account.kind.is_person()) {
-                        self.list_imported_address(account.user, &email).await?;
+                        self.directory.list_imported_address(account.user, &email).await?;
                     }
                 }
             }
@@ -124,7 +124,7 @@ impl Import<'_> {
 
     /// What an earlier import has assigned.
     pub(super) async fn assigned_id(&self, parts: &[&str]) -> Result<Option<ImportedId>, Error> {
-        Ok(self.operations.records().get(key_of(self.hash(parts))).await?)
+        Ok(self.operations.store.records().get(key_of(self.hash(parts))).await?)
     }
 
     /// Assigns `new` unless there is an id already, and returns the one that counts.
@@ -143,7 +143,7 @@ impl Import<'_> {
             if let Some(earlier) = self.assigned_id(parts).await? {
                 return Ok(earlier);
             }
-            if self.options.is_dry_run || self.operations.records().create(&record).await? {
+            if self.options.is_dry_run || self.operations.store.records().create(&record).await? {
                 return Ok(record);
             }
         }
@@ -151,7 +151,7 @@ impl Import<'_> {
 
     pub(super) async fn forget_id(&self, parts: &[&str]) -> Result<(), Error> {
         if !self.options.is_dry_run && self.assigned_id(parts).await?.is_some() {
-            self.operations.records::<ImportedId>().delete(key_of(self.hash(parts))).await?;
+            self.operations.store.records::<ImportedId>().delete(key_of(self.hash(parts))).await?;
         }
         Ok(())
     }

@@ -21,7 +21,7 @@ use store::{
 };
 
 use super::{Import, Mapping};
-use crate::{accounts::profile_details::DetailsChange, archives::invalid, error::Error, validate::Validator};
+use crate::{archives::invalid, error::Error, profiles::DetailsChange, validate::Validator};
 
 /// The display name of an author without a record.
 pub(super) const PLACEHOLDER_NAME: &str = "Deleted user";
@@ -213,12 +213,12 @@ impl Import<'_> {
         let (operations, account) = (self.operations, self.profile_of(user, id));
         self.totals.borrow_mut().users += 1;
         if self.is_person(user) && !self.options.is_dry_run {
-            operations.offer_account(id, user.administrator).await?;
+            operations.directory.offer_account(id, user.administrator).await?;
             if user.disabled {
-                operations.note_disabled_by_import(id).await?;
+                operations.directory.note_disabled_by_import(id).await?;
             }
             if let Some(email) = &account.email {
-                operations.list_imported_address(id, email).await?;
+                operations.directory.list_imported_address(id, email).await?;
             }
         }
         let account = self.create_account(user, account, names).await?;
@@ -247,7 +247,7 @@ impl Import<'_> {
         }
         let change =
             DetailsChange { title: Some(user.title.clone()), time_zone: Some(user.time_zone.clone()) };
-        match self.operations.change_profile_details(account, change).await {
+        match self.operations.profiles.change_profile_details(account, change).await {
             Err(error @ Error::Fields { .. }) => {
                 self.archive
                     .notes
@@ -273,7 +273,7 @@ impl Import<'_> {
             } else {
                 AccountState::Active
             },
-            ..self.operations.blank_record(id, String::new())
+            ..self.operations.directory.blank_record(id, String::new())
         }
     }
 
@@ -340,20 +340,20 @@ impl Import<'_> {
             if self.options.is_dry_run {
                 return Ok(Some(UserRecord {
                     kind: AccountKind::BackendUser,
-                    ..operations.blank_record(local, String::new())
+                    ..operations.directory.blank_record(local, String::new())
                 }));
             }
             let picture =
                 user.picture.clone().filter(|url| Validator::check(|rules| rules.picture(url)).is_ok());
             let details = UserDetails { user: local, picture, own, is_bot: user.kind == UserKind::Bot };
             if details != UserDetails::empty(local) {
-                operations.records().create(&details).await?;
+                operations.store.records().create(&details).await?;
             }
-            operations.create_user(backend, &id, display_name_of(user).as_deref()).await?;
+            operations.backends.create_user(backend, &id, display_name_of(user).as_deref()).await?;
             self.add_details(user, local).await?;
         }
         if user.disabled && !self.options.is_dry_run {
-            operations.disable(local).await?;
+            operations.account_states.disable(local).await?;
         }
         Ok(operations.store.user(local).await?)
     }

@@ -167,7 +167,7 @@ impl Import<'_> {
         let (mut gains, suggested) = (Vec::new(), collisions.accounts.get(&user.id));
         match &*decision.becomes {
             EXISTING => {
-                let account = self.operations.existing_user(mapping[&user.id]).await?;
+                let account = self.operations.directory.existing_user(mapping[&user.id]).await?;
                 let is_proven = suggested
                     .is_some_and(|(found, is_confirmed)| *is_confirmed && found.user == account.user);
                 if !is_proven || user.disabled && !account.is_closed() {
@@ -250,7 +250,7 @@ impl Import<'_> {
         if let Some(email) = &choice.email
             && (is_shared(email)
                 || operations.store.user_by_email(email).await?.as_ref().is_some_and(is_other)
-                || operations.imported_with_address(email).await?.iter().any(is_other))
+                || operations.directory.imported_with_address(email).await?.iter().any(is_other))
         {
             return Err(invalid(format!("{email} is the address of somebody else")));
         }

@@ -7,8 +7,8 @@ use archive::{
 use protocol::UserId;
 use store::traits::accounts::UserRecord;
 
-use super::{Import, corrections::ImportedUser};
-use crate::error::Error;
+use super::Import;
+use crate::{directory::imported::ImportedUser, error::Error};
 
 impl Import<'_> {
     /// The ids that renamed users had, with their accounts. A user is recognised by an earlier import, by `--map` or a plan, or by their
@@ -51,13 +51,14 @@ impl Import<'_> {
         match self.options.mapping.iter().find(|(theirs, _)| theirs.eq_ignore_ascii_case(&user.id)) {
             Some((_, ours)) => Ok(Vec::from_iter(self.account_named(ours).await?)),
             None if user.email.is_empty() => Ok(Vec::new()),
-            None => self.operations.imported_with_address(&user.email).await,
+            None => self.operations.directory.imported_with_address(&user.email).await,
         }
     }
 
     /// The id under which this source's user of the account was imported, if that is another one.
     async fn first_id(&self, user: &User, account: &UserRecord) -> Result<Option<Id>, Error> {
-        let mut records = self.operations.records::<ImportedUser>().list(account.user.as_u128()).await?;
+        let mut records =
+            self.operations.store.records::<ImportedUser>().list(account.user.as_u128()).await?;
         records.retain(|record| record.source.as_u128() == self.hash(&[]));
         let mut candidates = Vec::from_iter(records.into_iter().map(|record| record.id));
         if candidates.is_empty() {

@@ -40,7 +40,7 @@ use super::{
     people::is_erased,
     targets::{Seat, Target, present},
 };
-use crate::{error::Error, server::settings::Registration};
+use crate::{error::Error, policy::Registration};
 
 const DELETED_HERE: &str = "a room that was deleted here";
 
@@ -154,17 +154,18 @@ impl Import<'_> {
         let operations = self.operations;
         self.totals.borrow_mut().rooms += 1;
         if target.new.visibility == Visibility::Public
-            && operations.settings().await?.registration == Registration::Open
+            && operations.server_rights.settings().await?.registration == Registration::Open
         {
             let text = "registration is open, so anybody can read a public room: restrict it, or import with --private";
             self.archive.notes.note(text, &target.label);
         }
         if let Some(details) = target.details.as_ref().filter(|_| !self.options.is_dry_run) {
             operations
+                .store
                 .records()
                 .create(&FeedRoom { room: details.room, id: details.id.clone(), upto: 0, checked: 0 })
                 .await?;
-            operations.records().create(details).await?;
+            operations.store.records().create(details).await?;
         }
         Ok(())
     }
@@ -195,7 +196,7 @@ impl<'a> RoomImport<'a> {
     async fn new(import: &'a Import<'a>, target: Target) -> Result<Self, Error> {
         let (id, operations) = (target.new.room, import.operations);
         let policy = operations.store.retention_policy(id).await?.unwrap_or(operations.policy.retention);
-        let exclusions = operations.records::<ImportExclusion>().list_all(id.as_u128()).await?;
+        let exclusions = operations.store.records::<ImportExclusion>().list_all(id.as_u128()).await?;
         Ok(Self {
             import,
             target,
@@ -249,7 +250,7 @@ impl<'a> RoomImport<'a> {
         }
         self.commit(async |room| room.plan_pins().await).await?;
         if self.target.is_archived && !self.import.options.is_dry_run {
-            self.import.operations.allow_unarchiving(self.id).await?;
+            self.import.operations.room_management.allow_unarchiving(self.id).await?;
         }
         self.commit(async |room| room.plan_archival()).await?;
         let mut totals = self.import.totals.borrow_mut();
@@ -335,7 +336,7 @@ impl<'a> RoomImport<'a> {
     async fn repeat_erasures(&self) -> Result<(), Error> {
         if !self.import.options.is_dry_run {
             for user in self.live_authors.difference(&self.without_erased(self.live_authors.clone()).await?) {
-                self.import.operations.erase_in_room(self.id, *user).await?;
+                self.import.operations.deletion.erase_in_room(self.id, *user).await?;
             }
         }
         Ok(())

@@ -13,7 +13,7 @@ use store::{
     traits::log::{Row, newest_bucket},
 };
 
-use crate::{context::Operations, error::Error, principal::OPERATOR};
+use crate::{archives::Archives, error::Error, principal::OPERATOR};
 
 /// Rows that are read at once.
 const PAGE: usize = 1_000;
@@ -109,7 +109,7 @@ pub(crate) async fn read_rows(
     Ok(head)
 }
 
-impl Operations {
+impl Archives {
     /// Opens or removes a room. Returns `false` instead if it has entries after `head`.
     pub(crate) async fn append_at_head(
         &self,

@@ -11,7 +11,10 @@ use super::{
 };
 use crate::{
     error::Error,
-    team::{CustomEmoji, EmojiPicture, UserGroup},
+    team::{
+        emoji::{CustomEmoji, EmojiPicture},
+        groups::UserGroup,
+    },
 };
 
 /// Why a record is left out.
@@ -19,7 +22,7 @@ type Outcome = Result<(), String>;
 
 impl Import<'_> {
     pub(super) async fn add_user_groups(&self) -> Result<(), Error> {
-        let existing = self.operations.user_groups().await?;
+        let existing = self.operations.team.user_groups().await?;
         for group in self.archive.user_groups.values() {
             let outcome = match existing.iter().find(|one| one.name.eq_ignore_ascii_case(&group.name)) {
                 Some(here) => self.extend_user_group(here, group).await,
@@ -48,7 +51,7 @@ impl Import<'_> {
             stored.members.extend(accounts.iter().filter(|one| UserGroup::accepts(one)).map(|one| one.user));
             stored.checked().map_err(|error| outcome = Err(error)).ok()
         };
-        self.operations.records().change(here.key(), extend).await?;
+        self.operations.store.records().change(here.key(), extend).await?;
         outcome.map(Ok)
     }
 
@@ -63,13 +66,13 @@ impl Import<'_> {
             if new.members.len() < group.members.len() {
                 self.archive.notes.left_out("members of a user group who have no account here", &group.name);
             }
-            self.operations.create_user_group(&new).await?;
+            self.operations.team.create_user_group(&new).await?;
         }
         Ok(Ok(()))
     }
 
     pub(super) async fn add_custom_emoji(&self) -> Result<(), Error> {
-        let existing = self.operations.custom_emoji().await?;
+        let existing = self.operations.team.custom_emoji().await?;
         for emoji in self.archive.emoji.values() {
             if existing.iter().any(|one| one.name.eq_ignore_ascii_case(&emoji.name)) {
                 self.archive.notes.note("a custom emoji exists here, and keeps its picture", &emoji.name);
@@ -88,7 +91,7 @@ impl Import<'_> {
             (Ok(()), Some(_)) if self.options.is_dry_run => Ok(()),
             (Ok(()), Some(files)) => {
                 match files.storage.small_picture(bytes.into(), EmojiPicture::SIDE).await {
-                    Ok(picture) => self.operations.create_emoji(name, picture).await.map(|_| Ok(()))?,
+                    Ok(picture) => self.operations.team.create_emoji(name, picture).await.map(|_| Ok(()))?,
                     Err(error) => Err(lasting(&error.into())?),
                 }
             }

@@ -121,7 +121,7 @@ impl<'a> Undo<'a> {
         }
         undo.release_members().await?;
         // Each purge waits for the search index.
-        let purge = |room: &RoomId| import.operations.purge(*room);
+        let purge = |room: &RoomId| import.operations.deletion.purge(*room);
         stream::iter(&undo.removed).map(Ok).try_for_each_concurrent(CONCURRENT_PURGES, purge).await?;
         import.forget_id(UNDOING).await?;
         undo.note_consequences();
@@ -174,7 +174,9 @@ impl<'a> Undo<'a> {
                 "a room that was deleted here arrives again with the next import",
                 import.label_of(room),
             );
-        } else if exists || !operations.records::<ImportExclusion>().list(id.as_u128()).await?.is_empty() {
+        } else if exists
+            || !operations.store.records::<ImportExclusion>().list(id.as_u128()).await?.is_empty()
+        {
             import.archive.notes.note(
                 "a room that was deleted or changed here stays so, unless --include names it",
                 import.label_of(room),
@@ -190,7 +192,7 @@ impl<'a> Undo<'a> {
 
     async fn obstacle(&self, room: &Imported<'_>, survey: &Survey) -> Result<Option<&'static str>, Error> {
         let id = room.roster.room.room.as_u128();
-        let exclusions = self.import.operations.records::<ImportExclusion>().list(id).await?;
+        let exclusions = self.import.operations.store.records::<ImportExclusion>().list(id).await?;
         let is_shared = self.chosen_by_others.contains(&id) && !room.is_chosen;
         Ok(survey
             .change
@@ -249,7 +251,7 @@ impl<'a> Undo<'a> {
 
     async fn clean_up(&mut self, id: RoomId) -> Result<(), Error> {
         if !self.import.options.is_dry_run {
-            self.import.operations.schedule_clean_up(id, Duration::ZERO).await?;
+            self.import.operations.deletion.schedule_clean_up(id, Duration::ZERO).await?;
             self.removed.push(id);
         }
         Ok(())
@@ -276,7 +278,7 @@ impl<'a> Undo<'a> {
                 self.totals.kept_rooms += 1;
                 self.remaining.insert(record.room);
                 self.needed.extend(survey.people);
-                if !crate::administration::rooms::is_named(record) {
+                if !crate::directory::is_named(record) {
                     self.needed.extend(room.roster.members.iter().map(|member| member.user));
                 }
                 import.archive.notes.note(
@@ -305,7 +307,7 @@ impl<'a> Undo<'a> {
         if account.name == account.user.to_string() && !id.is_chosen {
             return Ok(None);
         }
-        let claim = operations.claim_of(account.user).await?;
+        let claim = operations.directory.claim_of(account.user).await?;
         let is_author_only = !account.kind.is_person()
             || user.kind == UserKind::Placeholder && account.is_closed()
             || operations.is_placeholder(&account).await?;
@@ -314,7 +316,7 @@ impl<'a> Undo<'a> {
         Ok(Some(match account.state {
             _ if id.is_chosen => "it existed before, so only the import's choice of it is forgotten",
             AccountState::Erasing | AccountState::Erased => "it was erased here",
-            _ if !operations.is_unused(&account).await? || claim.is_none() && !is_author_only => {
+            _ if !operations.directory.is_unused(&account).await? || claim.is_none() && !is_author_only => {
                 "it is claimed"
             }
             AccountState::Disabled | AccountState::Deleted if !was_disabled => "it was disabled here",
@@ -335,7 +337,7 @@ impl<'a> Undo<'a> {
         let mut others = rooms_ever_of(&*operations.store, user).await?;
         others.retain(|room| !rooms.contains_key(room) && *room != direct_room(NOTICES_BOT, user));
         Ok(self.chosen_by_others.contains(&user.as_u128())
-            || operations.administration().await?.administrators.contains(&user)
+            || operations.server_rights.administration().await?.administrators.contains(&user)
             || operations.store.rooms(&Vec::from_iter(others)).await?.iter().any(|room| !room.deleted))
     }
 
@@ -379,10 +381,10 @@ impl<'a> Undo<'a> {
             return Ok(());
         }
         operations.store.rename_user(user, &user.to_string()).await?;
-        operations.unlist_imported_address(account).await?;
+        operations.directory.unlist_imported_address(account).await?;
         operations.store.erase_profile(user).await?;
         operations.users.profile_changed(user);
-        operations.delete_documents_of(user).await?;
+        operations.account_states.delete_documents_of(user).await?;
         Ok(operations.store.put_file_checks(&[user.as_u128()], operations.clock.now()).await?)
     }
 
@@ -415,7 +417,7 @@ async fn chosen_by_others(import: &Import<'_>) -> Result<HashSet<u128>, Error> {
         users.chain(import.archive.rooms.keys().map(|id| import.hash(&["room", id]))).collect();
     let mut chosen = HashSet::new();
     for slot in 0..SLOTS {
-        let ids = import.operations.records::<ImportedId>().list_all(slot).await?.into_iter();
+        let ids = import.operations.store.records::<ImportedId>().list_all(slot).await?.into_iter();
         chosen
             .extend(ids.filter(|id| id.is_chosen && !own.contains(&id.key().1)).map(|id| id.local.as_u128()));
     }

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    auth::{events::AuthMethod, sign_ins::SignInTokens},
-    context::Operations,
+    credentials::{events::AuthMethod, sign_ins::SignInTokens},
     error::{Error, FieldError},
     principal::SignedIn,
-    sign_in::{confirmation::RECENT, pending::Step, sessions::NewDevice},
+    sessions::{confirmation::RECENT, pending::Step},
+    sign_in::{NewDevice, SignIns},
 };
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -21,7 +21,7 @@ impl Step for Challenge {
     const LIFETIME: Millis = 10 * 60_000;
 }
 
-impl Operations {
+impl SignIns {
     /// The origin of the pages that can use passkeys, if there is one.
     pub fn passkey_origin(&self) -> Option<&str> {
         self.relying_party.as_ref().map(RelyingParty::origin)
@@ -30,7 +30,7 @@ impl Operations {
     /// Creates a challenge for any passkey. Returns its secret, and the options for the browser.
     pub async fn create_passkey_challenge(&self) -> Result<(String, Value), Error> {
         let (options, state) = self.relying_party()?.begin_authentication();
-        Ok((self.begin_step(Challenge(state)).await?.text(), options))
+        Ok((self.sessions.begin_step(Challenge(state)).await?.text(), options))
     }
 
     /// Signs in the user whose passkey has answered this challenge.
@@ -43,12 +43,12 @@ impl Operations {
         credential: &Value,
         device: NewDevice<'_>,
     ) -> Result<SignInTokens, Error> {
-        self.require_passwords()?;
+        self.server_rights.require_passwords()?;
         let assertion = Assertion::parse(credential).map_err(invalid_credential)?;
         let user = UserId::from_u128(assertion.user().unwrap_or_default());
         self.use_passkey(user, challenge, &assertion, ErrorCode::Unauthenticated).await?;
-        self.refuse_linked(user).await?;
-        self.start_session_without_provider(self.own_record(user).await?, device).await
+        self.directory.refuse_linked(user).await?;
+        self.start_session_without_provider(self.directory.own_record(user).await?, device).await
     }
 
     /// Lets the caller's device do grave actions for a few minutes.
@@ -63,7 +63,7 @@ impl Operations {
     ) -> Result<(), Error> {
         let assertion = Assertion::parse(credential).map_err(invalid_credential)?;
         self.use_passkey(caller.user, challenge, &assertion, ErrorCode::Forbidden).await?;
-        self.note_confirmation(caller.user, caller.device, RECENT).await
+        self.sessions.note_confirmation(caller.user, caller.device, RECENT).await
     }
 
     pub(super) fn relying_party(&self) -> Result<&RelyingParty, Error> {
@@ -79,7 +79,7 @@ impl Operations {
         refusal: ErrorCode,
     ) -> Result<(), Error> {
         let (party, now) = (self.relying_party()?, self.clock.now());
-        let Challenge(state) = self.finish_step(self.pending(challenge).await?).await?;
+        let Challenge(state) = self.sessions.finish_step(self.sessions.pending(challenge).await?).await?;
         let used = self.change_factors(user, |factors| {
             let found = factors.passkeys.iter_mut().find(|one| assertion.is_from(&one.passkey));
             let record = found.ok_or_else(|| {

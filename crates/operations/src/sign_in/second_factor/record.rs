@@ -11,7 +11,7 @@ use store::{
 };
 
 use crate::{
-    auth::vault::{Sealed, Vault},
+    credentials::vault::{Sealed, Vault},
     error::Factor,
     sign_in::code_guesses::CodeGuesses,
 };

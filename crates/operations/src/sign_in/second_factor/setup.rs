@@ -13,14 +13,14 @@ use super::{
     record::{PasskeyRecord, SecondFactors, normalised},
 };
 use crate::{
-    accounts::mail_links::account_state,
     audit::Action,
-    auth::{resumption::SessionState, secret::RandomSecret, vault::Sealed},
-    context::Operations,
+    credentials::{resumption::SessionState, secret::RandomSecret, vault::Sealed},
     error::Error,
+    links::account_state,
     notices::Notice,
     principal::{Principal, SignedIn},
-    sign_in::pending::{Pending, Step},
+    sessions::pending::{Pending, Step},
+    sign_in::SignIns,
     validate::Validator,
 };
 
@@ -51,7 +51,7 @@ impl Step for Setup {
     const LIFETIME: Millis = 15 * 60_000;
 }
 
-impl Operations {
+impl SignIns {
     /// Creates a setup token for the caller.
     ///
     /// # Errors
@@ -67,17 +67,19 @@ impl Operations {
                 "a second factor is for accounts that sign in with a password",
             ));
         }
-        self.confirm_unless_new(caller, password).await?;
-        self.begin_setup(&self.own_record(caller.user).await?, Some(caller.device)).await
+        self.sessions.confirm_unless_new(caller, password).await?;
+        self.begin_setup(&self.directory.own_record(caller.user).await?, Some(caller.device)).await
     }
 
     /// Creates the secret for an authenticator app. Returns it as text, and as an `otpauth://` URI.
     pub async fn begin_totp(&self, token: &str) -> Result<(String, String), Error> {
         let (pending, account) = self.valid_setup(token).await?;
         let secret = TotpSecret(*RandomSecret::random(&*self.random).bytes());
-        let sealed = self.auth.vault().await?.seal(account.user, &secret.0, &*self.random);
-        self.change_step(&pending, |setup| Some(Setup { totp: Some(sealed.clone()), ..setup })).await?;
-        let server = self.settings().await?.name.unwrap_or_else(|| "Rookery".to_owned());
+        let sealed = self.credentials.vault().await?.seal(account.user, &secret.0, &*self.random);
+        self.sessions
+            .change_step(&pending, |setup| Some(Setup { totp: Some(sealed.clone()), ..setup }))
+            .await?;
+        let server = self.server_rights.settings().await?.name.unwrap_or_else(|| "Rookery".to_owned());
         Ok((secret.text(), secret.uri(&server, &account.name)))
     }
 
@@ -85,8 +87,13 @@ impl Operations {
     pub async fn add_totp(&self, address: IpAddr, token: &str, code: &str) -> Result<AddedFactor, Error> {
         let (pending, account) = self.valid_setup(token).await?;
         let sealed = pending.step.totp.clone().ok_or_else(not_begun)?;
-        let secret =
-            self.auth.vault().await?.open(account.user, &sealed).map(TotpSecret).ok_or_else(not_begun)?;
+        let secret = self
+            .credentials
+            .vault()
+            .await?
+            .open(account.user, &sealed)
+            .map(TotpSecret)
+            .ok_or_else(not_begun)?;
         let wrong = || Error::field("code", "is wrong: check that the clock of your device is right");
         let step = secret.step_of(&normalised(code), self.clock.now()).ok_or_else(wrong)?;
         self.add_factor(address, pending, &account, "totp", |factors| {
@@ -106,7 +113,9 @@ impl Operations {
             .relying_party()?
             .begin_registration(user.as_u128(), &name, &display_name, existing)
             .map_err(invalid_credential)?;
-        self.change_step(&pending, |setup| Some(Setup { passkey: Some(state.clone()), ..setup })).await?;
+        self.sessions
+            .change_step(&pending, |setup| Some(Setup { passkey: Some(state.clone()), ..setup }))
+            .await?;
         Ok(options)
     }
 
@@ -150,13 +159,13 @@ impl Operations {
             totp: None,
             passkey: None,
         };
-        Ok(self.begin_step(setup).await?.text())
+        Ok(self.sessions.begin_step(setup).await?.text())
     }
 
     async fn valid_setup(&self, token: &str) -> Result<(Pending<Setup>, UserRecord), Error> {
-        let pending: Pending<Setup> = self.pending(token).await?;
+        let pending: Pending<Setup> = self.sessions.pending(token).await?;
         if let Some(device) = pending.step.device
-            && self.auth.session_state(device).await? != SessionState::Active
+            && self.credentials.session_state(device).await? != SessionState::Active
         {
             return Err(Setup::unknown());
         }
@@ -174,8 +183,8 @@ impl Operations {
         kind: &str,
         add: impl Fn(&mut SecondFactors) -> Result<(), Error> + Send + Sync,
     ) -> Result<AddedFactor, Error> {
-        let (user, vault) = (account.user, self.auth.vault().await?);
-        let is_signed_in = self.finish_step(pending).await?.device.is_some();
+        let (user, vault) = (account.user, self.credentials.vault().await?);
+        let is_signed_in = self.sessions.finish_step(pending).await?.device.is_some();
         self.protect(user).await?;
         let added = self.change_factors(user, |factors| {
             let is_first = !factors.has_any();
@@ -189,13 +198,16 @@ impl Operations {
         let added = added.await;
         self.settle_protection(user).await?;
         let recovery_codes = added?;
-        self.audit(
-            Principal::User(user, address).action(Action::AccountSecondFactorAdded, user).with_detail(kind),
-        )
-        .await;
+        self.audit
+            .record(
+                Principal::User(user, address)
+                    .action(Action::AccountSecondFactorAdded, user)
+                    .with_detail(kind),
+            )
+            .await;
         // An error would lose the recovery codes, which are shown only once.
         if let Err(error) =
-            Box::pin(self.tell_user(account, self.random.bits(), &Notice::SecondFactorAdded)).await
+            Box::pin(self.notices.tell_user(account, self.random.bits(), &Notice::SecondFactorAdded)).await
         {
             tracing::warn!(%error, %user, "a user could not be told of their new second factor");
         }

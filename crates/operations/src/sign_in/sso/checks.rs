@@ -10,15 +10,15 @@ use store::traits::kinds::SLOTS;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::{access::ProviderAccess, renewals::Round};
-use crate::{context::Operations, error::Error};
+use super::renewals::Round;
+use crate::{error::Error, provider_sessions::ProviderAccess, sign_in::SignIns};
 
 /// Users who are checked at the same time, if the provider is slow.
 const CONCURRENT: usize = 16;
 /// The pause of a provider that has renewed nothing for this long does not hold up the checks at other providers.
 const LONGEST_HOLD_UP: Duration = Duration::from_secs(10 * 60);
 
-impl Operations {
+impl SignIns {
     /// Checks each user once in this period, until `stop`. In a cluster, call it after the server has joined.
     ///
     /// Without a provider, it lets the sessions of removed ones expire. It returns at once if they have left no user.
@@ -39,13 +39,13 @@ impl Operations {
         window: Duration,
         stop: &CancellationToken,
     ) -> Result<(), Error> {
-        let all = self.records::<ProviderAccess>().list_all(slot).await?;
+        let all = self.store.records::<ProviderAccess>().list_all(slot).await?;
         if all.is_empty() {
             return Ok(());
         }
         let (absent, present): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|access| access.sessions.is_empty());
-        let round = &Round { period, uptime: &self.provider_uptime().await?, stop };
+        let round = &Round { period, uptime: &self.provider_sessions.provider_uptime().await?, stop };
         let gap = window / (present.len() as u32 + 1);
         let wait = |access: ProviderAccess| async move {
             sleep(gap.max(self.pause_before(&access))).await;
@@ -87,8 +87,10 @@ impl Operations {
 
     /// Waiting for a provider's pause, instead of skipping its users, keeps the same users from being skipped in every round.
     fn pause_before(&self, access: &ProviderAccess) -> Duration {
-        let providers = access.sessions.iter().filter_map(|session| self.provider_of(&session.issuer));
-        let working = providers.filter(|provider| self.has_renewed_within(provider, LONGEST_HOLD_UP));
-        working.map(|provider| self.remaining_pause(provider)).max().unwrap_or_default()
+        let providers =
+            access.sessions.iter().filter_map(|session| self.directory.provider_of(&session.issuer));
+        let working =
+            providers.filter(|provider| self.provider_sessions.has_renewed_within(provider, LONGEST_HOLD_UP));
+        working.map(|provider| self.provider_sessions.remaining_pause(provider)).max().unwrap_or_default()
     }
 }

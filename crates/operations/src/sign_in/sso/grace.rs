@@ -1,55 +1,21 @@
-//! Suspends users whom no provider has confirmed for the grace period.
-//!
-//! That period is measured in a provider's *uptime*: a stored counter that one server advances while the provider works. So neither an
-//! outage of the provider or of Rookery, nor the time before the update, nor a clock that jumps can suspend anybody.
+//! Suspends users whom no provider has confirmed for the grace period, which is measured in the uptime of their provider.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use identity::oidc::{Claims, Provider};
 use protocol::{Millis, UserId};
-use serde::{Deserialize, Serialize};
-use store::traits::{accounts::UserRecord, documents::Record, kinds::kind};
+use store::traits::accounts::UserRecord;
 use tokio::time::sleep;
 
-use super::{
-    access::{GracePeriod, ProviderAccess},
-    grants::Grants,
+use crate::{
+    error::Error,
+    principal::Principal::Operator,
+    provider_sessions::{Grants, ProviderAccess, uptime::ProviderUptime},
+    sign_in::SignIns,
 };
-use crate::{context::Operations, error::Error, principal::Principal::Operator};
 
-/// The credentials at an idle provider are tested at this interval.
-const TEST_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Accounts that are read at once.
 const PAGE: usize = 200;
-
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct ProviderUptime {
-    /// The time that servers have counted.
-    total: Millis,
-    /// The part of it in which each issuer was down.
-    outages: BTreeMap<String, Millis>,
-    /// When it was last advanced, so that two servers don't count the same time.
-    counted_at: Millis,
-}
-
-impl Record for ProviderUptime {
-    kind! {
-        name: "provider_uptime", owner: Server, retention: Permanent, since: V0_3, other_users: Absent,
-        restore: AsInBackup("it is a measurement"), archive: Internal,
-    }
-
-    fn key(&self) -> (u128, u128) {
-        Self::KEY
-    }
-}
-
-impl ProviderUptime {
-    const KEY: (u128, u128) = (0, 0);
-
-    pub(super) fn of(&self, issuer: &str) -> Millis {
-        self.total - self.outages.get(issuer).unwrap_or(&0)
-    }
-}
 
 impl ProviderAccess {
     /// Starts the period for each issuer that has none running.
@@ -93,44 +59,14 @@ enum GraceStep {
     Suspend,
 }
 
-impl Operations {
-    /// Adds the `elapsed` time to the uptime of the providers that work, and returns whether any does.
-    pub async fn count_provider_uptime(&self, elapsed: Duration) -> Result<bool, Error> {
-        let mut down = Vec::new();
-        for provider in &self.providers {
-            down.extend(
-                self.is_provider_down(provider, TEST_INTERVAL).await.then_some(&provider.settings.issuer),
-            );
-        }
-        let advance = |stored: Option<ProviderUptime>| {
-            let (mut uptime, now) = (stored.unwrap_or_default(), self.clock.now());
-            let time = (elapsed.as_millis() as Millis).min(now.abs_diff(uptime.counted_at));
-            (uptime.total, uptime.counted_at) = (uptime.total + time, now);
-            for &issuer in &down {
-                *uptime.outages.entry(issuer.clone()).or_default() += time;
-            }
-            Some(uptime)
-        };
-        self.records().change(ProviderUptime::KEY, advance).await?;
-        Ok(down.len() < self.providers.len())
-    }
-
-    pub(crate) async fn restart_grace_period(&self, user: UserId) -> Result<(), Error> {
-        self.change_access(user, |access| access.grace = GracePeriod::default()).await.map(drop)
-    }
-
-    /// Whether the last word of any of the user's providers was that they may enter.
-    pub(crate) async fn is_admitted_by_provider(&self, user: UserId) -> Result<bool, Error> {
-        Ok(!self.provider_access(user).await?.wanted.is_empty())
-    }
-
+impl SignIns {
     /// Never returns. The server of the first slot does the work.
     pub(super) async fn watch_grace_periods(&self, period: Duration) {
         let mut last_scan = None;
         loop {
             sleep(period).await;
             let step = async {
-                if self.rooms.is_home(0) && self.count_provider_uptime(period).await? {
+                if self.rooms.is_home(0) && self.provider_sessions.count_provider_uptime(period).await? {
                     self.check_unlinked_members_if_due(&mut last_scan).await?;
                 }
                 Ok::<_, Error>(())
@@ -139,10 +75,6 @@ impl Operations {
                 tracing::warn!(%error, "can't advance the grace periods of users without a session");
             }
         }
-    }
-
-    pub(super) async fn provider_uptime(&self) -> Result<ProviderUptime, Error> {
-        Ok(self.records().get(ProviderUptime::KEY).await?.unwrap_or_default())
     }
 
     /// Takes away all that a user has from a provider whose limits they no longer meet, and suspends them unless they have another one.
@@ -161,11 +93,13 @@ impl Operations {
         } else {
             self.grant(user, issuer, None).await?;
         }
-        if !self.is_admitted_by_provider(user).await? {
-            self.suspend(Operator, user, reason).await?;
+        if !self.provider_sessions.is_admitted_by_provider(user).await? {
+            self.account_states.suspend(Operator, user, reason).await?;
         }
         // Last, so that the next check repeats the other steps after a failure.
-        self.end_provider_sessions(user, |session| session.issuer == *issuer, None, reason).await
+        self.provider_sessions
+            .end_provider_sessions(user, |session| session.issuer == *issuer, None, reason)
+            .await
     }
 
     /// Warns or suspends those of these users whose time has come.
@@ -191,19 +125,23 @@ impl Operations {
     async fn take_grace_step(&self, account: &UserRecord, uptime: &ProviderUptime) -> Result<(), Error> {
         let user = account.user;
         // The user may have signed in or unlinked their account since the list was read.
-        let access = self.provider_access(user).await?;
+        let access = self.provider_sessions.provider_access(user).await?;
         match access.next_step(uptime, self.policy.provider_grace) {
             Some(GraceStep::Start) => {
-                _ = self.change_access(user, |access| access.start_grace_period(uptime)).await?
+                _ = self
+                    .provider_sessions
+                    .change_access(user, |access| access.start_grace_period(uptime))
+                    .await?
             }
             Some(GraceStep::Warn(remaining)) => {
                 let id = user.as_u128() ^ u128::from(access.grace.since.values().sum::<Millis>());
-                self.warn_of_suspension(account, id, remaining).await?;
-                self.change_access(user, |access| access.grace.is_warned = !access.grace.since.is_empty())
+                self.account_states.warn_of_suspension(account, id, remaining).await?;
+                self.provider_sessions
+                    .change_access(user, |access| access.grace.is_warned = !access.grace.since.is_empty())
                     .await?;
             }
-            Some(GraceStep::Suspend) if self.is_linked(user).await? => {
-                self.suspend(Operator, user, "no provider has confirmed the user").await?
+            Some(GraceStep::Suspend) if self.directory.is_linked(user).await? => {
+                self.account_states.suspend(Operator, user, "no provider has confirmed the user").await?
             }
             Some(GraceStep::Suspend) | None => {}
         }

@@ -2,31 +2,23 @@
 //!
 //! Each gift is noted before it is made, and forgotten after it is taken away, so the next sign-in or check completes interrupted work.
 
-use std::collections::BTreeSet;
-
 use actors::{
     rooms::{AdminCommand, RoomCommand},
     session::Refusal,
 };
 use identity::oidc::{Claims, Provider};
 use protocol::{ErrorCode, RoomId, UserId};
-use serde::{Deserialize, Serialize};
 use store::traits::members::MemberState;
 
 use crate::{
     audit::Action,
-    context::Operations,
     error::{Error, may_succeed_later},
     principal::{OPERATOR, Principal},
+    provider_sessions::Grants,
+    sign_in::SignIns,
 };
 
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Grants {
-    administrator: bool,
-    rooms: BTreeSet<RoomId>,
-}
-
-impl Operations {
+impl SignIns {
     /// Brings a user's role, rooms and profile in line with these claims.
     pub(super) async fn apply_claims(
         &self,
@@ -52,26 +44,6 @@ impl Operations {
         self.grant(user, &provider.settings.issuer, Some(grants)).await
     }
 
-    /// Refuses a user whose groups make them an administrator as `conflict`: the next check would give a removed role back.
-    pub(crate) async fn refuse_granted_role(&self, user: UserId) -> Result<(), Error> {
-        let access = self.provider_access(user).await?;
-        for Provider { settings, .. } in &self.providers {
-            let is_granted = access.wanted.get(&settings.issuer).is_some_and(|grants| grants.administrator);
-            let profile = access.profiles.get(&settings.issuer);
-            let mut groups = settings.admin_groups.clone();
-            groups.retain(|group| profile.is_none_or(|profile| profile.admin_groups.contains(group)));
-            if is_granted && !groups.is_empty() {
-                let reason = format!(
-                    "the group {} at {} grants this role: remove the user from it there",
-                    groups.join(", "),
-                    settings.label
-                );
-                return Err(Error::new(ErrorCode::Conflict, reason));
-            }
-        }
-        Ok(())
-    }
-
     /// Replaces what this issuer grants. A room that the user has left since it was granted stays left.
     pub(super) async fn grant(
         &self,
@@ -79,7 +51,7 @@ impl Operations {
         issuer: &str,
         grants: Option<Grants>,
     ) -> Result<(), Error> {
-        let access = self.change_access(user, |access| match &grants {
+        let access = self.provider_sessions.change_access(user, |access| match &grants {
             Some(grants) => _ = access.wanted.insert(issuer.to_owned(), grants.clone()),
             None => _ = access.wanted.remove(issuer),
         });
@@ -100,17 +72,17 @@ impl Operations {
             self.give_room(user, room).await?;
         }
         if wanted != access.applied {
-            self.change_access(user, |access| access.applied.clone_from(&wanted)).await?;
+            self.provider_sessions.change_access(user, |access| access.applied.clone_from(&wanted)).await?;
         }
         Ok(())
     }
 
     async fn give_role(&self, user: UserId) -> Result<(), Error> {
-        if self.administration().await?.administrators.contains(&user) {
+        if self.server_rights.administration().await?.administrators.contains(&user) {
             return Ok(());
         }
-        self.change_access(user, |access| access.owned.administrator = true).await?;
-        match self.appoint(Principal::Operator, user).await {
+        self.provider_sessions.change_access(user, |access| access.owned.administrator = true).await?;
+        match self.administrators.appoint(Principal::Operator, user).await {
             Err(Error::Refused(refusal))
                 if matches!(refusal.code, ErrorCode::Conflict | ErrorCode::TooMany) =>
             {
@@ -118,23 +90,26 @@ impl Operations {
                 Ok(())
             }
             Err(error) => Err(error),
-            Ok(()) => self.create_first_room(user).await,
+            Ok(()) => self.accounts.create_first_room(user).await,
         }
     }
 
     /// Also from the last administrator: the operator can appoint another one.
     async fn take_role(&self, user: UserId) -> Result<(), Error> {
-        if self.administration().await?.administrators.contains(&user) {
-            self.remove_role(Principal::Operator, user, true).await?;
+        if self.server_rights.administration().await?.administrators.contains(&user) {
+            self.administrators.remove_role(Principal::Operator, user, true).await?;
         }
-        self.change_access(user, |access| access.owned.administrator = false).await.map(drop)
+        self.provider_sessions
+            .change_access(user, |access| access.owned.administrator = false)
+            .await
+            .map(drop)
     }
 
     async fn give_room(&self, user: UserId, room: RoomId) -> Result<(), Error> {
         if self.store.member(room, user).await?.is_some_and(|member| member.state == MemberState::Joined) {
             return Ok(());
         }
-        self.change_access(user, |access| _ = access.owned.rooms.insert(room)).await?;
+        self.provider_sessions.change_access(user, |access| _ = access.owned.rooms.insert(room)).await?;
         let added = self.rooms.administer(room, OPERATOR, AdminCommand::Add(user)).await;
         self.audit_membership(added.map(drop), Action::MemberAdded, user, room).await
     }
@@ -144,7 +119,10 @@ impl Operations {
             let left = self.rooms.command(room, user, RoomCommand::Leave).await;
             self.audit_membership(left.map(drop), Action::MemberKicked, user, room).await?;
         }
-        self.change_access(user, |access| _ = access.owned.rooms.remove(&room)).await.map(drop)
+        self.provider_sessions
+            .change_access(user, |access| _ = access.owned.rooms.remove(&room))
+            .await
+            .map(drop)
     }
 
     /// A room that is deleted or encrypted, a ban, or the rule for a room's last owner must not keep a user from signing in.
@@ -156,7 +134,7 @@ impl Operations {
         room: RoomId,
     ) -> Result<(), Error> {
         match result {
-            Ok(()) => self.audit(Principal::Operator.action(action, user).with_detail(room)).await,
+            Ok(()) => self.audit.record(Principal::Operator.action(action, user).with_detail(room)).await,
             Err(refusal) if may_succeed_later(&refusal) => return Err(refusal.into()),
             Err(refusal) => {
                 tracing::warn!(%user, %room, reason = %refusal.message, "a membership can't follow the user's groups")

@@ -8,26 +8,22 @@ use std::net::IpAddr;
 
 use identity::oidc::{Claims, Login, Provider};
 use protocol::{ErrorCode, Millis, UserId, limits};
-use serde::{Deserialize, Serialize};
 use store::{
     fold,
     rules::programs::backends::ExternalIdentity,
-    traits::{
-        accounts::UserRecord,
-        documents::Record,
-        kinds::{kind, SLOTS},
-    },
+    traits::{accounts::UserRecord, documents::Record},
 };
 
-use super::access::ProviderProfile;
 use crate::{
     accounts::joining::{Entrance, Invitation, Newcomer},
     audit::Action,
-    context::Operations,
+    directory::identities::IdentityOwner,
     error::{Error, NextStep},
     notices::Notice,
+    policy::Registration,
     principal::{Principal, SignedIn},
-    server::settings::Registration,
+    provider_sessions::ProviderProfile,
+    sign_in::SignIns,
     validate::Validator,
 };
 
@@ -36,39 +32,7 @@ const NAME_TRIES: u32 = 10;
 /// Characters at the end of a name that are kept free for such a number.
 const NUMBER_CHARS: usize = 6;
 
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct IdentityOwner {
-    /// A hash of issuer and subject.
-    id: u128,
-    user: UserId,
-    /// The name with which the account is to be created. Simultaneous first sign-ins therefore create the same account.
-    name: String,
-}
-
-impl IdentityOwner {
-    pub(crate) fn key_of(issuer: &str, subject: &str) -> (u128, u128) {
-        // An issuer is a URL, and has no zero byte.
-        let hash = blake3::derive_key(
-            "rookery 2026-12 identity at a provider",
-            [issuer, subject].join("\0").as_bytes(),
-        );
-        let id = u128::from_be_bytes(std::array::from_fn(|at| hash[at]));
-        (id % SLOTS, id)
-    }
-}
-
-impl Record for IdentityOwner {
-    kind! {
-        name: "identity_owner", owner: Server, retention: Permanent, since: V0_3, other_users: RemovedByErasure,
-        restore: Custom("accounts"), archive: Omitted("links to identity providers"),
-    }
-
-    fn key(&self) -> (u128, u128) {
-        (self.id % SLOTS, self.id)
-    }
-}
-
-impl Operations {
+impl SignIns {
     /// Removes the caller's link to a provider, with the role and the rooms that it has granted. The caller's device stays signed in if
     /// the account has no other provider.
     ///
@@ -80,14 +44,14 @@ impl Operations {
         provider: &str,
         password: Option<&str>,
     ) -> Result<(), Error> {
-        self.confirm_unless_new(caller, password).await?;
+        self.sessions.confirm_unless_new(caller, password).await?;
         let (settings, identities) =
-            (&self.provider(provider)?.settings, self.identities(caller.user).await?);
+            (&self.directory.provider(provider)?.settings, self.directory.identities(caller.user).await?);
         let found = identities.iter().find(|identity| identity.issuer == settings.issuer);
         let identity = found
             .ok_or_else(|| Error::new(ErrorCode::NotFound, "your account is not linked to this provider"))?;
-        let account = self.own_record(caller.user).await?;
-        if self.settings().await?.requires_provider_of(account.kind) {
+        let account = self.directory.own_record(caller.user).await?;
+        if self.server_rights.settings().await?.requires_provider_of(account.kind) {
             return Err(Error::new(ErrorCode::Forbidden, "this server requires single sign-on"));
         }
         let has_password = self.policy.passwords && !account.password_hash.is_empty();
@@ -96,7 +60,7 @@ impl Operations {
         }
         // First, so that no failure leaves the account unlinked without a notice.
         let notice = Notice::Unlinked { user: account.name, provider: settings.label.clone() };
-        self.tell_administrators(caller.user, self.random.bits(), &notice).await?;
+        self.notices.tell_administrators(caller.user, self.random.bits(), &notice).await?;
         Box::pin(self.remove_link(caller.into(), identity, (identities.len() == 1).then_some(caller))).await
     }
 
@@ -105,9 +69,9 @@ impl Operations {
     /// # Errors
     /// `conflict` if they have none.
     pub async fn unlink(&self, by: Principal, user: UserId) -> Result<(), Error> {
-        self.require_administrator(by).await?;
-        self.person(user).await?;
-        let identities = self.identities(user).await?;
+        self.server_rights.require_administrator(by).await?;
+        self.directory.person(user).await?;
+        let identities = self.directory.identities(user).await?;
         if identities.is_empty() {
             // An earlier attempt may have failed at this step.
             self.settle_protection(user).await?;
@@ -122,24 +86,6 @@ impl Operations {
         Ok(())
     }
 
-    /// From then on, this identity no longer signs in to its account.
-    pub(crate) async fn release_identity(&self, identity: &ExternalIdentity) -> Result<(), Error> {
-        if self.owner_of(&identity.issuer, &identity.subject).await? == Some(identity.user) {
-            self.records::<IdentityOwner>()
-                .delete(IdentityOwner::key_of(&identity.issuer, &identity.subject))
-                .await?;
-        }
-        Ok(())
-    }
-
-    pub(super) async fn owner_of(&self, issuer: &str, subject: &str) -> Result<Option<UserId>, Error> {
-        Ok(self
-            .records::<IdentityOwner>()
-            .get(IdentityOwner::key_of(issuer, subject))
-            .await?
-            .map(|owner| owner.user))
-    }
-
     /// The account of an identity, which is created if there is none. It also completes what a crash has interrupted.
     pub(super) async fn account_of(
         &self,
@@ -149,7 +95,7 @@ impl Operations {
         address: IpAddr,
     ) -> Result<UserRecord, Error> {
         let issuer = &provider.settings.issuer;
-        let known = match self.owner_of(issuer, claims.subject()).await? {
+        let known = match self.directory.owner_of(issuer, claims.subject()).await? {
             Some(user) => self.store.user(user).await?.filter(|account| !account.is_erased()),
             None => None,
         };
@@ -179,10 +125,11 @@ impl Operations {
         let user = caller.user;
         self.claim_identity(user, caller.address, provider, &login.claims).await?;
         // A device that has come through another provider stays with that one.
-        if self.provider_access(user).await?.devices().all(|device| device != caller.device) {
-            self.note_provider_session(user, caller.device, provider, login).await?;
+        if self.provider_sessions.provider_access(user).await?.devices().all(|device| device != caller.device)
+        {
+            self.provider_sessions.note_provider_session(user, caller.device, provider, login).await?;
         }
-        self.expire_strays(user, Millis::MAX).await?;
+        self.provider_sessions.expire_strays(user, Millis::MAX).await?;
         self.apply_claims(user, provider, &login.claims).await
     }
 
@@ -196,7 +143,7 @@ impl Operations {
     ) -> Result<(), Error> {
         let (issuer, subject) = (provider.settings.issuer.clone(), claims.subject().to_owned());
         let key = IdentityOwner::key_of(&issuer, &subject);
-        let seen: Option<IdentityOwner> = self.records().get(key).await?;
+        let seen: Option<IdentityOwner> = self.store.records().get(key).await?;
         let holder = self.store.user(seen.as_ref().map_or(user, |owner| owner.user)).await?;
         let is_free = holder.is_none_or(|holder| holder.user == user || holder.is_erased());
         if !is_free
@@ -209,9 +156,10 @@ impl Operations {
         }
         self.protect(user).await?;
         self.store_identity(&ExternalIdentity { user, issuer: issuer.clone(), subject }).await?;
-        self.change_access(user, |access| access.link_request = None).await?;
+        self.provider_sessions.change_access(user, |access| access.link_request = None).await?;
         self.settle_protection(user).await?;
-        self.audit(Principal::User(user, address).action(Action::AccountLinked, user).with_detail(issuer))
+        self.audit
+            .record(Principal::User(user, address).action(Action::AccountLinked, user).with_detail(issuer))
             .await;
         Ok(())
     }
@@ -223,25 +171,26 @@ impl Operations {
         stays: Option<SignedIn>,
     ) -> Result<(), Error> {
         let (user, issuer) = (identity.user, &identity.issuer);
-        self.release_identity(identity).await?;
+        self.directory.release_identity(identity).await?;
         self.grant(user, issuer, None).await?;
-        let is_last = self.identities(user).await?.len() == 1;
+        let is_last = self.directory.identities(user).await?.len() == 1;
         let kept = stays.map(|caller| caller.device);
-        self.end_provider_sessions(
-            user,
-            |session| is_last || session.issuer == *issuer,
-            kept,
-            "the account was unlinked",
-        )
-        .await?;
+        self.provider_sessions
+            .end_provider_sessions(
+                user,
+                |session| is_last || session.issuer == *issuer,
+                kept,
+                "the account was unlinked",
+            )
+            .await?;
         if is_last {
-            self.delete_access(user).await?;
+            self.provider_sessions.delete_access(user).await?;
         } else {
-            self.change_access(user, |access| _ = access.profiles.remove(issuer)).await?;
+            self.provider_sessions.change_access(user, |access| _ = access.profiles.remove(issuer)).await?;
         }
-        self.records::<ExternalIdentity>().delete(identity.key()).await?;
+        self.store.records::<ExternalIdentity>().delete(identity.key()).await?;
         self.settle_protection(user).await?;
-        self.try_audit(by.action(Action::AccountUnlinked, user).with_detail(issuer)).await
+        self.audit.try_record(by.action(Action::AccountUnlinked, user).with_detail(issuer)).await
     }
 
     /// An account has one identity at each provider. A second one is released again.
@@ -251,11 +200,11 @@ impl Operations {
             stored = found;
             stored.is_none().then(|| identity.clone())
         };
-        self.records().change(identity.key(), create).await?;
+        self.store.records().change(identity.key(), create).await?;
         if stored.is_none_or(|stored| stored == *identity) {
             return Ok(());
         }
-        self.release_identity(identity).await?;
+        self.directory.release_identity(identity).await?;
         Err(Error::new(ErrorCode::Conflict, "this account is linked to another user of this provider"))
     }
 
@@ -271,7 +220,7 @@ impl Operations {
         }
         // An invitation counts even if its link was not opened, so that a guest does not become a member.
         let mailed = match claims.trusted_email(&provider.settings).filter(|_| invitation.is_none()) {
-            Some(email) => self.invitation_mailed_to(email).await?,
+            Some(email) => self.accounts.invitation_mailed_to(email).await?,
             None => None,
         };
         let invitation = invitation.or(mailed.as_ref());
@@ -287,7 +236,7 @@ impl Operations {
             user_name_of(claims.handles()),
         );
         for attempt in 1..=NAME_TRIES {
-            let seen: Option<IdentityOwner> = self.records().get(key).await?;
+            let seen: Option<IdentityOwner> = self.store.records().get(key).await?;
             if let Some(owner) = &seen
                 && let Some(account) =
                     self.create_claimed(owner, provider, claims, invitation, address).await?
@@ -314,7 +263,8 @@ impl Operations {
     }
 
     async fn needs_invitation(&self, provider: &Provider) -> Result<bool, Error> {
-        Ok(provider.settings.admits_the_public() && self.settings().await?.registration != Registration::Open)
+        Ok(provider.settings.admits_the_public()
+            && self.server_rights.settings().await?.registration != Registration::Open)
     }
 
     /// Refuses a new user whose verified address an account has confirmed, if they could link that account. They can't if it belongs to
@@ -332,13 +282,13 @@ impl Operations {
         claims: &Claims,
     ) -> Result<(), Error> {
         let issuer = &provider.settings.issuer;
-        if self.owner_of(issuer, claims.subject()).await? == Some(holder.user) {
+        if self.directory.owner_of(issuer, claims.subject()).await? == Some(holder.user) {
             // A simultaneous sign-in has just created it.
             return Ok(());
         }
-        let linked = self.identities(holder.user).await?;
+        let linked = self.directory.identities(holder.user).await?;
         let can_sign_in =
-            linked.is_empty() || linked.iter().any(|one| self.provider_of(&one.issuer).is_some());
+            linked.is_empty() || linked.iter().any(|one| self.directory.provider_of(&one.issuer).is_some());
         if !can_sign_in || linked.iter().any(|one| one.issuer == *issuer) {
             tracing::warn!(holder = %holder.user, "a new user of a provider has the e-mail address of another account");
             return Ok(());
@@ -364,12 +314,12 @@ impl Operations {
         }
         similar.retain(|old| old.user != new.user && old.kind.is_person() && !old.is_erased());
         let Some(old) = similar.into_iter().next() else { return Ok(()) };
-        if self.identities(old.user).await?.iter().any(|one| one.issuer == settings.issuer) {
+        if self.directory.identities(old.user).await?.iter().any(|one| one.issuer == settings.issuer) {
             return Ok(());
         }
         let notice =
             Notice::SimilarAccount { user: new.name.clone(), to: old.name, provider: settings.label.clone() };
-        self.tell_administrators(new.user, new.user.as_u128(), &notice).await
+        self.notices.tell_administrators(new.user, new.user.as_u128(), &notice).await
     }
 
     /// The account that `owner` names. `None` if it is erased, or can't be created because its name is taken.
@@ -390,7 +340,7 @@ impl Operations {
                     display_name,
                     full_name,
                     protected: true,
-                    ..self.blank_record(user, name.clone())
+                    ..self.directory.blank_record(user, name.clone())
                 },
                 entrance: invitation
                     .map_or(Entrance::Free, |invitation| Entrance::Invited { invitation, is_needed }),
@@ -398,7 +348,7 @@ impl Operations {
                 verified_email: email,
                 joins_default_rooms: true,
             };
-            match self.admit(Principal::User(user, address), newcomer).await {
+            match self.accounts.admit(Principal::User(user, address), newcomer).await {
                 Ok(_) => {}
                 Err(Error::Fields { refusal, .. }) if refusal.code == ErrorCode::Taken => {}
                 Err(error) => return Err(error),
@@ -409,7 +359,12 @@ impl Operations {
 
     /// `false` if the stored owner is no longer the one that was `seen`.
     async fn replace_owner(&self, seen: Option<IdentityOwner>, new: IdentityOwner) -> Result<bool, Error> {
-        Ok(self.records().change(new.key(), |stored| (stored == seen).then(|| new.clone())).await?.is_some())
+        Ok(self
+            .store
+            .records()
+            .change(new.key(), |stored| (stored == seen).then(|| new.clone()))
+            .await?
+            .is_some())
     }
 }
 

@@ -9,13 +9,13 @@ use store::traits::accounts::UserRecord;
 
 use super::identities::user_name_of;
 use crate::{
-    accounts::imported::ImportedHolder,
-    auth::sign_ins::disabled,
-    context::Operations,
+    credentials::sign_ins::disabled,
+    directory::imported::ImportedHolder,
     error::{Error, NextStep},
+    sign_in::SignIns,
 };
 
-impl Operations {
+impl SignIns {
     /// The account that this identity has claimed now. `None` if no import knows its user.
     pub(super) async fn claim_or_refuse_imported(
         &self,
@@ -32,7 +32,7 @@ impl Operations {
         }
         // An address that is not verified claims nothing, but it is enough to refuse.
         let holder = match claims.stated_email() {
-            Some(email) => self.imported_holder(email).await?,
+            Some(email) => self.directory.imported_holder(email).await?,
             None => None,
         };
         match holder {
@@ -40,7 +40,7 @@ impl Operations {
                 if provider.settings.claim_imported && trusted.is_some() =>
             {
                 self.claim_identity(account.user, address, provider, claims).await?;
-                self.finish_claim(&account, address).await.map(|()| Some(account))
+                self.accounts.finish_claim(&account, address).await.map(|()| Some(account))
             }
             Some(ImportedHolder::Unclaimed { .. }) => Err(Error::NextStep(NextStep::ClaimAccount)),
             Some(ImportedHolder::Claimed(account)) => {
@@ -57,7 +57,7 @@ impl Operations {
         account: &UserRecord,
         claims: &Claims,
     ) -> Result<(), Error> {
-        let holders = self.imported_with_address(claims.stated_email().unwrap_or_default()).await?;
+        let holders = self.directory.imported_with_address(claims.stated_email().unwrap_or_default()).await?;
         if holders.is_empty() || holders.iter().any(|holder| holder.user == account.user) {
             return Ok(());
         }
@@ -80,11 +80,11 @@ impl Operations {
             else {
                 continue;
             };
-            if self.is_claimable(&account).await? {
+            if self.directory.is_claimable(&account).await? {
                 return Err(Error::NextStep(NextStep::ClaimAccount));
-            } else if account.is_closed() && self.claim_of(account.user).await?.is_some() {
+            } else if account.is_closed() && self.directory.claim_of(account.user).await?.is_some() {
                 return Err(disabled().into());
-            } else if self.is_imported(account.user).await? {
+            } else if self.directory.is_imported(account.user).await? {
                 self.refuse_beside(&account, provider, claims).await?;
             }
         }

@@ -3,19 +3,20 @@
 use identity::oidc::{Logout, OidcError};
 use store::traits::kinds::SLOTS;
 
-use super::{
-    access::{ProviderAccess, ProviderSession},
-    refusal,
+use super::refusal;
+use crate::{
+    error::Error,
+    provider_sessions::{ProviderAccess, ProviderSession},
+    sign_in::SignIns,
 };
-use crate::{context::Operations, error::Error};
 
-impl Operations {
+impl SignIns {
     /// Accepts a provider's back-channel logout. `form` is the body of its request.
     ///
     /// # Errors
     /// `invalid` unless the provider has signed it for this server.
     pub async fn log_out_by_provider(&self, provider: &str, form: &[u8]) -> Result<(), Error> {
-        let provider = self.provider(provider)?;
+        let provider = self.directory.provider(provider)?;
         let verified = Box::pin(provider.verify_logout(form, self.clock.now())).await;
         if let Err(OidcError::Invalid(reason)) = &verified {
             tracing::warn!(provider = provider.settings.name, reason, "a back-channel logout was refused");
@@ -32,10 +33,10 @@ impl Operations {
         };
         let mut users = Vec::new();
         match &subject {
-            Some(subject) => users.extend(self.owner_of(issuer, subject).await?),
+            Some(subject) => users.extend(self.directory.owner_of(issuer, subject).await?),
             None => {
                 for slot in 0..SLOTS {
-                    let all = self.records::<ProviderAccess>().list_all(slot).await?;
+                    let all = self.store.records::<ProviderAccess>().list_all(slot).await?;
                     users.extend(
                         all.iter()
                             .filter(|access| access.sessions.iter().any(is_meant))
@@ -45,7 +46,9 @@ impl Operations {
             }
         }
         for user in users {
-            self.end_provider_sessions(user, is_meant, None, "logout at the provider").await?;
+            self.provider_sessions
+                .end_provider_sessions(user, is_meant, None, "logout at the provider")
+                .await?;
         }
         Ok(())
     }

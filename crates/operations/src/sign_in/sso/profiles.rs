@@ -8,8 +8,9 @@ use store::traits::{
     emails::EmailConfirmation,
 };
 
-use super::access::ProviderProfile;
-use crate::{context::Operations, error::Error, notices::Notice, validate::Validator};
+use crate::{
+    error::Error, notices::Notice, provider_sessions::ProviderProfile, sign_in::SignIns, validate::Validator,
+};
 
 impl ProviderProfile {
     /// Leaves out a name or address that is not valid here.
@@ -26,7 +27,7 @@ impl ProviderProfile {
     }
 }
 
-impl Operations {
+impl SignIns {
     pub(super) async fn follow_profile(
         &self,
         user: UserId,
@@ -34,7 +35,8 @@ impl Operations {
         claims: &Claims,
     ) -> Result<(), Error> {
         let (issuer, new) = (&provider.settings.issuer, ProviderProfile::of(provider, claims));
-        let old = self.provider_access(user).await?.profiles.remove(issuer).unwrap_or_default();
+        let old =
+            self.provider_sessions.provider_access(user).await?.profiles.remove(issuer).unwrap_or_default();
         let mut new = ProviderProfile {
             name: new.name.or(old.name.clone()),
             email: new.email.or(old.email.clone()),
@@ -66,9 +68,10 @@ impl Operations {
                 user: account.name.clone(),
                 provider: provider.settings.label.clone(),
             };
-            self.tell_user_and_administrators(&account, self.random.bits(), &notice).await?;
+            self.notices.tell_user_and_administrators(&account, self.random.bits(), &notice).await?;
         }
-        self.change_access(user, |access| _ = access.profiles.insert(issuer.clone(), new.clone()))
+        self.provider_sessions
+            .change_access(user, |access| _ = access.profiles.insert(issuer.clone(), new.clone()))
             .await
             .map(drop)
     }
@@ -88,6 +91,7 @@ impl Operations {
     /// What a provider calls a user: their e-mail address, or else their name.
     pub(crate) async fn name_at_provider(&self, user: UserId, issuer: &str) -> Result<Option<String>, Error> {
         Ok(self
+            .provider_sessions
             .provider_access(user)
             .await?
             .profiles

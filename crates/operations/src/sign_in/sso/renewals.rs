@@ -8,11 +8,11 @@ use protocol::{Millis, UserId};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    access::{ProviderAccess, ProviderSession, UserInfoLevel},
-    grace::ProviderUptime,
+use crate::{
+    error::Error,
+    provider_sessions::{ProviderAccess, ProviderSession, UserInfoLevel, uptime::ProviderUptime},
+    sign_in::SignIns,
 };
-use crate::{context::Operations, error::Error};
 
 /// How long a session lasts while its provider is down, or can't be asked about it.
 const MAX_UNCONFIRMED: Millis = 24 * 60 * 60_000;
@@ -33,7 +33,7 @@ pub(super) struct Round<'a> {
     pub(super) stop: &'a CancellationToken,
 }
 
-impl Operations {
+impl SignIns {
     pub(super) async fn check_user(&self, seen: ProviderAccess, round: &Round<'_>) -> Result<(), Error> {
         let (user, now) = (seen.user, self.clock.now());
         let mut gone = Vec::new();
@@ -44,7 +44,7 @@ impl Operations {
         }
         // A crash may have interrupted the linking of this account.
         if seen.checked_at == 0 {
-            self.expire_strays(user, now.saturating_sub(LISTING_TIME)).await?;
+            self.provider_sessions.expire_strays(user, now.saturating_sub(LISTING_TIME)).await?;
         }
         // Only one server may use a refresh token: a provider takes a second use for theft.
         let mut is_claimed = false;
@@ -57,7 +57,7 @@ impl Operations {
                 access.start_grace_period(round.uptime);
             }
         };
-        let claimed = self.change_access(user, claim).await?;
+        let claimed = self.provider_sessions.change_access(user, claim).await?;
         if !is_claimed {
             return Ok(());
         }
@@ -73,12 +73,14 @@ impl Operations {
         session: &ProviderSession,
         round: &Round<'_>,
     ) -> Result<(), Error> {
-        let (provider, now) = (self.provider_of(&session.issuer), self.clock.now());
+        let (provider, now) = (self.directory.provider_of(&session.issuer), self.clock.now());
         let age = Duration::from_millis(now.saturating_sub(session.issued_at));
         if provider.and_then(|provider| provider.settings.max_session).is_some_and(|longest| age >= longest) {
             return self.end_unless_renewed(user, session, "the session has reached its longest age").await;
         }
-        if let Some(provider) = provider.filter(|provider| self.remaining_pause(provider).is_zero()) {
+        if let Some(provider) =
+            provider.filter(|provider| self.provider_sessions.remaining_pause(provider).is_zero())
+        {
             self.renew(user, provider, session, round).await?;
         }
         if now < session.confirmed_at + MAX_UNCONFIRMED {
@@ -94,7 +96,7 @@ impl Operations {
         session: &ProviderSession,
         round: &Round<'_>,
     ) -> Result<(), Error> {
-        let vault = self.auth.vault().await?;
+        let vault = self.credentials.vault().await?;
         let Some(credential) = session.credential.as_ref().and_then(|sealed| vault.open(user, sealed)) else {
             return Ok(());
         };
@@ -103,14 +105,18 @@ impl Operations {
             Ok(None) => {}
             Err(OidcError::Replaced) => self.join_newest_or_end(user, session).await?,
             Err(OidcError::Refused(reason)) => self.end_unless_renewed(user, session, &reason).await?,
-            Err(OidcError::RateLimited(asked)) => self.pause_provider(provider, asked, round.period),
+            Err(OidcError::RateLimited(asked)) => {
+                self.provider_sessions.pause_provider(provider, asked, round.period)
+            }
             // Dex reports a user whom its connector refuses like an outage of that connector.
-            Err(OidcError::Failed(_)) if self.has_renewed_within(provider, round.period) => {
+            Err(OidcError::Failed(_))
+                if self.provider_sessions.has_renewed_within(provider, round.period) =>
+            {
                 let doubted = ProviderSession { doubts: session.doubts + 1, ..session.clone() };
                 self.store_result(user, session, &doubted, round).await?;
             }
             Err(error) => {
-                self.note_provider_works(provider, false);
+                self.provider_sessions.note_provider_works(provider, false);
                 tracing::warn!(provider = provider.settings.name, %error, "can't ask an identity provider about a session");
             }
         }
@@ -125,11 +131,11 @@ impl Operations {
         renewal: Renewal,
         round: &Round<'_>,
     ) -> Result<(), Error> {
-        self.note_renewal(provider);
+        self.provider_sessions.note_renewal(provider);
         if let UserInfoResult::RateLimited(asked) = renewal.user_info {
-            self.pause_provider(provider, asked, round.period);
+            self.provider_sessions.pause_provider(provider, asked, round.period);
         }
-        let credential = Some(self.auth.vault().await?.seal(user, &renewal.credential, &*self.random));
+        let credential = Some(self.credentials.vault().await?.seal(user, &renewal.credential, &*self.random));
         let mut renewed = ProviderSession { credential, ..session.clone() };
         // Some providers renew the tokens of a disabled user, and only say less about that user than before.
         match UserInfoLevel::of(renewal.user_info) {
@@ -184,12 +190,12 @@ impl Operations {
                 access.confirm(&new.issuer, round.uptime);
             }
         };
-        let mut stored = self.change_access(user, replace).await;
+        let mut stored = self.provider_sessions.change_access(user, replace).await;
         for attempt in 1..STORE_TRIES {
             let Err(error) = &stored else { break };
             tracing::warn!(%error, "can't store a provider's new refresh token: trying again");
             let is_stopping = round.stop.run_until_cancelled(sleep(STORE_PAUSE * attempt)).await.is_none();
-            stored = self.change_access(user, replace).await;
+            stored = self.provider_sessions.change_access(user, replace).await;
             if is_stopping {
                 break;
             }
@@ -203,7 +209,7 @@ impl Operations {
                 access.join_newest(place);
             }
         };
-        self.change_access(user, join).await?;
+        self.provider_sessions.change_access(user, join).await?;
         self.end_unless_renewed(user, session, "the provider no longer accepts the refresh token").await
     }
 
@@ -213,7 +219,9 @@ impl Operations {
         session: &ProviderSession,
         reason: &str,
     ) -> Result<(), Error> {
-        self.end_provider_sessions(user, |stored| is_same(stored, session), None, reason).await
+        self.provider_sessions
+            .end_provider_sessions(user, |stored| is_same(stored, session), None, reason)
+            .await
     }
 }
 

@@ -172,13 +172,18 @@ impl RestContext {
             .user_by_name(name.text.trim_start_matches('@'))
             .await?
             .filter(|account| !account.is_erased());
-        let account =
-            self.known_among(caller, Vec::from_iter(account.map(|account| account.user))).await?.pop();
+        let account = self
+            .accounts
+            .known_among(caller, Vec::from_iter(account.map(|account| account.user)))
+            .await?
+            .pop();
         for (taken, reading) in name.readings() {
             let people = match &account {
                 Some(account) if taken == 0 => vec![*account],
                 Some(_) if name.text.starts_with('@') => continue,
-                Some(_) | None => self.known_among(caller, self.people_called(&reading).await?).await?,
+                Some(_) | None => {
+                    self.accounts.known_among(caller, self.people_called(&reading).await?).await?
+                }
             };
             if !people.is_empty() {
                 return Ok((taken, people));

@@ -66,7 +66,9 @@ async fn check(steps: Vec<Step>) {
             Step::Room(field, value) => server.change_room(&ann, room, json!({ field: value })).await,
             Step::Block(true) => _ = server.put(&block).by(&ann).send().await,
             Step::Block(false) => _ = server.delete(&block).by(&ann).send().await,
-            Step::Erase => server.operations.erase_user(Principal::Operator, owner.id, &()).await.unwrap(),
+            Step::Erase => {
+                server.operations.deletion.erase_user(Principal::Operator, owner.id, &()).await.unwrap()
+            }
         }
         let of_bot = readable(&server, &bot, room).await;
         assert!(of_bot.is_subset(&readable(&server, &owner, room).await), "after {step:?}");

@@ -104,7 +104,7 @@ async fn the_administrators_of_the_server_open_reported_files_for_as_long_as_the
         .await
         .expect(204);
     ann.call("DELETE", &format!("/v1/rooms/{room}"), Value::Null).await.unwrap();
-    server.operations.purge_rooms(operations::Principal::Operator, Some(room)).await.unwrap();
+    server.operations.deletion.purge_rooms(operations::Principal::Operator, Some(room)).await.unwrap();
     server.files.remove_due().await.unwrap();
     let url = files(&boss).await.json()["items"][0]["url"].take();
     assert_eq!(server.get(url.as_str().unwrap()).send().await.expect(200).bytes, [0, 1][..]);

@@ -110,7 +110,7 @@ async fn rooms_learn_of_a_sign_out_after_a_crash_and_of_one_that_no_request_has_
     sleep(CHECKED).await;
     assert!(!ann.needs_commit(room).await);
     // The server ends before it has told any room.
-    server.operations.schedule_key_check(bob.user).await.unwrap();
+    server.operations.sessions.schedule_key_check(bob.user).await.unwrap();
     server.store.end_sign_in(phone.device).await.unwrap();
     sleep(CHECKED).await;
     assert!(ann.needs_commit(room).await);
@@ -129,7 +129,7 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
     bob.say(room, "Hello").await;
     assert_eq!(ids(&server, "key_backup", room.as_u128()).await.len(), 2);
-    server.operations.erase_user(Principal::Operator, bob.user, &()).await.unwrap();
+    server.operations.deletion.erase_user(Principal::Operator, bob.user, &()).await.unwrap();
     for kind in ["key_box", "key_packages"] {
         assert!(ids(&server, kind, bob.user.as_u128()).await.is_empty(), "{kind:?}");
     }
@@ -138,9 +138,7 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     ann.call("DELETE", &format!("/v1/rooms/{room}"), Value::Null).await.unwrap();
     let kept = async || {
         let mut counts = vec![ids(&server, "key_backup", room.as_u128()).await.len()];
-        for (kind, number) in
-            [("commit", 1), ("commit", 2), ("commit_group", 2), ("commit_summary", 1)]
-        {
+        for (kind, number) in [("commit", 1), ("commit", 2), ("commit_group", 2), ("commit_summary", 1)] {
             counts.push(stored(&server, kind, room, number).await.len());
         }
         counts
@@ -200,7 +198,7 @@ async fn a_device_whose_session_has_expired_early_stays_unlocked_while_others_go
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
     let mut phone = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
     let devices = [phone.device, server.sign_in("bob").await.device];
-    server.operations.expire_devices(bob.user, &devices, "logout at the provider").await.unwrap();
+    server.operations.sessions.expire_devices(bob.user, &devices, "logout at the provider").await.unwrap();
     assert!(ann.needs_commit(room).await);
     bob.keys.sync().await.unwrap();
     bob.say(room, "Meanwhile").await;

@@ -110,6 +110,7 @@ async fn import(server: &RestServer, users: impl Iterator<Item = Value>) {
     };
     server
         .operations
+        .archives
         .import(options, &FileAccess::off(), watch::channel(Default::default()).0)
         .await
         .unwrap();
@@ -128,7 +129,7 @@ async fn claim(server: &RestServer, token: &str) -> TestResponse {
 }
 
 async fn printed_link(server: &RestServer, name: &str) -> String {
-    let (url, _) = server.operations.create_claim_link(&account(server, name).await).await.unwrap();
+    let (url, _) = server.operations.accounts.create_claim_link(&account(server, name).await).await.unwrap();
     url.rsplit('/').next().unwrap().to_owned()
 }
 
@@ -150,7 +151,9 @@ impl Office {
                 server.administer(&self.boss, "POST claim-mails", json!({ "users": [id] })).await.expect(200);
                 claim(server, &secret_of(&server.mails().await[0], "claim")).await.expect(204);
             }
-            State::DisabledHere => server.operations.disable_account(Operator, id).await.unwrap(),
+            State::DisabledHere => {
+                server.operations.administration.disable_account(Operator, id).await.unwrap()
+            }
         }
     }
 
@@ -345,6 +348,6 @@ async fn the_addresses_of_earlier_imports_are_listed_after_the_update_and_erased
         server.post_json("/v1/accounts", request).await.refused("taken").json()["next_step"],
         "claim_account"
     );
-    server.operations.erase_user(Operator, account(&server, "fern").await.user, &()).await.unwrap();
+    server.operations.deletion.erase_user(Operator, account(&server, "fern").await.user, &()).await.unwrap();
     assert_eq!(listed().await, []);
 }

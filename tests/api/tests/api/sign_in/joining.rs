@@ -153,7 +153,7 @@ async fn an_account_that_no_client_has_registered_is_welcomed_once() {
     let welcome = async |user: &SignedInUser| {
         server.get("/v1/me/preferences").by(user).send().await.expect(200).json()["values"]["welcome"].take()
     };
-    server.operations.create_account(Operator, "bob", PASSWORD).await.unwrap();
+    server.operations.accounts.create_account(Operator, "bob", PASSWORD).await.unwrap();
     let ann = provider.new_user(&server, "ann", &["staff"]).await;
     assert_eq!([welcome(&ann).await, welcome(&server.sign_in("bob").await).await], [true, true]);
     assert_eq!(welcome(&server.sign_up("eve").await).await, Value::Null);

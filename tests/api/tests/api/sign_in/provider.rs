@@ -184,6 +184,7 @@ pub(super) async fn check(server: &RestServer) {
     for slot in 0..SLOTS {
         server
             .operations
+            .sign_in
             .check_provider_sessions(slot, Duration::from_secs(2), Duration::ZERO, &CancellationToken::new())
             .await
             .unwrap();

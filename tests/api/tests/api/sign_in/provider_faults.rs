@@ -92,7 +92,7 @@ async fn the_checks_of_a_slot_are_spread_over_its_window() {
     let slot = provider.new_user(&server, "ann", &[]).await.id.as_u128() % SLOTS;
     let (before, stop) = (provider.token_requests().await, CancellationToken::new());
     let check_within =
-        |window| server.operations.check_provider_sessions(slot, Duration::ZERO, window, &stop);
+        |window| server.operations.sign_in.check_provider_sessions(slot, Duration::ZERO, window, &stop);
     let (slow, ()) = tokio::join!(check_within(Duration::from_secs(3_600)), async {
         let begun = Instant::now();
         check_within(Duration::from_secs(1)).await.unwrap();
@@ -150,7 +150,7 @@ async fn omitted_groups_are_explained_once_and_suspend_nobody_at_once() {
     assert_eq!(state_after(2, &server, &ann).await, "expired");
     assert!(provider.try_sign_in(&server, "ann").await.refused("forbidden").text.contains("too many"));
     assert_eq!(server.account_state(&ann).await, AccountState::Active);
-    assert!(server.operations.permissions(ann.id).await.unwrap().administration.is_none());
+    assert!(server.operations.server_rights.permissions(ann.id).await.unwrap().administration.is_none());
     assert_eq!(
         server.notices(&boss).await,
         [json!({ "type": "groups_omitted", "user": "ann", "provider": "staff" })]

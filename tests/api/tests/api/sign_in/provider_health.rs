@@ -4,9 +4,9 @@ use std::{sync::Arc, time::Duration};
 
 use operations::{
     Policy,
-    auth::resumption::SessionState,
+    administration::problems::{ClusterHealth, HealthSource},
+    credentials::resumption::SessionState,
     mail::Mail,
-    server::health::{ClusterHealth, HealthSource},
 };
 use serde_json::json;
 use tokio::time::timeout;
@@ -41,7 +41,7 @@ async fn health_shows_open_registration_an_outage_and_a_wrong_secret() {
     let provider = TestProvider::start("staff").await;
     let source: Arc<dyn HealthSource> = Arc::new(HealthyCluster);
     let server = server_of(vec![provider.with(staff_and_leads)]).await;
-    server.operations.set_health_source(Arc::downgrade(&source));
+    server.operations.administration.set_health_source(Arc::downgrade(&source));
     let boss = server.administrator("boss").await;
     let problems = async || column(&server.admin_get(&boss, "health").await["problems"], "/code");
     // On a busy machine, a slow provider may count as down.
@@ -53,7 +53,7 @@ async fn health_shows_open_registration_an_outage_and_a_wrong_secret() {
     eventually_async("the provider is back", async || problems().await.is_empty()).await;
 
     let server = server_of(vec![provider.with(|settings| settings.client_secret += "x")]).await;
-    server.operations.set_health_source(Arc::downgrade(&source));
+    server.operations.administration.set_health_source(Arc::downgrade(&source));
     let health = server.admin_get(&server.administrator("boss").await, "health").await;
     assert_eq!(health["providers_down"], json!(["staff"]));
 }
@@ -61,7 +61,7 @@ async fn health_shows_open_registration_an_outage_and_a_wrong_secret() {
 #[tokio::test]
 async fn after_the_last_provider_is_removed_its_sessions_end_and_health_names_what_is_left() {
     let watch = |server: &RestServer| {
-        Arc::clone(&server.operations)
+        Arc::clone(&server.operations.sign_in)
             .watch_provider_sessions(Duration::from_millis(160), CancellationToken::new())
     };
     let never = server_of(Vec::new()).await;
@@ -72,24 +72,24 @@ async fn after_the_last_provider_is_removed_its_sessions_end_and_health_names_wh
     let before = server_of(vec![provider.plain()]).await;
     let (boss, ann) = (before.administrator("boss").await, provider.new_user(&before, "ann", &[]).await);
     before.change_settings(&boss, json!({ "require_sso": true })).await;
-    before.operations.set_health_source(Arc::downgrade(&source));
+    before.operations.administration.set_health_source(Arc::downgrade(&source));
     assert_eq!(before.admin_get(&boss, "health").await["accounts_without_provider"], json!([]));
 
     let server = nth_server(1, before.store.clone(), Vec::new(), Policy::default()).await;
-    server.operations.set_health_source(Arc::downgrade(&source));
+    server.operations.administration.set_health_source(Arc::downgrade(&source));
     server.clock.advance(25 * 60 * MINUTE);
     server
         .post_json("/v1/sessions", json!({ "name": "boss", "password": PASSWORD }))
         .await
         .refused("forbidden");
-    let (link, _) = server.operations.create_sign_in_link(boss.id).await.unwrap();
+    let (link, _) = server.operations.sign_in.create_sign_in_link(boss.id).await.unwrap();
     let boss =
         signed_in(&server.post_json("/v1/sessions/token", json!({ "token": link.rsplit('/').next() })).await);
     let health = server.admin_get(&boss, "health").await;
     assert_eq!(column(&health["problems"], "/code"), ["sso_unenforced", "provider_removed"]);
     assert_eq!(column(&health["accounts_without_provider"], "/name"), ["ann"]);
     let has_expired =
-        async || server.operations.auth.session_state(ann.device).await == Ok(SessionState::Expired);
+        async || server.operations.credentials.session_state(ann.device).await == Ok(SessionState::Expired);
     assert!(!has_expired().await);
     tokio::select! {
         () = watch(&server) => panic!("the check has stopped"),
@@ -108,7 +108,7 @@ async fn health_finds_an_account_that_an_earlier_server_creates_within_ten_minut
     let before = server_of(vec![provider.plain()]).await;
     before.administrator("boss").await;
     let server = nth_server(1, before.store.clone(), Vec::new(), Policy::default()).await;
-    server.operations.set_health_source(Arc::downgrade(&source));
+    server.operations.administration.set_health_source(Arc::downgrade(&source));
     let named = async || {
         let health = server.admin_get(&server.sign_in("boss").await, "health").await;
         column(&health["accounts_without_provider"], "/name")

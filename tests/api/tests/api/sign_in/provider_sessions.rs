@@ -41,7 +41,8 @@ async fn groups_give_the_role_and_rooms_and_take_away_only_what_they_gave() {
                 .unwrap()
                 .is_some_and(|one| one.state == MemberState::Joined)
         };
-        let is_administrator = server.operations.permissions(ann.id).await.unwrap().administration.is_some();
+        let is_administrator =
+            server.operations.server_rights.permissions(ann.id).await.unwrap().administration.is_some();
         [is_administrator, is_in(secret).await, is_in(open).await]
     };
     assert_eq!(with_groups(json!(["staff", "leads"])).await, [true, true, true]);
@@ -54,7 +55,7 @@ async fn groups_give_the_role_and_rooms_and_take_away_only_what_they_gave() {
     assert_eq!(with_groups(json!(["leads"])).await, [false, false, true]);
     assert_eq!(server.state_of(&ann).await, "expired", "she may no longer enter");
 
-    server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
+    server.operations.administrators.appoint(Principal::Operator, ann.id).await.unwrap();
     provider.account("ann", json!({ "groups": ["staff", "leads"] })).await;
     provider.configure(json!({ "claims_in": "userinfo", "refresh_tokens": false })).await;
     provider.sign_in(&server, "ann").await;

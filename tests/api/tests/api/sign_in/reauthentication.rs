@@ -33,7 +33,7 @@ async fn after_a_sign_out_from_elsewhere_the_provider_has_to_authenticate_again(
                     .await
                     .expect(204)
             }
-            _ => server.operations.revoke_account(Operator, phone.id).await.unwrap(),
+            _ => server.operations.administration.revoke_account(Operator, phone.id).await.unwrap(),
         }
         server.clock.advance(MINUTE);
         assert_eq!(

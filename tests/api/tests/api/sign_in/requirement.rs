@@ -31,7 +31,7 @@ async fn administrators_are_told_of_an_unlinking_and_can_make_a_password_good_on
     server.change_settings(&boss, json!({ "require_sso": true })).await;
     server.register_with("eve", json!({})).await.refused("forbidden");
     server.administer(&boss, &format!("POST users/{}/suspend", boss.id), json!({})).await.refused("conflict");
-    server.operations.suspend_account(Operator, ann.id).await.unwrap();
+    server.operations.account_states.suspend_account(Operator, ann.id).await.unwrap();
     let refusal = server.try_password("ann", None).await.refused("forbidden").json();
     assert_eq!(refusal["next_step"], "use_provider");
     assert_eq!(server.account_state(&ann).await, Suspended);
@@ -63,23 +63,30 @@ async fn unlinked_members_are_asked_once_and_then_suspended_but_guests_are_not()
     let guest = signed_in(&server.register_with("guest", json!({ "invite": invite })).await.expect(201));
     for clock_error in [0, 60 * MINUTE, 0] {
         server.clock.set_error(clock_error.cast_signed());
-        server.operations.check_unlinked_members().await.unwrap();
+        server.operations.sign_in.check_unlinked_members().await.unwrap();
     }
     assert_eq!(server.notices(&ann).await, [json!({ "type": "sso_required", "days": 1 })]);
     let mails: Vec<_> = server.mails().await.into_iter().map(|mail| [mail.to, mail.subject]).collect();
     assert_eq!(mails, [["kim@example.org", "Link your account to single sign-on"]]);
     server.clock.advance(MINUTE);
-    server.operations.check_unlinked_members().await.unwrap();
+    server.operations.sign_in.check_unlinked_members().await.unwrap();
     assert_eq!(server.account_state(&ann).await, Active, "only the provider's uptime counts");
-    assert!(server.operations.count_provider_uptime(std::time::Duration::from_millis(MINUTE)).await.unwrap());
-    server.operations.check_unlinked_members().await.unwrap();
+    assert!(
+        server
+            .operations
+            .provider_sessions
+            .count_provider_uptime(std::time::Duration::from_millis(MINUTE))
+            .await
+            .unwrap()
+    );
+    server.operations.sign_in.check_unlinked_members().await.unwrap();
     for (user, state) in [(&ann, Suspended), (&boss, Suspended), (&guest, Active), (&linked, Active)] {
         assert_eq!(server.account_state(user).await, state, "{}", user.name);
     }
     server.sign_in("guest").await;
 
     // The way back for an administrator who has locked themselves out.
-    let (link, _) = server.operations.create_sign_in_link(boss.id).await.unwrap();
+    let (link, _) = server.operations.sign_in.create_sign_in_link(boss.id).await.unwrap();
     let session = server.post_json("/v1/sessions/token", json!({ "token": link.rsplit('/').next() })).await;
     server.change_settings(&signed_in(&session.expect(200)), json!({ "require_sso": false })).await;
     server.me(&server.sign_in("ann").await).await;

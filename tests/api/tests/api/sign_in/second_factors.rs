@@ -68,8 +68,7 @@ async fn each_code_works_once_and_only_with_the_password_also_after_a_reset_of_t
     let ann = server.sign_up("ann").await;
     let (app, added) = server.add_app(&server.setup_token(&ann).await).await;
     let recovery = added["recovery_codes"][0].as_str().unwrap();
-    let stored =
-        server.store.documents("second_factors", ann.id.as_u128(), 0).await.unwrap().remove(0).1;
+    let stored = server.store.documents("second_factors", ann.id.as_u128(), 0).await.unwrap().remove(0).1;
     assert!(
         !stored.contains(&app.text())
             && !stored.contains(&recovery.replace('-', ""))
@@ -82,7 +81,7 @@ async fn each_code_works_once_and_only_with_the_password_also_after_a_reset_of_t
     );
 
     server.clock.advance(MINUTE);
-    let (link, _) = server.operations.create_reset_link(Principal::Operator, ann.id).await.unwrap();
+    let (link, _) = server.operations.accounts.create_reset_link(Principal::Operator, ann.id).await.unwrap();
     server
         .put("/v1/password-reset")
         .json(json!({ "token": link.rsplit('/').next(), "new_password": PASSWORD }))
@@ -193,7 +192,7 @@ async fn a_passkey_signs_in_alone_and_confirms_for_five_minutes() {
         .post_json("/v1/sessions/passkey", server.answer_of(&mut passkey).await)
         .await
         .refused("unauthenticated");
-    server.operations.disable_account(Principal::Operator, eve.id).await.unwrap();
+    server.operations.administration.disable_account(Principal::Operator, eve.id).await.unwrap();
     server.post_json("/v1/sessions/passkey", server.answer_of(&mut of_eve).await).await.refused("disabled");
 }
 

@@ -45,9 +45,9 @@ async fn an_account_belongs_to_issuer_and_subject_and_never_to_an_equal_name_or_
         .await
         .refused("unauthenticated");
 
-    server.operations.disable_account(Principal::Operator, ann.id).await.unwrap();
+    server.operations.administration.disable_account(Principal::Operator, ann.id).await.unwrap();
     staff.try_sign_in(&server, "1").await.refused("disabled");
-    server.operations.erase_user(Principal::Operator, ann.id, &()).await.unwrap();
+    server.operations.deletion.erase_user(Principal::Operator, ann.id, &()).await.unwrap();
     assert_eq!(staff.sign_in(&server, "1").await.name, "anna", "an erased account never comes back");
 
     partners.account("2", json!({})).await;
@@ -156,7 +156,7 @@ async fn a_linked_account_signs_in_and_confirms_only_through_its_provider() {
     assert!(
         server.try_password("ann", None).await.refused("forbidden").text.contains("signs in through staff")
     );
-    assert!(server.operations.create_reset_link(Principal::Operator, ann.id).await.is_err());
+    assert!(server.operations.accounts.create_reset_link(Principal::Operator, ann.id).await.is_err());
     server.delete("/v1/me/identities/staff").by(&bob).send().await.refused("conflict");
 
     server.clock.advance(6 * MINUTE);
@@ -179,7 +179,7 @@ async fn a_linked_account_signs_in_and_confirms_only_through_its_provider() {
     );
     server.try_password("ann", None).await.expect(200);
     assert_ne!(provider.sign_in(&server, "a").await.id, ann.id);
-    server.operations.unlink(Principal::Operator, bob.id).await.unwrap();
+    server.operations.sign_in.unlink(Principal::Operator, bob.id).await.unwrap();
     assert_eq!(server.state_of(&bob).await, "expired");
 }
 
@@ -205,11 +205,17 @@ async fn without_passwords_the_operator_still_lets_an_administrator_in_while_the
         .refused("forbidden");
     server.post_json("/v1/password-reset", json!({ "name": "ann" })).await.refused("forbidden");
 
-    assert!(before.operations.create_sign_in_link(ann.id).await.is_err(), "her password works there");
-    assert!(server.operations.create_sign_in_link(ann.id).await.is_ok(), "she has no other way to link");
-    assert!(server.operations.create_sign_in_link(boss.id).await.is_err(), "linked, and no administrator");
-    server.operations.appoint(Principal::Operator, boss.id).await.unwrap();
-    let (link, _) = server.operations.create_sign_in_link(boss.id).await.unwrap();
+    assert!(before.operations.sign_in.create_sign_in_link(ann.id).await.is_err(), "her password works there");
+    assert!(
+        server.operations.sign_in.create_sign_in_link(ann.id).await.is_ok(),
+        "she has no other way to link"
+    );
+    assert!(
+        server.operations.sign_in.create_sign_in_link(boss.id).await.is_err(),
+        "linked, and no administrator"
+    );
+    server.operations.administrators.appoint(Principal::Operator, boss.id).await.unwrap();
+    let (link, _) = server.operations.sign_in.create_sign_in_link(boss.id).await.unwrap();
     let token = json!({ "token": link.rsplit('/').next() });
     let boss = signed_in(&server.post_json("/v1/sessions/token", token.clone()).await.expect(200));
     server.post_json("/v1/sessions/token", token).await.refused("not_found");

@@ -51,7 +51,8 @@ impl Company {
     /// Lets time pass, and returns whether it has counted.
     async fn count(&self, steps: u32) -> bool {
         self.server.clock.advance((STEP * steps).as_millis() as u64);
-        let has_counted = self.server.operations.count_provider_uptime(STEP * steps).await.unwrap();
+        let has_counted =
+            self.server.operations.provider_sessions.count_provider_uptime(STEP * steps).await.unwrap();
         check(&self.server).await;
         has_counted
     }

@@ -2,7 +2,8 @@
 
 use archive::{
     format::{Room, RoomKind, User, UserKind},
-    plan::{self, Decision, Row, Subject},
+    plan,
+    plan::{Decision, Row, Subject},
 };
 use protocol::entry::Visibility;
 use store::traits::accounts::AccountKind;

@@ -93,11 +93,11 @@ impl RoomImport<'_> {
             // Without the entry, a member whom the archives know counts as imported.
             let is_forgotten = member.joined_seq < self.first_stored
                 && (self.import.people.contains(member.user)
-                    || self.import.operations.is_imported(member.user).await?);
+                    || self.import.operations.directory.is_imported(member.user).await?);
             if !is_forgotten && !self.imported_memberships.contains(&member.joined_seq) {
                 continue;
             }
-            let account = self.import.operations.existing_user(member.user).await?;
+            let account = self.import.operations.directory.existing_user(member.user).await?;
             let reads_anyway = roster.room.visibility == Visibility::Public
                 && !account.kind.is_restricted()
                 && change == Membership::Left;

@@ -15,11 +15,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use store::rules::{
     programs::bots::is_bot,
-    reading::{
-        pins::{self, MAX_PINS},
-        readable::Readable,
-        timeline::versions,
-    },
+    reading::{pins, pins::MAX_PINS, readable::Readable, timeline::versions},
 };
 
 use super::{Plan, RoomImport};

@@ -15,11 +15,11 @@ use store::{
 
 use super::{Plan, RoomImport};
 use crate::{
-    administration::rooms::is_named,
     archives::{
         import::{Import, survey::Survey},
         unavailable,
     },
+    directory::is_named,
     error::Error,
     principal::OPERATOR,
 };
