@@ -257,7 +257,9 @@ fn may_concern(
         }
         RoomCommand::Kick(_) => match subject.state {
             MemberState::Joined | MemberState::Invited => Ok(true),
-            MemberState::Left | MemberState::Kicked | MemberState::Banned => Ok(false),
+            // The webhooks and commands of a former member work until then.
+            MemberState::Left => Ok(subject.changed_seq > 0),
+            MemberState::Kicked | MemberState::Banned => Ok(false),
         },
         RoomCommand::Ban(_) => Ok(subject.state != MemberState::Banned),
         RoomCommand::Unban(_) => Ok(subject.state == MemberState::Banned),

@@ -283,10 +283,7 @@ test("a webhook is switched off and handed over", async () => {
   expect(await dialog().getByLabel("Replace tokens and secrets").isChecked()).toBe(true);
   await confirm("Hand over", PASSWORD);
   await sees("Handed over: 1 room, 0 bots and 2 webhooks.", page.locator("body"));
-  await sees("knows its address", item("Builds"));
-  await press("Renew address", item("Builds"));
-  await confirm("Renew address", PASSWORD);
-  const renewed = await dialog().getByLabel("Address", { exact: true }).inputValue();
+  const renewed = await dialog().getByLabel("Builds", { exact: true }).inputValue();
   const post = async (url: string) =>
     (
       await fetch(server.url + new URL(url).pathname, {

@@ -83,7 +83,7 @@ test("an administrator creates, replaces and revokes the key of a backend", asyn
   await new Backend(server.url, old).putMessageHook("https://thief.example/");
   await page.reload();
   await press("Revoke", replaced);
-  await dialog().getByText("Its webhook and message hook stay").waitFor();
+  await dialog().getByText("is paused until the backend sets it again").waitFor();
   await press("Revoke", dialog());
   await replaced.waitFor({ state: "detached" });
   expect([await statusWith(old), await statusWith(fresh)]).toEqual([401, 200]);

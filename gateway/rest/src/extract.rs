@@ -28,20 +28,20 @@ use crate::{
 /// [unknown fields](crate::unknown_fields).
 pub(crate) struct Json<T>(pub(crate) T);
 
-impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
+impl<T: DeserializeOwned + Send> FromRequest<Rest> for Json<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
         let reader = JsonReader::of(&request);
         let bytes = Bytes::from_request(request, rest).await.map_err(unreadable)?;
-        reader.parse(&bytes).map(Self)
+        reader.parse(&bytes).await.map(Self)
     }
 }
 
 /// The same, but the body may be empty or `null`.
 pub(crate) struct MaybeJson<T>(pub(crate) T);
 
-impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
+impl<T: DeserializeOwned + Default + Send> FromRequest<Rest> for MaybeJson<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
@@ -50,7 +50,7 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
         if bytes.is_empty() || (reader.content_type.is_some() && bytes.trim_ascii() == b"null") {
             return Ok(Self(T::default()));
         }
-        reader.parse(&bytes).map(Self)
+        reader.parse(&bytes).await.map(Self)
     }
 }
 
@@ -64,7 +64,7 @@ pub(crate) struct Confirmation {
 /// A JSON body of up to `MOST` bytes, and its size.
 pub(crate) struct LargeJson<T, const MOST: usize>(pub(crate) T, pub(crate) usize);
 
-impl<T: DeserializeOwned, const MOST: usize> FromRequest<Rest> for LargeJson<T, MOST> {
+impl<T: DeserializeOwned + Send, const MOST: usize> FromRequest<Rest> for LargeJson<T, MOST> {
     type Rejection = Problem;
 
     async fn from_request(mut request: Request, rest: &Rest) -> Result<Self, Problem> {
@@ -73,7 +73,7 @@ impl<T: DeserializeOwned, const MOST: usize> FromRequest<Rest> for LargeJson<T, 
         let read = timeout(rest.settings.request_timeout, Bytes::from_request(request, rest)).await;
         let read = read.map_err(|_| Problem::new(ErrorCode::Unavailable, "the body came too slowly"))?;
         let bytes = read.map_err(|rejection| unreadable_within(&rejection, MOST))?;
-        Ok(Self(reader.parse(&bytes)?, bytes.len()))
+        Ok(Self(reader.parse(&bytes).await?, bytes.len()))
     }
 }
 
@@ -103,10 +103,10 @@ impl JsonReader {
         Self { content_type, operation: Operation::of(request) }
     }
 
-    fn parse<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, Problem> {
+    async fn parse<T: DeserializeOwned + Send>(self, bytes: &[u8]) -> Result<T, Problem> {
         let content_type = self.content_type.ok_or_else(not_json)?;
         let bytes = cards::charset::to_utf8(content_type.to_str().ok(), bytes);
-        self.operation.parse(&bytes)
+        self.operation.parse(&bytes).await
     }
 }
 

@@ -68,6 +68,7 @@ pub(crate) async fn authenticate(
         }
     };
     let request = permissions::enforce(&rest, route.access, request).await?;
+    unknown_fields::refuse_unknown_parameters(route, request.uri())?;
     Ok(next.run(unknown_fields::refuse_unread_body(route, request).await?).await)
 }
 

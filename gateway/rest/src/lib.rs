@@ -123,7 +123,9 @@ pub fn router(parts: RestParts) -> Router {
         Some(cors) => routes.layer(cors),
         None => routes,
     };
+    let resources = unknown_fields::Resources(routes.clone().with_state(rest.clone()));
     routes
+        .layer(axum::Extension(resources))
         .layer(from_fn_with_state(rest.clone(), uploads::describe))
         .layer(axum::middleware::map_response(add_security_headers))
         .layer(from_fn_with_state(rest.clone(), guard::release_connection))

@@ -74,6 +74,7 @@ fn answer(hook: Option<MessageHook>) -> Result<Answer<MessageHookView>, Problem>
     } = hook.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this backend has no message hook"))?;
     let on_failure = if accepts_on_failure { HookFailurePolicy::Accept } else { HookFailurePolicy::Reject };
     let (last_failed_at, last_error) = last_failure.unzip();
+    let last_error = url.is_empty().then(|| Receiver::PAUSE_REASON.to_owned()).or(last_error);
     Ok(Answer(MessageHookView { url, secret, timeout_ms, on_failure, last_error, last_failed_at }))
 }
 

@@ -108,7 +108,7 @@ async fn in_range(
         return Err(Problem::field("to", format!("0 to {} later than from", RANGE - 1)));
     }
     let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
-    let Some(from) = readable.map(|readable| from.max(readable.first())).filter(|from| *from <= to) else {
+    let Some(from) = readable.and_then(|readable| (from..=to).find(|root| readable.contains(*root))) else {
         return Ok(Answer(All { items: Vec::new() }));
     };
     let replies = thread_replies(&*rest.store, room, from, to).await?;

@@ -111,3 +111,23 @@ async fn a_limit_from_before_the_update_applies_after_a_week() {
         assert_eq!(texts(&server, &server.sign_in("ann").await, room).await.len(), kept);
     }
 }
+
+#[tokio::test]
+async fn a_thread_is_not_listed_or_counted_after_its_first_message_has_expired() {
+    let server = server().await;
+    finalise(&server).await;
+    let (ann, room) = server.ann_and_room().await;
+    server.operations.deletion.set_retention(Operator, room, Some(MONTH)).await.unwrap();
+    let root = server.send_message(&ann, room, "Lunch?").await;
+    let reply = json!({ "kind": "reply", "target": root, "body": { "text": "At noon", "thread": true } });
+    server.send_entry(&ann, room, reply).await.expect(201);
+    for (days, threads) in [(0, 1), (31, 0)] {
+        server.clock.advance(days * DAY);
+        retain(&server, room).await;
+        let ann = server.sign_in("ann").await;
+        for path in ["/v1/threads".to_owned(), format!("/v1/rooms/{room}/threads?from=0&to=99")] {
+            let listed = server.get(&path).by(&ann).send().await.expect(200).json();
+            assert_eq!(listed["items"].as_array().unwrap().len(), threads, "{path}");
+        }
+    }
+}

@@ -390,16 +390,16 @@ impl Scene {
         if let Some(asker) = &self.asker {
             ask = ask.by(asker);
         }
-        if let Some(body) = self.body(route) {
-            ask = ask.json(body);
-        }
         if route.path.ends_with("/uploads") {
             ask = ask.header("tus-resumable", "1.0.0").header("upload-length", "10");
         }
         if route.method == Method::PUT && route.path.ends_with("/avatar") {
-            ask = ask.raw(PICTURE);
+            return ask.raw(PICTURE).send().await;
         }
-        ask.send().await
+        match self.body(route) {
+            Some(body) => ask.send_known(body).await,
+            None => ask.send().await,
+        }
     }
 }
 

@@ -307,3 +307,18 @@ async fn a_sender_for_discord_that_waits_gets_json() {
         server.entries_of_kind(&ann, room, "message").await[0]["seq"].to_string()
     );
 }
+
+#[tokio::test]
+async fn kicking_a_member_who_has_left_stops_their_webhook() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bob = server.new_member(&ann, room, "bob").await;
+    let role = server.put(&format!("/v1/rooms/{room}/members/{}/role", bob.id)).by(&ann);
+    role.json(json!({ "role": "admin" })).send().await.expect(204);
+    let hook = server.create_hook(&bob, room).await;
+    server.post(&format!("/v1/rooms/{room}/leave")).by(&bob).send().await.expect(204);
+    server.post(&hook).json(json!({ "text": "left" })).send().await.expect(200);
+    server.moderate(&ann, room, bob.id, "kick").await.expect(204);
+    server.post(&hook).json(json!({ "text": "kicked" })).send().await.expect(403);
+    assert_eq!(server.entries_of_kind(&ann, room, "message").await.len(), 1);
+}

@@ -244,3 +244,25 @@ async fn json_may_begin_with_a_byte_order_mark() {
     let room = request.raw("\u{feff}{\"name\":\"Größe\",\"visibility\":\"public\"}").send().await;
     assert_eq!(room.expect(201).json()["name"], "Größe");
 }
+
+#[tokio::test]
+async fn a_resource_is_sent_back_with_changes_that_take_effect_or_are_refused() {
+    let server = server().await;
+    let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    let (of_ann, of_room) = (format!("/v1/admin/users/{}", ann.id), format!("/v1/rooms/{room}"));
+    for (by, method, path, field, value) in [
+        (&boss, Method::PATCH, of_ann.as_str(), "state", json!("disabled")),
+        (&ann, Method::PATCH, &of_room, "encrypted", json!(true)),
+        (&ann, Method::PUT, "/v1/me/notifications", "paused_until", json!(1)),
+    ] {
+        let mut read = server.get(path).by(by).send().await.expect(200).json();
+        server.send_message(&ann, room, "Meanwhile").await;
+        let send = |resource| server.request(method.clone(), path).by(by).json(resource).send();
+        let unchanged = send(read.clone()).await;
+        assert!(unchanged.status.is_success(), "{path}: {}", unchanged.text);
+        read[field] = value;
+        assert_eq!(send(read).await.refused("invalid").fields(), [field]);
+    }
+    let refused = server.post(&format!("{of_room}/invites?max_uses=1")).by(&ann).send().await;
+    assert_eq!(refused.refused("invalid").fields(), ["max_uses"]);
+}
