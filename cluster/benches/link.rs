@@ -188,7 +188,7 @@ async fn over_plain_connection(folder: Option<&Path>) -> anyhow::Result<Cost> {
     let pem = |name: &str| folder.join(name);
     let chain = vec![CertificateDer::from_pem_file(pem("a/certificate.pem"))?];
     let key = PrivateKeyDer::from_pem_file(pem("a/key.pem"))?;
-    let provider = credentials::crypto_provider();
+    let provider = operator_files::crypto_provider();
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(pem("ca/ca.pem"))?)?;
     let server_config = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))

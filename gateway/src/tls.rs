@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use credentials::{CredentialError, Identity, Reloading};
+use operator_files::{CredentialError, Identity, Reloading};
 use rustls::ServerConfig;
 use tokio::{net::TcpStream, time::MissedTickBehavior};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
@@ -55,7 +55,7 @@ impl Certificates {
 
 fn config(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
     let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
-    let provider = credentials::crypto_provider();
+    let provider = operator_files::crypto_provider();
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()

@@ -9,7 +9,7 @@ use cluster::{
     gossip::{self, ClusterSecret, ClusterSecrets, Gossip, GossipSettings, NodeMetadata, NodeRole},
     link::{NodeTls, NodeTlsFiles},
 };
-use credentials::SharedSecret;
+use operator_files::SharedSecret;
 use store::{
     StoreError,
     drivers::scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},

@@ -6,7 +6,7 @@ use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
 use gateway::Frames;
 use identity::oidc::Provider;
-use operations::{OperationParts, Operations, credentials::Auth, mail::Mailer};
+use operations::{OperationParts, Operations, credentials::CredentialService, mail::Mailer};
 use rest::MessageSearch;
 use store::Store;
 use telemetry::Tracer;
@@ -74,10 +74,10 @@ impl NodeContext {
     }
 
     /// Loads the signing keys.
-    pub(crate) async fn start_auth(&self) -> Result<Arc<Auth>> {
+    pub(crate) async fn start_auth(&self) -> Result<Arc<CredentialService>> {
         let settings = settings::auth(&self.config)?;
         Ok(Arc::new(
-            Auth::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await?,
+            CredentialService::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await?,
         ))
     }
 
@@ -85,7 +85,7 @@ impl NodeContext {
     pub(crate) fn operations(
         &self,
         actors: &Actors,
-        auth: Arc<Auth>,
+        auth: Arc<CredentialService>,
         mailer: Option<Mailer>,
         providers: Vec<Provider>,
         search: Option<&MessageSearch>,

@@ -6,7 +6,7 @@ use actors::Rooms;
 use anyhow::{Context, Result};
 use files::{FileStorage, Objects, ProcessingOptions, S3Options, ScannerAddress, StorageOptions};
 use operations::{
-    credentials::Auth,
+    credentials::CredentialService,
     file_service::{FileAccess, FileParts, FileService, FileSettings},
 };
 use store::traits::notifications::FILES_KEY;
@@ -28,7 +28,7 @@ const MIB: u64 = 1024 * 1024;
 /// When the settings can't work, or the database is unavailable.
 pub(crate) async fn start(
     node: &NodeContext,
-    auth: &Auth,
+    auth: &CredentialService,
     rooms: &Rooms,
     removes_unused: bool,
 ) -> Result<FileAccess> {

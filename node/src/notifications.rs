@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::Actors;
 use anyhow::{Context, Result};
-use operations::credentials::Auth;
+use operations::credentials::CredentialService;
 use outbound::{GuardedClient, OutboundSettings};
 use push::{Fcm, Notifier, NotifierSettings, OpenKey, VapidKey, WebPush};
 use store::traits::notifications::PUSH_KEY;
@@ -28,7 +28,7 @@ impl Notifications {
     ///
     /// # Errors
     /// When the configuration of outgoing requests is invalid, or the store is unavailable.
-    pub(crate) async fn start(node: &NodeContext, auth: &Arc<Auth>, actors: &Actors) -> Result<Self> {
+    pub(crate) async fn start(node: &NodeContext, auth: &Arc<CredentialService>, actors: &Actors) -> Result<Self> {
         let NodeContext { config, store, clock, tasks, stop, .. } = node;
         if !config.push.enabled {
             return Ok(Self::default());
@@ -48,7 +48,7 @@ impl Notifications {
     }
 }
 
-fn open_key(auth: Arc<Auth>) -> OpenKey {
+fn open_key(auth: Arc<CredentialService>) -> OpenKey {
     Box::new(move |backend, sealed| {
         let auth = Arc::clone(&auth);
         Box::pin(async move { auth.open_fcm_key(backend, sealed).await })

@@ -31,7 +31,7 @@ pub(crate) enum MissingFiles {
 impl MissingFiles {
     /// For `check-config`: as its option or the file's comment says.
     pub(crate) fn of(file: &Path, is_asked: bool) -> Self {
-        let text = credentials::read_text(file).unwrap_or_default();
+        let text = operator_files::read_text(file).unwrap_or_default();
         if is_asked || text.lines().any(|line| line.trim() == SKIP_COMMENT) {
             Self::Skip
         } else {

@@ -339,10 +339,10 @@ impl Server {
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
         node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(self.operations.clone().run_jobs()));
-        node.tasks.spawn(self.operations.clone().count_usage(node.stop.clone()));
+        node.tasks.spawn(self.operations.usage.clone().count_usage(node.stop.clone()));
         // Also without providers: the sessions of one that was removed have to end.
         let period = Duration::from_secs(node.config.auth.provider_check_s.into());
-        node.tasks.spawn(self.operations.clone().watch_provider_sessions(period, node.leaving.clone()));
+        node.tasks.spawn(self.operations.sign_in.clone().watch_provider_sessions(period, node.leaving.clone()));
     }
 
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.

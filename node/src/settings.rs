@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, anyhow, bail};
-use credentials::SharedSecret;
+use operator_files::SharedSecret;
 use gateway::{ProxyHeader, SocketSettings, TlsFiles, limits::Rate};
 use hyper::Uri;
 use operations::{

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use cluster::link::NodeTls;
-use operations::credentials::Auth;
+use operations::credentials::CredentialService;
 use rustix::process::Signal as Number;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -29,7 +29,7 @@ pub(crate) struct ReloadSignal(Signal);
 
 impl ReloadSignal {
     /// Reads certificates and keys again at each signal.
-    pub(crate) async fn run(mut self, reload_clients: impl Fn(), links: Option<NodeTls>, auth: Arc<Auth>) {
+    pub(crate) async fn run(mut self, reload_clients: impl Fn(), links: Option<NodeTls>, auth: Arc<CredentialService>) {
         while self.0.recv().await.is_some() {
             reload_clients();
             links.iter().for_each(NodeTls::reload);

@@ -6,7 +6,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use credentials::{Identity, Reloading};
+use operator_files::{Identity, Reloading};
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig,
     SignatureScheme,
@@ -101,11 +101,11 @@ impl PeerIdentity {
 
 fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
     let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
-    let provider = credentials::crypto_provider();
+    let provider = operator_files::crypto_provider();
     let unusable =
         |error: &dyn std::fmt::Display| TlsError::Ca { path: files.ca.clone(), reason: error.to_string() };
     let mut roots = RootCertStore::empty();
-    for root in credentials::read_certificates(&files.ca)? {
+    for root in operator_files::read_certificates(&files.ca)? {
         roots.add(root).map_err(|error| unusable(&error))?;
     }
     let roots = Arc::new(roots);

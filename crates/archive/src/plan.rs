@@ -136,7 +136,7 @@ pub fn read(bytes: &[u8]) -> Result<Decisions, ArchiveError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return refused("the plan is in the format of a spreadsheet program: save it as CSV");
     }
-    let text = credentials::decode(bytes).or_else(|error| {
+    let text = operator_files::decode(bytes).or_else(|error| {
         refused(format!("the plan {error}. In Excel, choose the file type \"CSV UTF-8\""))
     })?;
     for delimiter in DELIMITERS {

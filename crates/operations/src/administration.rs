@@ -30,7 +30,7 @@ pub use self::{
 };
 use crate::{
     account_states::AccountStates, accounts::Accounts, administrators::Administrators, audit::Audit,
-    bots::Bots, credentials::Auth, deletion::Deletion, directory::Directory, mail::Mailer, notices::Notices,
+    bots::Bots, credentials::CredentialService, deletion::Deletion, directory::Directory, mail::Mailer, notices::Notices,
     policy::Policy, provider_sessions::ProviderSessions, room_management::RoomManagement,
     server_rights::ServerRights, sessions::Sessions, sign_in::SignIns,
 };
@@ -40,7 +40,7 @@ pub struct Administration {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) mailer: Option<Mailer>,
     pub(crate) providers: Arc<[Provider]>,
     pub(crate) clock: Arc<dyn Clock>,

@@ -19,7 +19,7 @@ use store::{
     },
 };
 
-use crate::{credentials::Auth, directory::Directory, error::Error};
+use crate::{credentials::CredentialService, directory::Directory, error::Error};
 
 /// Members that are read at once.
 const PAGE: usize = 200;
@@ -28,7 +28,7 @@ const PAGE: usize = 200;
 pub struct BackendEvents {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) rooms: Rooms,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) directory: Arc<Directory>,

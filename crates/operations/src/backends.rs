@@ -36,7 +36,7 @@ pub use self::{
     users::{BackendUser, UserChange},
 };
 use crate::{
-    account_states::AccountStates, audit::Audit, backend_events::BackendEvents, credentials::Auth,
+    account_states::AccountStates, audit::Audit, backend_events::BackendEvents, credentials::CredentialService,
     deletion::Deletion, directory::Directory, error::Error, jobs::JobQueue, principal::Principal,
     quotas::Quotas, room_access::AccessChecks, room_management::RoomManagement, server_rights::ServerRights,
     usage::Usage, validate::Validator,
@@ -89,7 +89,7 @@ pub struct Backends {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) jobs: Arc<JobQueue>,

@@ -23,7 +23,7 @@ use store::{
 use crate::{
     account_states::AccountStates,
     audit::{Action, Audit},
-    credentials::Auth,
+    credentials::CredentialService,
     directory::Directory,
     error::Error,
     principal::SignedIn,
@@ -43,7 +43,7 @@ pub struct Bots {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) audit: Arc<Audit>,

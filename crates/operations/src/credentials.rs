@@ -23,7 +23,7 @@
 //!                             └── access token, 10 min ── ticket, 30 s, once
 //! ```
 //!
-//! A valid access token is not enough: [`Auth::identify`] also asks the store whether the sign-in has ended or the
+//! A valid access token is not enough: [`CredentialService::identify`] also asks the store whether the sign-in has ended or the
 //! account is disabled, so that signing out takes effect at once on every node. Sockets do the two steps apart, as an
 //! [`Identifier`]: the actors may know already that the sign-in is valid.
 
@@ -94,7 +94,7 @@ use self::{
 type SignInState = Result<(Option<SignIn>, Option<UserRecord>), ErrorCode>;
 
 /// Authenticates users. A node has one.
-pub struct Auth {
+pub struct CredentialService {
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
     random: Arc<dyn SecureRandom>,
@@ -110,7 +110,7 @@ pub struct Auth {
     vault: OnceCell<Vault>,
 }
 
-impl Auth {
+impl CredentialService {
     /// Loads the signing keys: from the files of the settings, or else from the store, where it creates one if there is
     /// none that it can decrypt.
     ///
@@ -342,7 +342,7 @@ impl Auth {
     }
 }
 
-/// An identity whose sign-in may have ended. [`Auth::finish_identify`] checks that.
+/// An identity whose sign-in may have ended. [`CredentialService::finish_identify`] checks that.
 #[derive(Debug)]
 pub struct ProvenIdentity {
     identity: Identity,
@@ -357,7 +357,7 @@ impl ProvenIdentity {
 }
 
 #[async_trait]
-impl Identifier for Auth {
+impl Identifier for CredentialService {
     async fn prove(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
         self.events.counted(credential.proof(), self.verify(credential).await, |code| (*code).into())
     }

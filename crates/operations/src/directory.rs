@@ -26,12 +26,12 @@ use store::{
     },
 };
 
-use crate::{credentials::Auth, error::Error, principal::Principal};
+use crate::{credentials::CredentialService, error::Error, principal::Principal};
 
 /// Finds accounts, bots and rooms, and stores new accounts.
 pub struct Directory {
     pub(crate) store: Arc<dyn Store>,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) providers: Arc<[Provider]>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,

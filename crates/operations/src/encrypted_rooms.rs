@@ -10,7 +10,7 @@ use store::Store;
 
 use crate::{
     audit::Audit,
-    key_store::{KeyService, limits::KeyLimits},
+    key_store::{KeyStore, limits::KeyLimits},
     quotas::Quotas,
     room_access::AccessChecks,
     sessions::Sessions,
@@ -23,7 +23,7 @@ pub struct Encryption {
     pub(crate) users: Users,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
-    pub(crate) keys: KeyService,
+    pub(crate) keys: KeyStore,
     pub(crate) audit: Arc<Audit>,
     pub(crate) quotas: Arc<Quotas>,
     pub(crate) room_access: Arc<AccessChecks>,

@@ -9,7 +9,7 @@ use store::{
 };
 
 use crate::{
-    credentials::Auth,
+    credentials::CredentialService,
     error::Error,
     principal::SignedIn,
     room_access::AccessChecks,
@@ -43,7 +43,7 @@ impl Grant {
 /// Checks the rights that download URLs lend.
 pub struct FileGrants {
     pub(crate) store: Arc<dyn Store>,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) server_rights: Arc<ServerRights>,
     pub(crate) room_access: Arc<AccessChecks>,
 }

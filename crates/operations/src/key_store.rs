@@ -26,13 +26,13 @@ const CONCURRENT: usize = 8;
 
 /// Keys and commits. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct KeyService {
+pub(crate) struct KeyStore {
     store: Arc<dyn Store>,
     rooms: Rooms,
     clock: Arc<dyn Clock>,
 }
 
-impl KeyService {
+impl KeyStore {
     pub(crate) fn new(store: Arc<dyn Store>, rooms: Rooms, clock: Arc<dyn Clock>) -> Self {
         Self { store, rooms, clock }
     }

@@ -85,14 +85,14 @@ use self::{
     backend_events::BackendEvents,
     backends::Backends,
     bots::Bots,
-    credentials::Auth,
+    credentials::CredentialService,
     deletion::Deletion,
     directory::Directory,
     drafts::Drafts,
     encrypted_rooms::Encryption,
     file_grants::FileGrants,
     jobs::JobQueue,
-    key_store::{KeyService, limits::KeyLimits},
+    key_store::{KeyStore, limits::KeyLimits},
     links::Links,
     mail::Mailer,
     notices::Notices,
@@ -136,7 +136,7 @@ pub struct OperationParts {
     /// Handle to all connected users.
     pub users: Users,
     /// Checks passwords, and issues tokens.
-    pub credentials: Arc<Auth>,
+    pub credentials: Arc<CredentialService>,
     /// Queues mails to users; `None` if this server has no mail server.
     pub mailer: Option<Mailer>,
     /// The identity providers.
@@ -157,7 +157,7 @@ pub struct OperationParts {
 #[expect(missing_docs, reason = "each subject documents itself")]
 pub struct Operations {
     parts: OperationParts,
-    keys: KeyService,
+    keys: KeyStore,
     pub jobs: Arc<JobQueue>,
     pub audit: Arc<Audit>,
     pub quotas: Arc<Quotas>,
@@ -217,7 +217,7 @@ impl Operations {
         } = &parts;
         let one_every =
             |seconds, burst| KeyedRateLimiter::one_every(Duration::from_secs(seconds), burst, clock.clone());
-        let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
+        let keys = KeyStore::new(store.clone(), rooms.clone(), clock.clone());
         let jobs = Arc::new(JobQueue::new(store.clone(), clock.clone(), random.clone()));
 
         let audit =

@@ -150,7 +150,7 @@ mod tests {
             created_at: 2,
             avatar: None,
         };
-        let released = include_str!("../../fixtures/mail-link-account-state.hex").trim();
+        let released = include_str!("../fixtures/mail-link-account-state.hex").trim();
         assert_eq!(HEXLOWER.encode(&account_state(&user)), released);
     }
 }

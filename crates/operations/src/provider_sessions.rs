@@ -26,7 +26,7 @@ use store::{
 
 use self::observations::ProviderObservations;
 use crate::{
-    credentials::{Auth, vault::Sealed},
+    credentials::{CredentialService, vault::Sealed},
     directory::Directory,
     error::Error,
     sessions::Sessions,
@@ -210,7 +210,7 @@ pub(crate) struct Grants {
 /// What identity providers have confirmed.
 pub struct ProviderSessions {
     pub(crate) store: Arc<dyn Store>,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) providers: Arc<[Provider]>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,

@@ -21,11 +21,11 @@ use store::{
 
 use crate::{
     audit::{Action, Audit},
-    credentials::Auth,
+    credentials::CredentialService,
     directory::Directory,
     error::Error,
     jobs::{JobQueue, job::Job},
-    key_store::KeyService,
+    key_store::KeyStore,
     principal::Principal,
     scheduled::Scheduler,
 };
@@ -37,10 +37,10 @@ const KEY_CHECK_DELAY: Duration = Duration::from_secs(20);
 pub struct Sessions {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) users: Users,
-    pub(crate) credentials: Arc<Auth>,
+    pub(crate) credentials: Arc<CredentialService>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
-    pub(crate) keys: KeyService,
+    pub(crate) keys: KeyStore,
     pub(crate) jobs: Arc<JobQueue>,
     pub(crate) audit: Arc<Audit>,
     pub(crate) directory: Arc<Directory>,

@@ -12,6 +12,8 @@ use crate::{
     mail::{Mailer, address::MailAddress},
 };
 
+/// The display name of the sender of notices, and what the web client shows in German. No other account can have these.
+pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];
 /// The minimum length of a user name, in characters.
 const NAME_CHARS_LEAST: usize = 3;
 /// The maximum length of a device label, in characters.
@@ -314,6 +316,3 @@ mod tests {
         assert_eq!(Validator::label(Some(&"x\u{7}".repeat(80)), None).chars().count(), 64);
     }
 }
-
-/// Its display name, and what the web client shows in German. No other account can have these.
-pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];

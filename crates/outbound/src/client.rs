@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use credentials::CredentialError;
+use operator_files::CredentialError;
 use http::{
     Extensions, HeaderMap, Request, Response, Uri,
     header::PROXY_AUTHORIZATION,
@@ -105,7 +105,7 @@ impl GuardedClient {
     /// # Errors
     /// When that file can't be used.
     pub fn new(settings: &OutboundSettings) -> Result<Self, CredentialError> {
-        Ok(Self::trusting(Arc::new(credentials::client_config(settings.ca_file.as_deref())?), settings))
+        Ok(Self::trusting(Arc::new(operator_files::client_config(settings.ca_file.as_deref())?), settings))
     }
 
     /// Another client, with connections and limits of its own. It trusts the same authorities, which are not read again.

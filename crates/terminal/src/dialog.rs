@@ -99,7 +99,7 @@ fn read_answer(label: &str, is_secret: bool) -> Result<String> {
         }
         write!(stderr(), "{label}: ")?;
     }
-    let line = credentials::read_line(ANSWER_BYTES)?;
+    let line = operator_files::read_line(ANSWER_BYTES)?;
     ensure!(!line.is_empty(), "standard input has no answer to {label:?}");
     Ok(line)
 }

@@ -196,5 +196,5 @@ fn read_code() -> Result<String> {
 }
 
 fn read_line() -> Result<String> {
-    Ok(credentials::read_line(LINE_BYTES)?.trim_end_matches(['\r', '\n']).to_owned())
+    Ok(operator_files::read_line(LINE_BYTES)?.trim_end_matches(['\r', '\n']).to_owned())
 }

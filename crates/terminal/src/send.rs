@@ -164,7 +164,7 @@ fn read_input() -> Result<String> {
         .read_to_end(&mut bytes)
         .context("can't read standard input")?;
     ensure!(bytes.len() <= most_read, "a message has at most {most} bytes");
-    let text = credentials::decode(&bytes).map_err(|error| anyhow!("standard input {error}"))?;
+    let text = operator_files::decode(&bytes).map_err(|error| anyhow!("standard input {error}"))?;
     ensure!(text.len() <= most, "a message has at most {most} bytes");
     Ok(text)
 }

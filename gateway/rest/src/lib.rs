@@ -6,7 +6,7 @@
 //! * [`routes`]: how a route is declared, with who may use it; `guard`, `rates` and `compression`: middleware around every request; `senders`: the
 //!   same for webhooks;
 //! * `context`: what handlers share; `extract`: their input; `views`, `server_views`, `file_descriptor`, `schema` and `problem`: their output;
-//! * the handlers: `accounts`, `sign_in`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `backends`, `team`, `administration` and `server`;
+//! * the handlers: `accounts`, `sign_in`, `rooms`, `messages`, `files`, `encrypted_rooms`, `integrations`, `backends`, `team`, `administration` and `server`;
 //! * `streams`: what `integrations` and `backends` share for streamed messages;
 //! * `web`: serves the web client;
 //! * [`settings`], [`health`] and [`advice`]: what the node provides.
@@ -48,7 +48,7 @@ pub mod advice;
 mod backends;
 mod compression;
 mod context;
-mod encryption;
+mod encrypted_rooms;
 mod extract;
 mod file_descriptor;
 mod files;
@@ -145,7 +145,7 @@ fn all_routes() -> Routes {
         .merge(rooms::routes())
         .merge(messages::routes())
         .merge(files::routes())
-        .merge(encryption::routes())
+        .merge(encrypted_rooms::routes())
         .merge(integrations::routes())
         .merge(backends::routes())
         .merge(team::routes())

@@ -325,7 +325,7 @@ fn equal_in_constant_time(one: &[u8], other: &[u8]) -> bool {
 }
 
 pub(crate) fn read_token(file: &Path) -> Result<Vec<u8>> {
-    let text = credentials::read_text(file)
+    let text = operator_files::read_text(file)
         .map_err(|error| anyhow::anyhow!(error.reason))
         .with_context(|| format!("can't read admin.token_file {}", file.display()))?;
     let token = text.trim().as_bytes().to_vec();

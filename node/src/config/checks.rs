@@ -15,7 +15,7 @@ pub(crate) fn secret(key: &str, text: &str, file: &Path) -> Result<String> {
     if file.as_os_str().is_empty() {
         return Ok(text.to_owned());
     }
-    let content = credentials::read_text(file).map_err(|error| anyhow::anyhow!(error.reason));
+    let content = operator_files::read_text(file).map_err(|error| anyhow::anyhow!(error.reason));
     let content = content.with_context(|| format!("can't read {key} {}", file.display()))?;
     Ok(content.lines().next().unwrap_or_default().to_owned())
 }

@@ -15,8 +15,8 @@ impl ConfigFile {
     pub(super) fn read(file: &Path) -> Result<Self> {
         let file = if is_pipe(file) { Path::new("/dev/stdin") } else { file };
         let name = file.display().to_string();
-        let bytes = credentials::read(file).map_err(|error| anyhow!("can't read {error}"))?;
-        let text = credentials::decode(&bytes).map_err(|error| anyhow!("{name} {error}"))?;
+        let bytes = operator_files::read(file).map_err(|error| anyhow!("can't read {error}"))?;
+        let text = operator_files::decode(&bytes).map_err(|error| anyhow!("{name} {error}"))?;
         let values = Format::parse(&FileFormat::Toml, Some(&name), &text);
         values.map(Self).map_err(|error| anyhow!("{name}: {}", without_excerpt(&error.to_string())))
     }

@@ -156,6 +156,18 @@ fn a_wrong_value_is_named_with_its_key_and_what_is_allowed() {
 }
 
 #[test]
+fn others_can_reach_a_server_with_a_public_url_or_an_open_address() {
+    for (settings, expected) in [
+        ("", false),
+        ("public_url = 'http://localhost:8080'", false),
+        ("public_url = 'https://chat.example'", true),
+        ("address = '0.0.0.0:8080'\nbehind_proxy = true\ntrusted_proxies = ['10.0.0.1']", true),
+    ] {
+        assert_eq!(load(&format!("[listen]\n{settings}"), &[]).unwrap().listen.is_reachable_by_others(), expected, "{settings}");
+    }
+}
+
+#[test]
 fn the_public_url_may_have_a_plain_path() {
     let url = |url: &str| format!("[listen]\npublic_url = \"{url}\"\n");
     for good in

@@ -158,7 +158,7 @@ fn tls(config: &MailConfig) -> anyhow::Result<TlsParameters> {
     let mut tls = TlsParameters::builder(config.server.clone());
     if !config.ca_file.as_os_str().is_empty() {
         tls = tls.certificate_store(CertificateStore::None);
-        for ca in credentials::read_certificates(&config.ca_file).context("can't read mail.ca_file")? {
+        for ca in operator_files::read_certificates(&config.ca_file).context("can't read mail.ca_file")? {
             tls = tls.add_root_certificate(Certificate::from_der(ca.to_vec())?);
         }
     }
@@ -205,7 +205,7 @@ mod tests {
             .certificate_store(CertificateStore::None)
             .add_root_certificate(Certificate::from_der(made.cert.der().to_vec()).unwrap());
         let key = made.signing_key.serialize_der().try_into().unwrap();
-        let server = rustls::ServerConfig::builder_with_provider(credentials::crypto_provider())
+        let server = rustls::ServerConfig::builder_with_provider(operator_files::crypto_provider())
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

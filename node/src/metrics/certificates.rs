@@ -21,7 +21,7 @@ pub(super) fn read(files: &[CertificateFile]) -> Family {
 
 /// The whole chain is needed, so its earliest end counts. `None` if the file can't be read.
 fn earliest_expiry(path: &Path) -> Option<u64> {
-    let chain = credentials::read_certificates(path).ok()?;
+    let chain = operator_files::read_certificates(path).ok()?;
     let ends = chain
         .iter()
         .filter_map(|der| Some(parse_x509_certificate(der).ok()?.1.validity().not_after.timestamp()));

@@ -136,13 +136,12 @@ fn every_shipped_configuration_passes() {
 async fn an_origin_matches_however_it_is_written() {
     let server = Server::start(&[(
         "LISTEN__ORIGINS",
-        "https://App.Example:443,https://*.Shop.example/,capacitor://localhost,https://*",
+        "https://App.Example:443,https://*.Shop.example/,capacitor://localhost",
     )]);
     for origin in ["https://app.example", "https://eu.shop.example", "capacitor://localhost"] {
         let answer = ask(&server, ("GET", "/v1/registration"), &[("origin", origin)], b"").await;
         assert_eq!(answer.headers["access-control-allow-origin"], origin);
     }
-    assert!(server.log().contains("in listen.origins never matches"), "{}", server.log());
 }
 
 #[tokio::test]

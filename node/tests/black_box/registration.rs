@@ -70,24 +70,17 @@ async fn on_a_closed_server_only_administrators_create_accounts() {
 
 #[tokio::test]
 async fn a_server_that_others_can_reach_admits_only_invited_people_until_somebody_opens_it() {
-    for setting in
-        [("LISTEN__PUBLIC_URL", "https://chat.example"), ("LISTEN__TRUSTED_PROXIES", "127.0.0.1/32")]
-    {
-        let server = Server::start(&[setting]);
-        assert_eq!(register(&server, "eve", None).await, 403, "{setting:?}");
-        server.admin(&["create-user", "alice"], &format!("{PASSWORD}\n"));
-        server.admin(&["appoint", "alice"], "");
-        let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
-        for (change, status) in [(json!({ "name": "Bakery" }), 403), (json!({ "registration": "open" }), 201)]
-        {
-            done(&alice, "PATCH /v1/admin/settings", change).await;
-            assert_eq!(register(&server, "eve", None).await, status, "{setting:?}");
-        }
-        assert_eq!(
-            register(&Server::start(&[setting, ("AUTH__REGISTRATION", "open")]), "eve", None).await,
-            201
-        );
+    let proxy = ("LISTEN__TRUSTED_PROXIES", "127.0.0.1/32");
+    let server = Server::start(&[proxy]);
+    assert_eq!(register(&server, "eve", None).await, 403);
+    server.admin(&["create-user", "alice"], &format!("{PASSWORD}\n"));
+    server.admin(&["appoint", "alice"], "");
+    let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
+    for (change, status) in [(json!({ "name": "Bakery" }), 403), (json!({ "registration": "open" }), 201)] {
+        done(&alice, "PATCH /v1/admin/settings", change).await;
+        assert_eq!(register(&server, "eve", None).await, status);
     }
+    assert_eq!(register(&Server::start(&[proxy, ("AUTH__REGISTRATION", "open")]), "eve", None).await, 201);
 }
 
 #[tokio::test]

@@ -5,7 +5,6 @@ use std::{fs, time::UNIX_EPOCH};
 use client::{Rest, rest::HttpMethod};
 use rookery_test_support::Random;
 use serde_json::{Value, json};
-use store::traits::kinds::Kind;
 
 use crate::support::{
     PASSWORD, Server,
@@ -71,7 +70,7 @@ async fn a_hand_over_is_repeated_and_leaves_no_difference() {
     server.admin(&["backup", "backup.db"], "");
 
     server.admin(&["appoint", "ada"], "");
-    server.admin(&["hand-over", "leaver", "ada"], "");
+    server.admin(&["hand-over", "leaver", "ada", "--keep-secrets"], "");
     done(&ada, &format!("POST {room}/members/{}/kick", id(&leaver)), Value::Null).await;
     server.admin(&["disable", "leaver"], "");
     assert_eq!(restore(&mut server), (Vec::new(), String::new()));

@@ -168,7 +168,7 @@ async fn each_action_holds_on_another_server_and_is_logged_with_its_author() {
     let logged: BTreeSet<&str> = own.map(|entry| entry["action"].as_str().unwrap()).collect();
     let expected = "account.created account.disabled account.enabled account.erased account.handed_over account.renamed \
         account.reset_link_created account.reset_link_revoked administrator.appointed administrator.removed hook.renewed integration.switched_off \
-        integration.switched_on invite.created invite.revoked member.added report.dismissed report.message_deleted room.archived \
+        integration.switched_on invite.created invite.revoked member.added message.deleted report.dismissed report.message_deleted room.archived \
         room.deleted room.owner_set room.retention_set room.unarchived session.all_ended settings.changed";
     assert_eq!(logged, expected.split(' ').collect());
 

@@ -1,7 +1,6 @@
 //! A streamed answer is unfinished during every step. Afterwards its writer goes on, and the room has the answer exactly once.
 
 use serde_json::{Value, json};
-use store::traits::kinds::Kind;
 
 use crate::{accounts::SHOP, installation::Installation};
 

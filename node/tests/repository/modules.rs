@@ -17,7 +17,7 @@ const CRATES: &[&str] = &[
     "cluster",
     "crates/archive",
     "crates/cards",
-    "crates/credentials",
+    "crates/operator_files",
     "crates/files",
     "crates/identity",
     "crates/integrations",

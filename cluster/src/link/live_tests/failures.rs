@@ -118,7 +118,7 @@ async fn certificates_of_another_ca_and_missing_ones_are_refused() {
     let mut roots = rustls::RootCertStore::empty();
     let ca = std::fs::read(folder.path().join("ca/ca.pem")).unwrap();
     roots.add(rustls::pki_types::pem::PemObject::from_pem_slice(&ca).unwrap()).unwrap();
-    let config = rustls::ClientConfig::builder_with_provider(credentials::crypto_provider())
+    let config = rustls::ClientConfig::builder_with_provider(operator_files::crypto_provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)

@@ -20,7 +20,7 @@ pub struct NodeTlsFiles {
 pub enum TlsError {
     /// A file can't be used, or the certificate and the key don't match.
     #[error(transparent)]
-    File(#[from] credentials::CredentialError),
+    File(#[from] operator_files::CredentialError),
     /// A file of the development CA can't be written or read.
     #[error("{path}: {source}")]
     Io {

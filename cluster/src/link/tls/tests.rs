@@ -6,7 +6,7 @@ use super::*;
 fn a_development_certificate_is_valid_only_for_its_node() {
     let folder = tempfile::tempdir().unwrap();
     NodeTls::development(folder.path(), "a").unwrap();
-    let identity = |path: &Path| PeerIdentity::of(Some(&credentials::read_certificates(path).unwrap()));
+    let identity = |path: &Path| PeerIdentity::of(Some(&operator_files::read_certificates(path).unwrap()));
     let a = identity(&folder.path().join("a/certificate.pem"));
     assert!(a.is_valid_for("a") && !a.is_valid_for("b"));
     assert!(!PeerIdentity::of(None).is_valid_for("a"));

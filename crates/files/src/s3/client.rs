@@ -53,7 +53,7 @@ pub(super) struct BucketClient {
 impl BucketClient {
     pub(super) fn new(ca_file: Option<&Path>) -> Result<Self, FileError> {
         let tls =
-            credentials::client_config(ca_file).map_err(|error| FileError::Settings(error.to_string()))?;
+            operator_files::client_config(ca_file).map_err(|error| FileError::Settings(error.to_string()))?;
         let mut tcp = TcpConnector::new();
         tcp.enforce_http(false);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));

@@ -16,7 +16,7 @@ use store::{
 };
 
 use super::{
-    Auth,
+    CredentialService,
     events::AuthMethod,
     keys::server_key::ServerKeyError,
     refusals::store_failed,
@@ -34,7 +34,7 @@ pub fn is_api_key(text: &str) -> bool {
     text.starts_with(PREFIX)
 }
 
-impl Auth {
+impl CredentialService {
     /// The backend that has this key, and the key's record.
     ///
     /// # Errors

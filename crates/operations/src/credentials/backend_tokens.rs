@@ -9,7 +9,7 @@ use ring::hmac;
 use serde_json::{Map, Value};
 use store::rules::programs::backends::{Backend, BackendId, ExternalId, KeyId, KeyScope};
 
-use super::{Auth, events::AuthMethod};
+use super::{CredentialService, events::AuthMethod};
 
 /// The claim `aud`.
 const AUDIENCE: &str = "rookery";
@@ -34,7 +34,7 @@ pub(crate) struct UserClaims {
     pub(crate) expires_at: Millis,
 }
 
-impl Auth {
+impl CredentialService {
     /// # Errors
     /// `unauthenticated`, `expired`, or `unavailable` when the store is.
     pub(crate) async fn verify_backend_token(&self, token: &str) -> Result<BackendToken, Refusal> {

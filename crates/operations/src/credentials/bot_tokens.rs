@@ -16,7 +16,7 @@ use store::{
 };
 
 use super::{
-    Auth,
+    CredentialService,
     identity::Identity,
     refusals::store_failed,
     rights::Rights,
@@ -40,7 +40,7 @@ pub struct TokenWish {
     pub lifetime: Option<Millis>,
 }
 
-impl Auth {
+impl CredentialService {
     /// Stores a new token, and returns it with its text.
     pub(crate) async fn create_bot_token(
         &self,

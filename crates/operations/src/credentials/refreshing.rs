@@ -8,7 +8,7 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::traits::accounts::{SignIn, TokenFamily};
 
 use super::{
-    Auth,
+    CredentialService,
     events::AuthMethod,
     family,
     family::Decision,
@@ -24,7 +24,7 @@ const ROTATION_TRIES: usize = 4;
 /// Responses in a row that can be lost while the earlier ones are still recognised as old tokens.
 const MAX_LOST: usize = 64;
 
-impl Auth {
+impl CredentialService {
     /// Exchanges a refresh token for new tokens. After [`RefreshError::Reused`], the caller has to revoke the session.
     ///
     /// # Errors

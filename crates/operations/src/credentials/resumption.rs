@@ -16,7 +16,7 @@ use store::{
     },
 };
 
-use super::{Auth, refusals::store_failed, secret::RandomSecret};
+use super::{CredentialService, refusals::store_failed, secret::RandomSecret};
 
 /// Most devices that a client can offer to resume.
 pub const MAX_RESUMABLE: usize = 10;
@@ -65,7 +65,7 @@ fn began_at(device: DeviceId) -> Millis {
     (device.as_u128() >> 80) as Millis
 }
 
-impl Auth {
+impl CredentialService {
     /// The state of a session.
     ///
     /// # Errors

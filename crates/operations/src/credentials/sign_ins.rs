@@ -7,7 +7,7 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::traits::accounts::{AccountKind, SignIn, TokenFamily, UserRecord};
 
 use super::{
-    Auth,
+    CredentialService,
     events::{AuthMethod, AuthOutcome},
     family,
     guesses::Guesser,
@@ -62,7 +62,7 @@ impl From<&RefreshError> for AuthOutcome {
     }
 }
 
-impl Auth {
+impl CredentialService {
     /// Hashes the password of a new account, or a new password.
     ///
     /// # Errors

@@ -11,7 +11,7 @@ use protocol::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use store::traits::notifications::SIGN_IN_KEY;
 
-use super::{Auth, keys::server_key::ServerKeyError, refusals::store_failed, secret::RandomSecret};
+use super::{CredentialService, keys::server_key::ServerKeyError, refusals::store_failed, secret::RandomSecret};
 
 /// Bytes of a nonce: enough for random nonces never to repeat.
 const NONCE: usize = 24;
@@ -58,7 +58,7 @@ impl Vault {
     }
 }
 
-impl Auth {
+impl CredentialService {
     pub(crate) async fn vault(&self) -> Result<&Vault, Refusal> {
         let load = || async {
             let create = || RandomSecret::<32>::random(&*self.random).bytes().to_vec();

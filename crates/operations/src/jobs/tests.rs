@@ -17,6 +17,8 @@ use store::{
 };
 use tokio::task::JoinHandle;
 
+use super::*;
+
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const ERASE: Job = Job::EraseUser { user: UserId::from_u128(1) };

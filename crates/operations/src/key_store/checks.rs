@@ -18,12 +18,12 @@ use store::{
 };
 
 use super::{
-    CONCURRENT, KeyService,
+    CONCURRENT, KeyStore,
     records::{DevicePackages, UserKeys},
 };
 use crate::credentials::refusals::store_failed;
 
-impl KeyService {
+impl KeyStore {
     /// Tells a user's rooms about signed-out devices and new keys, if there are any. A failure is logged, and left to a job.
     pub(crate) async fn announce_changes(&self, user: UserId) {
         if let Err(error) = Box::pin(self.check_user(user)).await {

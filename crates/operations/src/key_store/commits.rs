@@ -15,7 +15,7 @@ use protocol::{DeviceId, RoomId, Seq, UserId, encryption::CommitEntry};
 use store::{StoreError, rules::encryption::summary_parent, traits::members::RoomRecord};
 
 use super::{
-    KeyService,
+    KeyStore,
     records::{CommitName, CommitRecord, GroupRecord, SummaryRecord},
 };
 use crate::credentials::refusals::store_failed;
@@ -23,7 +23,7 @@ use crate::credentials::refusals::store_failed;
 /// An answer ends with the commit that brings it to so many bytes.
 const PAGE_BYTES: usize = 1 << 20;
 
-impl KeyService {
+impl KeyStore {
     /// Steps 1 and 2, for a commit that was checked against the log up to `checked_upto`.
     pub(crate) async fn append_commit(
         &self,

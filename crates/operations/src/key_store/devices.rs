@@ -9,11 +9,11 @@ use protocol::{DeviceId, UserId};
 use store::StoreError;
 
 use super::{
-    CONCURRENT, KeyService,
+    CONCURRENT, KeyStore,
     records::{DevicePackages, UserKeys},
 };
 
-impl KeyService {
+impl KeyStore {
     pub(crate) async fn key_box(&self, user: UserId) -> Result<Option<KeyBox>, StoreError> {
         Ok(self.records::<UserKeys>().get((user.as_u128(), 0)).await?.map(|keys| keys.key_box))
     }

@@ -10,9 +10,9 @@ use store::{
     traits::{documents::Record, members::RoomRecord},
 };
 
-use super::KeyService;
+use super::KeyStore;
 
-impl KeyService {
+impl KeyStore {
     /// Notes that a user owes the keys of a room; `false` if that was known.
     pub(crate) async fn note_owed(&self, user: UserId, room: RoomId) -> Result<bool, StoreError> {
         self.records().create(&OwedKeys { user, room }).await

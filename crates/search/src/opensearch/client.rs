@@ -78,7 +78,7 @@ pub(super) struct Client {
 impl Client {
     pub(super) fn new(options: OpenSearchOptions) -> Result<Self, IndexError> {
         let invalid = |what: String| IndexError::Unavailable(what);
-        let tls = credentials::client_config(options.ca_file.as_deref());
+        let tls = operator_files::client_config(options.ca_file.as_deref());
         let tls = tls.map_err(|error| invalid(error.to_string()))?;
         let connector =
             HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use credentials::{Identity, Reloading};
+use operator_files::{Identity, Reloading};
 use rustls::{
     ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
     client::{
@@ -26,9 +26,9 @@ use crate::StoreError;
 pub(super) fn config(options: &TlsOptions) -> Result<Arc<ClientConfig>, StoreError> {
     let invalid =
         |error: &dyn std::fmt::Display| StoreError::Invalid(format!("TLS to the database: {error}"));
-    let provider = credentials::crypto_provider();
+    let provider = operator_files::crypto_provider();
     let mut roots = RootCertStore::empty();
-    for root in credentials::read_certificates(&options.ca_file).map_err(|error| invalid(&error))? {
+    for root in operator_files::read_certificates(&options.ca_file).map_err(|error| invalid(&error))? {
         roots.add(root).map_err(|error| in_file(&options.ca_file, &error))?;
     }
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone())

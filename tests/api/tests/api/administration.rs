@@ -75,7 +75,7 @@ async fn an_erasure_includes_bots_tokens_and_positions() {
     assert_eq!(kinds_under(&server, bot.id.as_u128()).await, ["bot", "bot_token", "position"]);
     server.operations.deletion.erase_user(Principal::Operator, bob.id, &()).await.unwrap();
     for account in [bob.id, bot.id] {
-        assert_eq!(kinds_under(&server, account.as_u128()).await, []);
+        assert_eq!(kinds_under(&server, account.as_u128()).await, [""; 0]);
         assert!(server.store.user(account).await.unwrap().unwrap().is_erased());
     }
     assert!(!texts(&server, &ann, room).await.contains("secret"));
@@ -94,7 +94,7 @@ async fn the_next_server_finishes_an_interrupted_erasure() {
     next.run_jobs();
     sleep(LEASE_EXPIRED).await;
     assert!(!texts(&next, &ann, room).await.contains("secret"));
-    assert_eq!(kinds_under(&next, bot.id.as_u128()).await, []);
+    assert_eq!(kinds_under(&next, bot.id.as_u128()).await, [""; 0]);
 }
 
 #[tokio::test]
@@ -125,7 +125,7 @@ async fn a_deleted_room_loses_its_commands_and_webhooks() {
     tokio::time::pause();
     server.run_jobs();
     sleep(Duration::from_secs(1)).await;
-    assert_eq!(kinds_under(&server, room.as_u128()).await, []);
+    assert_eq!(kinds_under(&server, room.as_u128()).await, [""; 0]);
 }
 
 #[tokio::test]

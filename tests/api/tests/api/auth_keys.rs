@@ -9,7 +9,7 @@ use std::{
 use actors::Clock;
 use data_encoding::BASE64;
 use operations::credentials::{
-    Auth, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
+    CredentialService, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
 };
 use protocol::{ErrorCode, Millis, UserId};
 use rookery_test_fakes::{FakeClock, FakeRandom};
@@ -54,22 +54,22 @@ impl Cluster {
         Self { store, clock: Arc::default(), random: Arc::default(), user }
     }
 
-    async fn try_start(&self, settings: AuthSettings) -> Result<Auth, KeyLoadError> {
+    async fn try_start(&self, settings: AuthSettings) -> Result<CredentialService, KeyLoadError> {
         let passwords = PasswordSettings { memory_kib: 8, passes: 1, ..PasswordSettings::default() };
         let settings = AuthSettings { key_ms: KEY_MS, passwords, ..settings };
-        Auth::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await
+        CredentialService::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await
     }
 
-    async fn node(&self, seal: Option<Seal>) -> Auth {
+    async fn node(&self, seal: Option<Seal>) -> CredentialService {
         self.try_start(AuthSettings { seal, ..AuthSettings::default() }).await.unwrap()
     }
 
-    async fn node_with(&self, files: &[PathBuf]) -> Auth {
+    async fn node_with(&self, files: &[PathBuf]) -> CredentialService {
         self.try_start(with(files)).await.unwrap()
     }
 
     /// An access token from this node.
-    async fn token(&self, node: &Auth) -> String {
+    async fn token(&self, node: &CredentialService) -> String {
         node.create_sign_in(self.user.clone(), "test").await.unwrap().access_token
     }
 
@@ -93,7 +93,7 @@ fn seal(current: u8, previous: Option<u8>) -> Option<Seal> {
     Some(Seal::new(&[current; 32], previous.as_ref().map(|secret| &secret[..])).unwrap())
 }
 
-async fn takes(node: &Auth, token: &str) -> Result<(), ErrorCode> {
+async fn takes(node: &CredentialService, token: &str) -> Result<(), ErrorCode> {
     node.identify(Credential::Token(token)).await.map(drop)
 }
 
@@ -104,7 +104,7 @@ fn is_plain(kept: &[u8]) -> bool {
 }
 
 /// How many keys others may verify with.
-fn published(node: &Auth) -> usize {
+fn published(node: &CredentialService) -> usize {
     node.jwks()["keys"].as_array().unwrap().len()
 }
 

@@ -183,7 +183,7 @@ async fn an_optional_body_may_be_null() {
     let fixture = Fixture::new().await;
     let is_optional = |body: &Value| body.is_object() && body["required"] != true;
     let mut operations = fixture.operations();
-    operations.deletion.retain(|(_, _, operation)| is_optional(&operation["requestBody"]));
+    operations.retain(|(_, _, operation)| is_optional(&operation["requestBody"]));
     assert!(!operations.is_empty());
     for (method, path, _) in operations {
         let ann = fixture.server.sign_in("ann").await;

@@ -234,7 +234,7 @@ async fn over_tls_everything_is_the_same() {
 
     let mut roots = rustls::RootCertStore::empty();
     roots.add(certificate).unwrap();
-    let provider = credentials::crypto_provider();
+    let provider = operator_files::crypto_provider();
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()

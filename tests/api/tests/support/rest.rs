@@ -11,7 +11,7 @@ use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
 use identity::oidc::Provider;
 use operations::{
     OperationParts, Operations, Policy,
-    credentials::{Auth, AuthSettings, passwords::PasswordSettings},
+    credentials::{CredentialService, AuthSettings, passwords::PasswordSettings},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
     mail::{Mail, Mailer},
 };
@@ -82,7 +82,7 @@ pub struct RestServer {
     pub clock: Arc<FakeClock>,
     pub random: Arc<FakeRandom>,
     pub store: Arc<dyn Store>,
-    pub auth: Arc<Auth>,
+    pub auth: Arc<CredentialService>,
     /// Jobs are carried out only if a test runs them.
     pub operations: Arc<Operations>,
     pub actors: Actors,
@@ -261,7 +261,7 @@ async fn start(
     };
     let actors = Actors::start(environment).await.unwrap();
     let auth = AuthSettings { by_email: sends_mail, ..auth };
-    let auth = Auth::start(Arc::clone(&store), Arc::clone(&clock) as _, Arc::clone(&random) as _, auth);
+    let auth = CredentialService::start(Arc::clone(&store), Arc::clone(&clock) as _, Arc::clone(&random) as _, auth);
     let auth = Arc::new(auth.await.unwrap());
     let (indexer, handle) = Indexer::new(Arc::clone(&store), Arc::clone(&index), Arc::new(|_| true));
     tokio::spawn(indexer.run(actors.rooms.changed_rooms(), CancellationToken::new()));

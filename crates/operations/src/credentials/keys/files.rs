@@ -64,7 +64,7 @@ async fn key(path: &Path) -> Result<Key, KeyFileError> {
     let shown = || path.display().to_string();
     let file = path.to_owned();
     let read =
-        spawn_blocking(move || credentials::read_pem(&file).map_err(|error| io::Error::other(error.reason)));
+        spawn_blocking(move || operator_files::read_pem(&file).map_err(|error| io::Error::other(error.reason)));
     let text = read
         .await
         .map_err(io::Error::from)

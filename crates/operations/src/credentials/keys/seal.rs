@@ -18,7 +18,7 @@ use chacha20poly1305::{
     KeyInit, XChaCha20Poly1305, XNonce,
     aead::{Aead, Payload},
 };
-use credentials::SharedSecret;
+use operator_files::SharedSecret;
 
 use crate::credentials::secret::RandomSecret;
 

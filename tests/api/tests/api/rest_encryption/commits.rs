@@ -9,7 +9,7 @@ use rookery_test_fakes::devices::TestDevice;
 use serde_json::{Value, json};
 use store::{
     rules::encryption::commit_parent,
-    traits::{documents::DocumentKey, kinds::Kind},
+    traits::{documents::DocumentKey, },
 };
 use tokio::sync::mpsc;
 

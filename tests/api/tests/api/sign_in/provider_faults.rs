@@ -12,7 +12,7 @@ use store::{
     traits::{
         accounts::AccountState,
         documents::DocumentKey,
-        kinds::{Kind, SLOTS},
+        kinds::{SLOTS},
     },
 };
 use tokio_util::sync::CancellationToken;

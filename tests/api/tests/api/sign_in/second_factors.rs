@@ -5,7 +5,6 @@ use futures_util::future::join_all;
 use identity::totp::TotpSecret;
 use operations::{Policy, Principal};
 use serde_json::{Value, json};
-use store::traits::kinds::Kind;
 
 use super::{MINUTE, authenticator::Authenticator, nth_server, server_of};
 use crate::support::rest::{PASSWORD, RestServer, SignedInUser, signed_in};

@@ -11,7 +11,7 @@ use store::{
     traits::{
         accounts::AccountState::{Active, Suspended},
         documents::DocumentKey,
-        kinds::Kind,
+        
     },
 };
 

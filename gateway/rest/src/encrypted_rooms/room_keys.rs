@@ -13,7 +13,7 @@ use utoipa::IntoParams;
 
 use crate::{
     context::{Rest, Routes},
-    encryption::schema,
+    encrypted_rooms::schema,
     extract::{Json, LargeJson, Query},
     guard::Checked,
     problem::Problem,

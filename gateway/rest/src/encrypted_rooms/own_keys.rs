@@ -10,7 +10,7 @@ use store::rules::programs::bots::Scope;
 
 use crate::{
     context::{Rest, Routes},
-    encryption::schema,
+    encrypted_rooms::schema,
     extract::{Json, LargeJson},
     problem::Problem,
     routes::{Access, Permission, route},
