@@ -1,6 +1,6 @@
 /** Tabs share one storage, but each may write before it has heard of another's change. */
 import { beforeEach, expect, test, vi } from "vitest";
-import { drafts } from "../src/lib/composer/drafts.svelte.js";
+import { drafts } from "../src/drafts/drafts.svelte.js";
 
 const { values, listeners } = vi.hoisted(() => ({
   values: new Map<string, unknown>(),

@@ -1,7 +1,7 @@
 <script lang="ts">
   import Quoted from "../later/Quoted.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { drafts } from "../lib/composer/drafts.svelte.js";
+  import { drafts } from "./drafts.svelte.js";
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { gist } from "../lib/messages/gist.js";
   import { roomHref, threadHref } from "../lib/navigation/route.svelte.js";

@@ -3,7 +3,7 @@ import { isMessage, Refusal, textOf, type Id } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { on } from "svelte/events";
 import { chat } from "../lib/chat.svelte.js";
-import { drafts } from "../lib/composer/drafts.svelte.js";
+import { drafts } from "./drafts.svelte.js";
 import { isolated } from "../lib/markup/direction.js";
 import { router } from "../lib/navigation/route.svelte.js";
 import { needRooms } from "../lib/rooms/older.svelte.js";

@@ -1,7 +1,7 @@
 /** The drafts that the list shows. */
 import type { ListedRoom, Seq } from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
-import { drafts } from "../lib/composer/drafts.svelte.js";
+import { drafts } from "./drafts.svelte.js";
 import { attachments } from "../lib/files/attachments.svelte.js";
 import { fieldAt } from "./place.js";
 

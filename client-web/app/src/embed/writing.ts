@@ -13,7 +13,7 @@ import {
 import { isObject } from "../../../sdk/src/protocol/decode.js";
 import { byteLength } from "../../../sdk/src/sending/sendable.js";
 import { chat } from "../lib/chat.svelte.js";
-import { drafts } from "../lib/composer/drafts.svelte.js";
+import { drafts } from "../drafts/drafts.svelte.js";
 import { isBlank } from "../lib/markup/markup.js";
 import { mayPost } from "../lib/rooms/permissions.js";
 import { account, UNSENT } from "../lib/storage/account.js";

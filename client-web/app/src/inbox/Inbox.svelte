@@ -12,7 +12,7 @@
   import { reason } from "../lib/errors/reasons.js";
   import { roomHref, threadHref } from "../lib/navigation/route.svelte.js";
   import { kept } from "../lib/state/kept.svelte.js";
-  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
+  import { threadDrafts } from "../drafts/threads.svelte.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
   import { words as laterTexts } from "../texts/later.js";

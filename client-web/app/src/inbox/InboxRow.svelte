@@ -7,10 +7,10 @@
   import { watchOnScreen } from "../lib/people/watch.svelte.js";
   import { isOnlyNote } from "../lib/rooms/conversations.js";
   import { shortMoment, t } from "../lib/settings/language.svelte.js";
-  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
+  import { threadDrafts } from "../drafts/threads.svelte.js";
   import Count from "../list/Count.svelte";
   import Avatar from "../parts/Avatar.svelte";
-  import DraftMark from "../parts/DraftMark.svelte";
+  import DraftMark from "../drafts/DraftMark.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/attention.js";

@@ -13,7 +13,7 @@ import {
 } from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
 import { escaped } from "../lib/commands/syntax.js";
-import { drafts } from "../lib/composer/drafts.svelte.js";
+import { drafts } from "../drafts/drafts.svelte.js";
 import { addedTo, MOST_MENTIONED } from "../lib/markup/mentions.js";
 import { RoomPeople } from "../lib/people/people.js";
 import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";

@@ -7,8 +7,8 @@
   import { t } from "../lib/settings/language.svelte.js";
   import { settings } from "../lib/settings/settings.svelte.js";
   import { router, type View } from "../lib/navigation/route.svelte.js";
-  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
-  import DraftMark from "../parts/DraftMark.svelte";
+  import { threadDrafts } from "../drafts/threads.svelte.js";
+  import DraftMark from "../drafts/DraftMark.svelte";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import { words as attention } from "../texts/attention.js";
   import { draftTexts } from "../texts/drafts.js";

@@ -5,7 +5,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { absenceOf } from "../lib/people/profiles.js";
   import { isolated } from "../lib/markup/direction.js";
-  import { drafts } from "../lib/composer/drafts.svelte.js";
+  import { drafts } from "../drafts/drafts.svelte.js";
   import { gistOf } from "../lib/messages/gist.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { notifications } from "../lib/notifications/notifications.svelte.js";
@@ -13,8 +13,8 @@
   import { roomHref } from "../lib/navigation/route.svelte.js";
   import { hasUnreadReplies, isUnread, mutedMentions, mutedThreadMentions } from "../lib/rooms/unread.js";
   import { archivedLabel } from "../lib/rooms/archived.js";
-  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
-  import DraftMark from "../parts/DraftMark.svelte";
+  import { threadDrafts } from "../drafts/threads.svelte.js";
+  import DraftMark from "../drafts/DraftMark.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/list.js";

@@ -19,7 +19,7 @@
   import { commandToComplete, escaped, readTyped } from "../lib/commands/syntax.js";
   import { wordToComplete } from "../lib/composer/completion.js";
   import { isRightToLeft } from "../lib/markup/direction.js";
-  import { drafts, type Edit } from "../lib/composer/drafts.svelte.js";
+  import { drafts, type Edit } from "../drafts/drafts.svelte.js";
   import { shortcodes } from "../lib/composer/emoji.svelte.js";
   import { takesTyping } from "../lib/composer/fields.js";
   import { excessBytes } from "../lib/composer/limit.js";

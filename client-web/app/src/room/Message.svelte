@@ -27,7 +27,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { mayEdit } from "../lib/messages/editing.js";
   import { hidePreviews, unfurlerOf } from "../lib/messages/unfurlers.js";
-  import { threadDrafts } from "../lib/threads/threaddrafts.svelte.js";
+  import { threadDrafts } from "../drafts/threads.svelte.js";
   import { claimsOf } from "../lib/messages/claims.js";
   import { conventionsOf } from "../lib/messages/conventions.js";
   import { continuesInCode, cutOffNote } from "../lib/messages/cutoff.js";

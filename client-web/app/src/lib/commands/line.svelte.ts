@@ -2,7 +2,7 @@
 import { Refusal, type ListedRoom, type Seq } from "@rookery/sdk";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
-import { drafts } from "../composer/drafts.svelte.js";
+import { drafts } from "../../drafts/drafts.svelte.js";
 import { t } from "../settings/language.svelte.js";
 import { fieldsOf, reason } from "../errors/reasons.js";
 import { answers } from "./answers.svelte.js";

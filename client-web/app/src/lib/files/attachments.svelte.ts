@@ -3,7 +3,7 @@ import { Refusal, type Body, type Id, type Seq, type UploadLimits } from "@rooke
 import { SvelteMap } from "svelte/reactivity";
 import { account } from "../storage/account.js";
 import { chat } from "../chat.svelte.js";
-import { deleteDraftFile, keepDraftFile, readDraftFiles, type DraftFile } from "./draftfiles.js";
+import { deleteDraftFile, keepDraftFile, readDraftFiles, type DraftFile } from "../../drafts/files.js";
 import { whyNoEncryptedFiles } from "./filereasons.js";
 import { limitName, problemOf } from "./files.js";
 import { withoutLocation, type Cleaned } from "./location.js";

@@ -13,7 +13,7 @@ import type {
   Registration,
   ServerInfo,
 } from "@rookery/sdk";
-import { deleteDraftFiles } from "../files/draftfiles.js";
+import { deleteDraftFiles } from "../../drafts/files.js";
 import { isForServer, roomHref, router } from "../navigation/route.svelte.js";
 import { forgetSubscription } from "../notifications/push.js";
 import { isEmbedded } from "../page/host.js";

@@ -1,7 +1,7 @@
 /** Files that were chosen for messages and not sent. As the texts of drafts, they survive a reload, and are gone after signing out. */
 import type { Id, Millis } from "@rookery/sdk";
-import { ownCopy, within } from "../storage/database.js";
-import { ownName } from "../page/place.js";
+import { ownCopy, within } from "../lib/storage/database.js";
+import { ownName } from "../lib/page/place.js";
 
 const DATABASE = ownName("rookery.drafts");
 /** Bytes of all of them. For more, the oldest are here only until the page is closed. */

@@ -4,9 +4,9 @@
  */
 import type { Body, FileInfo, Id, Mentions, Millis, Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import type { Synced } from "../../drafts/sync.js";
-import { account, DRAFTS } from "../storage/account.js";
-import { steadyNow } from "../time/steady.js";
+import type { Synced } from "./sync.js";
+import { account, DRAFTS } from "../lib/storage/account.js";
+import { steadyNow } from "../lib/time/steady.js";
 
 /** For this long after a key, another tab does not replace the text. */
 const TYPING_MS = 3_000;

@@ -1,8 +1,8 @@
 /** The threads in which the user has begun a reply, with text or with files. */
 import type { Id, Seq } from "@rookery/sdk";
-import { drafts } from "../composer/drafts.svelte.js";
-import { attachments } from "../files/attachments.svelte.js";
-import { router } from "../navigation/route.svelte.js";
+import { drafts } from "./drafts.svelte.js";
+import { attachments } from "../lib/files/attachments.svelte.js";
+import { router } from "../lib/navigation/route.svelte.js";
 
 class ThreadDrafts {
   /** A string, so that typing in a draft changes nothing that depends on it. */
