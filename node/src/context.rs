@@ -77,7 +77,8 @@ impl NodeContext {
     pub(crate) async fn start_auth(&self) -> Result<Arc<CredentialService>> {
         let settings = settings::auth(&self.config)?;
         Ok(Arc::new(
-            CredentialService::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await?,
+            CredentialService::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings)
+                .await?,
         ))
     }
 

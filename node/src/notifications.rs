@@ -28,7 +28,11 @@ impl Notifications {
     ///
     /// # Errors
     /// When the configuration of outgoing requests is invalid, or the store is unavailable.
-    pub(crate) async fn start(node: &NodeContext, auth: &Arc<CredentialService>, actors: &Actors) -> Result<Self> {
+    pub(crate) async fn start(
+        node: &NodeContext,
+        auth: &Arc<CredentialService>,
+        actors: &Actors,
+    ) -> Result<Self> {
         let NodeContext { config, store, clock, tasks, stop, .. } = node;
         if !config.push.enabled {
             return Ok(Self::default());

@@ -342,7 +342,8 @@ impl Server {
         node.tasks.spawn(self.operations.usage.clone().count_usage(node.stop.clone()));
         // Also without providers: the sessions of one that was removed have to end.
         let period = Duration::from_secs(node.config.auth.provider_check_s.into());
-        node.tasks.spawn(self.operations.sign_in.clone().watch_provider_sessions(period, node.leaving.clone()));
+        node.tasks
+            .spawn(self.operations.sign_in.clone().watch_provider_sessions(period, node.leaving.clone()));
     }
 
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.

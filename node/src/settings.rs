@@ -6,13 +6,13 @@ use std::{
 };
 
 use anyhow::{Context, Result, anyhow, bail};
-use operator_files::SharedSecret;
 use gateway::{ProxyHeader, SocketSettings, TlsFiles, limits::Rate};
 use hyper::Uri;
 use operations::{
     Allowed, Policy, Registration,
     credentials::{AuthSettings, Seal},
 };
+use operator_files::SharedSecret;
 use rest::{RestSettings, split_url};
 use store::{
     drivers::{

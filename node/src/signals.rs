@@ -29,7 +29,12 @@ pub(crate) struct ReloadSignal(Signal);
 
 impl ReloadSignal {
     /// Reads certificates and keys again at each signal.
-    pub(crate) async fn run(mut self, reload_clients: impl Fn(), links: Option<NodeTls>, auth: Arc<CredentialService>) {
+    pub(crate) async fn run(
+        mut self,
+        reload_clients: impl Fn(),
+        links: Option<NodeTls>,
+        auth: Arc<CredentialService>,
+    ) {
         while self.0.recv().await.is_some() {
             reload_clients();
             links.iter().for_each(NodeTls::reload);

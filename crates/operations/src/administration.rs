@@ -30,8 +30,8 @@ pub use self::{
 };
 use crate::{
     account_states::AccountStates, accounts::Accounts, administrators::Administrators, audit::Audit,
-    bots::Bots, credentials::CredentialService, deletion::Deletion, directory::Directory, mail::Mailer, notices::Notices,
-    policy::Policy, provider_sessions::ProviderSessions, room_management::RoomManagement,
+    bots::Bots, credentials::CredentialService, deletion::Deletion, directory::Directory, mail::Mailer,
+    notices::Notices, policy::Policy, provider_sessions::ProviderSessions, room_management::RoomManagement,
     server_rights::ServerRights, sessions::Sessions, sign_in::SignIns,
 };
 

@@ -36,10 +36,10 @@ pub use self::{
     users::{BackendUser, UserChange},
 };
 use crate::{
-    account_states::AccountStates, audit::Audit, backend_events::BackendEvents, credentials::CredentialService,
-    deletion::Deletion, directory::Directory, error::Error, jobs::JobQueue, principal::Principal,
-    quotas::Quotas, room_access::AccessChecks, room_management::RoomManagement, server_rights::ServerRights,
-    usage::Usage, validate::Validator,
+    account_states::AccountStates, audit::Audit, backend_events::BackendEvents,
+    credentials::CredentialService, deletion::Deletion, directory::Directory, error::Error, jobs::JobQueue,
+    principal::Principal, quotas::Quotas, room_access::AccessChecks, room_management::RoomManagement,
+    server_rights::ServerRights, usage::Usage, validate::Validator,
 };
 
 /// Most bytes of `data` and of `trusted` of a user or room, as JSON.

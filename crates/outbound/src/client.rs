@@ -10,7 +10,6 @@ use std::{
 };
 
 use bytes::Bytes;
-use operator_files::CredentialError;
 use http::{
     Extensions, HeaderMap, Request, Response, Uri,
     header::PROXY_AUTHORIZATION,
@@ -23,6 +22,7 @@ use hyper_util::{
     client::legacy::{self, Client},
     rt::{TokioExecutor, TokioTimer},
 };
+use operator_files::CredentialError;
 use rustls::ClientConfig;
 use tokio::time::timeout;
 use tower::util::MapFuture;

@@ -21,6 +21,7 @@ use utoipa::ToSchema;
 use crate::{
     context::Rest,
     problem::Problem,
+    routes::Route,
     unknown_fields::{Operation, with_unknown},
 };
 
@@ -108,6 +109,26 @@ impl JsonReader {
         let bytes = cards::charset::to_utf8(content_type.to_str().ok(), bytes);
         self.operation.parse(&bytes).await
     }
+}
+
+/// Refuses the fields of a request to change something whose handler reads no body.
+pub(crate) async fn refuse_unread_body(route: &Route, request: Request) -> Result<Request, Problem> {
+    #[derive(Deserialize)]
+    struct NoFields {}
+    if route.has_body
+        || route.access.is_transfer
+        || route.method.is_safe()
+        || !is_json_declared(request.headers())
+    {
+        return Ok(request);
+    }
+    let operation = Operation::of(&request);
+    let (head, body) = request.into_parts();
+    let json = Bytes::from_request(Request::from_parts(head.clone(), body), &()).await.map_err(unreadable)?;
+    if !matches!(json.trim_ascii(), b"" | b"null") {
+        operation.parse::<NoFields>(&json).await?;
+    }
+    Ok(Request::from_parts(head, json.into()))
 }
 
 /// For `deserialize_with` of an optional object: it is absent if none of its fields has a value.

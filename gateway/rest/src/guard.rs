@@ -29,7 +29,7 @@ pub(crate) use self::{
 };
 use crate::{
     context::Rest,
-    extract::{address, bearer},
+    extract::{address, bearer, refuse_unread_body},
     problem::Problem,
     routes,
     routes::{Permission, Route},
@@ -69,7 +69,7 @@ pub(crate) async fn authenticate(
     };
     let request = permissions::enforce(&rest, route.access, request).await?;
     unknown_fields::refuse_unknown_parameters(route, request.uri())?;
-    Ok(next.run(unknown_fields::refuse_unread_body(route, request).await?).await)
+    Ok(next.run(refuse_unread_body(route, request).await?).await)
 }
 
 async fn admit_user(

@@ -7,10 +7,10 @@ use std::{collections::HashSet, sync::LazyLock};
 
 use axum::{
     Router,
-    body::{Body, Bytes, to_bytes},
-    extract::{FromRequest, MatchedPath, Request},
+    body::{Body, to_bytes},
+    extract::{MatchedPath, Request},
 };
-use gateway::request::ClientAddress;
+use gateway::ClientAddress;
 use http::{HeaderValue, Method, Uri, header::AUTHORIZATION};
 use protocol::{ErrorCode, input};
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
@@ -18,7 +18,6 @@ use serde_json::Value;
 use tower::ServiceExt;
 
 use crate::{
-    extract::{is_json_declared, unreadable},
     problem::{FieldProblem, Problem},
     routes::{Permission, Route},
 };
@@ -40,8 +39,11 @@ type FieldPath = Vec<String>;
 /// The names of the fields that some request can set.
 static SETTABLE: LazyLock<HashSet<&str>> = LazyLock::new(|| {
     let operations = values(&DOCUMENT["paths"]).flat_map(values);
-    let bodies = operations.map(|operation| &operation["requestBody"]["content"]["application/json"]["schema"]);
-    let properties = bodies.flat_map(|body| parts(body, &["allOf", "oneOf"])).filter_map(|part| part["properties"].as_object());
+    let bodies =
+        operations.map(|operation| &operation["requestBody"]["content"]["application/json"]["schema"]);
+    let properties = bodies
+        .flat_map(|body| parts(body, &["allOf", "oneOf"]))
+        .filter_map(|part| part["properties"].as_object());
     properties.flat_map(|fields| fields.keys().map(String::as_str)).collect()
 });
 
@@ -85,7 +87,8 @@ impl Operation {
 
     async fn check(self, unknown: Vec<FieldPath>, json: &[u8]) -> Result<(), Problem> {
         let sent: Value = serde_json::from_slice(json).unwrap_or_default();
-        let resources = Vec::from_iter(self.resources().filter(|resource| has_required_fields(&sent, resource)));
+        let resources =
+            Vec::from_iter(self.resources().filter(|resource| has_required_fields(&sent, resource)));
         let (mut read_only, unknown): (Vec<_>, Vec<_>) =
             unknown.into_iter().partition(|path| resources.iter().any(|resource| has_field(resource, path)));
         refuse("unknown fields", "is not known here", &unknown)?;
@@ -99,10 +102,13 @@ impl Operation {
     /// What `GET` returns to the same caller; `None` if it fails.
     async fn read_resource(self) -> Option<Value> {
         let (Resources(routes), address) = self.source?;
-        let request = Request::get(self.uri.path()).header(AUTHORIZATION, self.authorization?).extension(address);
+        let request =
+            Request::get(self.uri.path()).header(AUTHORIZATION, self.authorization?).extension(address);
         let Ok(response) = routes.oneshot(request.body(Body::empty()).ok()?).await;
         let body = response.status().is_success().then(|| response.into_body())?;
-        serde_json::from_slice(&to_bytes(body, RESOURCE_BYTES).await.ok()?).ok().filter(|read: &Value| read.get("items").is_none())
+        serde_json::from_slice(&to_bytes(body, RESOURCE_BYTES).await.ok()?)
+            .ok()
+            .filter(|read: &Value| read.get("items").is_none())
     }
 
     /// The schemas of its own response, of what `GET` returns for its path, and of the items of the list above that.
@@ -128,25 +134,38 @@ fn refuse(summary: &str, message: &'static str, fields: &[FieldPath]) -> Result<
         return Ok(());
     }
     let problem = Problem::new(ErrorCode::Invalid, format!("{summary}: {}", names.join(", ")));
-    Err(problem.with_fields(names.into_iter().map(|name| FieldProblem { field: name.into(), message: message.into() }).collect()))
+    Err(problem.with_fields(
+        names.into_iter().map(|name| FieldProblem { field: name.into(), message: message.into() }).collect(),
+    ))
 }
 
-/// Whether the caller has changed a field. The server itself advances counters and times, which no request can set, and last errors.
+/// Whether the caller has changed a field. The server itself advances counters and times, which no request can set, and fields such as `last` and `last_error`.
 fn is_changed(path: &FieldPath, sent: &Value, present: &Value) -> bool {
-    let [sent, present] = [sent, present].map(|resource| path.iter().fold(resource, |inner, name| &inner[name]));
+    let [sent, present] =
+        [sent, present].map(|resource| path.iter().fold(resource, |inner, name| &inner[name]));
     let name = path.last().map_or("", String::as_str);
-    let advances = (sent.is_number() || present.is_number()) && !SETTABLE.contains(name) || name.starts_with("last_");
+    let advances =
+        (sent.is_number() || present.is_number()) && !SETTABLE.contains(name) || name.starts_with("last");
     sent != present && !advances
 }
 
 /// Refuses the unknown parameters in the query of a request that changes something. The URLs of webhooks may have those of other products.
 pub(crate) fn refuse_unknown_parameters(route: &Route, uri: &Uri) -> Result<(), Problem> {
-    let is_checked = !route.method.is_safe() && !matches!(route.access.permission, Permission::Anyone | Permission::Proof);
+    let is_checked =
+        !route.method.is_safe() && !matches!(route.access.permission, Permission::Anyone | Permission::Proof);
     let Some(query) = uri.query().filter(|_| is_checked) else { return Ok(()) };
     let known = DOCUMENT["paths"][&route.path][route.method.as_str().to_lowercase()]["parameters"].as_array();
-    let is_known = |name: &str| known.into_iter().flatten().any(|known| known["in"] == "query" && known["name"] == name);
-    let names = query.split('&').filter_map(|pair| pair.split('=').next()).filter(|name| !name.is_empty() && !is_known(name));
-    refuse("unknown parameters", "is not known here", &Vec::from_iter(names.map(|name| vec![name.to_owned()])))
+    let is_known =
+        |name: &str| known.into_iter().flatten().any(|known| known["in"] == "query" && known["name"] == name);
+    let names = query
+        .split('&')
+        .filter_map(|pair| pair.split('=').next())
+        .filter(|name| !name.is_empty() && !is_known(name));
+    refuse(
+        "unknown parameters",
+        "is not known here",
+        &Vec::from_iter(names.map(|name| vec![name.to_owned()])),
+    )
 }
 
 fn values(object: &'static Value) -> impl Iterator<Item = &'static Value> {
@@ -172,26 +191,6 @@ fn names_in(path: &serde_ignored::Path<'_>) -> FieldPath {
             names_in(parent)
         }
     }
-}
-
-/// Refuses the fields of a request to change something whose handler reads no body.
-pub(crate) async fn refuse_unread_body(route: &Route, request: Request) -> Result<Request, Problem> {
-    #[derive(Deserialize)]
-    struct NoFields {}
-    if route.has_body
-        || route.access.is_transfer
-        || route.method.is_safe()
-        || !is_json_declared(request.headers())
-    {
-        return Ok(request);
-    }
-    let operation = Operation::of(&request);
-    let (head, body) = request.into_parts();
-    let json = Bytes::from_request(Request::from_parts(head.clone(), body), &()).await.map_err(unreadable)?;
-    if !matches!(json.trim_ascii(), b"" | b"null") {
-        operation.parse::<NoFields>(&json).await?;
-    }
-    Ok(Request::from_parts(head, json.into()))
 }
 
 fn resolve(schema: &'static Value) -> &'static Value {

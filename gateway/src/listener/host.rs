@@ -46,8 +46,17 @@ pub(super) fn shows_undeclared_proxy(headers: &HeaderMap, settings: &SocketSetti
             || address.is_ok_and(|address| address.is_loopback() || address.is_unspecified())
             || settings.hosts.iter().any(|known| known.eq_ignore_ascii_case(&name))
     };
-    let is_forwarded =
-        ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "cf-connecting-ip"].iter().any(|name| headers.contains_key(*name));
+    let is_forwarded = [
+        "forwarded",
+        "via",
+        "x-forwarded-for",
+        "x-forwarded-host",
+        "x-forwarded-proto",
+        "x-real-ip",
+        "cf-connecting-ip",
+    ]
+    .iter()
+    .any(|name| headers.contains_key(*name));
     settings.trusted_proxies.is_empty()
         && (is_forwarded || named(headers).is_some_and(|host| !is_local(name_of(&host))))
 }

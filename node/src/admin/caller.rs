@@ -68,7 +68,8 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
         AdminRequest::Profile { drawing: Drawing { from: Some(file), .. }, .. } => {
             let file = if is_pipe(file) { Path::new("/dev/stdin") } else { file };
             let bytes = std::fs::read(file).with_context(|| format!("can't read {}", file.display()))?;
-            let text = operator_files::decode(&bytes).map_err(|error| anyhow!("{} {error}", file.display()))?;
+            let text =
+                operator_files::decode(&bytes).map_err(|error| anyhow!("{} {error}", file.display()))?;
             let item =
                 serde_json::from_str(&text).with_context(|| format!("{} has no samples", file.display()))?;
             return Printer::new(&request).line(OutputLine::Item(item));

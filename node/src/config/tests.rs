@@ -163,7 +163,11 @@ fn others_can_reach_a_server_with_a_public_url_or_an_open_address() {
         ("public_url = 'https://chat.example'", true),
         ("address = '0.0.0.0:8080'\nbehind_proxy = true\ntrusted_proxies = ['10.0.0.1']", true),
     ] {
-        assert_eq!(load(&format!("[listen]\n{settings}"), &[]).unwrap().listen.is_reachable_by_others(), expected, "{settings}");
+        assert_eq!(
+            load(&format!("[listen]\n{settings}"), &[]).unwrap().listen.is_reachable_by_others(),
+            expected,
+            "{settings}"
+        );
     }
 }
 

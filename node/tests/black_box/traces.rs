@@ -128,7 +128,9 @@ async fn outgoing_webhooks_and_commands_carry_the_trace() {
         TracedRoom::start(&collector.http(), "http", &[("TELEMETRY__RATIO", "1"), ALLOW_LOOPBACK]).await;
     let (receiver, alice) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), &traced.people[0]);
     let url = format!("http://{}/", receiver.local_addr().unwrap());
-    for (route, wish) in [("outgoing-hooks", json!({ "url": url })), ("commands", json!({ "name": "deploy", "url": url }))] {
+    for (route, wish) in
+        [("outgoing-hooks", json!({ "url": url })), ("commands", json!({ "name": "deploy", "url": url }))]
+    {
         create(alice, &format!("/v1/rooms/{}/{route}", traced.room), wish).await;
     }
     // After its first event, the webhook certainly watches the room.

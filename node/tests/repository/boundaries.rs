@@ -13,7 +13,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-pictures", &[]),
     ("rookery-files", &["rookery-operator-files", "rookery-pictures"]),
     ("rookery-actors", &["rookery-protocol", "rookery-store", "rookery-telemetry"]),
-    ("rookery-cluster", &["rookery-protocol", "rookery-operator-files", "rookery-actors", "rookery-telemetry"]),
+    (
+        "rookery-cluster",
+        &["rookery-protocol", "rookery-operator-files", "rookery-actors", "rookery-telemetry"],
+    ),
     ("rookery-outbound", &["rookery-operator-files"]),
     ("rookery-identity", &["rookery-outbound"]),
     ("rookery-cards", &["rookery-protocol"]),

@@ -11,7 +11,9 @@ use protocol::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use store::traits::notifications::SIGN_IN_KEY;
 
-use super::{CredentialService, keys::server_key::ServerKeyError, refusals::store_failed, secret::RandomSecret};
+use super::{
+    CredentialService, keys::server_key::ServerKeyError, refusals::store_failed, secret::RandomSecret,
+};
 
 /// Bytes of a nonce: enough for random nonces never to repeat.
 const NONCE: usize = 24;

@@ -8,7 +8,7 @@ use std::{
 
 use actors::{Clock, SecureRandom};
 use futures_util::{StreamExt, stream};
-use operations::credentials::{CredentialService, AuthSettings};
+use operations::credentials::{AuthSettings, CredentialService};
 use protocol::{
     Body, Kind, Millis, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
@@ -99,7 +99,8 @@ impl Database {
     pub(super) async fn create_accounts(&self, people: usize) -> Vec<String> {
         let machine = Arc::new(Machine(Instant::now()));
         let settings = AuthSettings { access_ms: TOKEN_MS, ..AuthSettings::default() };
-        let auth = &CredentialService::start(self.0.clone(), machine.clone(), machine, settings).await.unwrap();
+        let auth =
+            &CredentialService::start(self.0.clone(), machine.clone(), machine, settings).await.unwrap();
         let create = |person| async move {
             let record = self.create_account(person).await;
             auth.create_sign_in(record, "test").await.unwrap().access_token

@@ -59,9 +59,7 @@ fn granted_by(kind: &Kind) -> &'static [Holding] {
         "outgoing_hook" => &[Holding::OutgoingWebhook],
         "command" => &[Holding::Command],
         "command_run" => &[Holding::LateAnswer],
-        "external_identity" | "identity_owner" | "second_factors" | "backend" => {
-            &[Holding::Login]
-        }
+        "external_identity" | "identity_owner" | "second_factors" | "backend" => &[Holding::Login],
         "provider_access" | "confirmation" | "resumed_session" => {
             &[Holding::AccessToken, Holding::RefreshToken]
         }

@@ -16,7 +16,7 @@ use crate::{
         reader::{ReadAs, ReadError, lowest_readable, to_entry},
     },
     traits::{
-        log::{BucketHeader, Row, newest_bucket, newest_bucket_near},
+        log::{BucketHeader, RetentionState, Row, newest_bucket, newest_bucket_near},
         log_index::{self, EditRecord},
     },
 };
@@ -29,8 +29,8 @@ pub struct Readable<'a> {
     user: Option<UserId>,
     room: RoomId,
     first: Seq,
-    /// The entries up to this one have expired. They have no content, so it is 0 where only that counts.
-    expired: Seq,
+    /// `None` if it was not read. Expired entries then count as entries without content.
+    kept: Option<RetentionState>,
     end: LogEnd,
 }
 
@@ -47,7 +47,7 @@ impl<'a> Readable<'a> {
     ) -> Result<Self, ReadError> {
         let (hint, kept) = store.log_bounds(room).await?;
         let (_, header) = newest_bucket_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
-        Ok(Self { expired: kept.expired, ..Self::at(store, user, read_as, room, &header).await? })
+        Ok(Self { kept: Some(kept), ..Self::at(store, user, read_as, room, &header).await? })
     }
 
     /// As [`Self::of`], if the header of the newest bucket was just read.
@@ -59,12 +59,12 @@ impl<'a> Readable<'a> {
         header: &BucketHeader,
     ) -> Result<Self, ReadError> {
         let first = lowest_readable(store, user, read_as, room, header.member_seq).await?;
-        Ok(Self { store, user: Some(user), room, first: first.max(1), expired: 0, end: LogEnd::of(header) })
+        Ok(Self { store, user: Some(user), room, first: first.max(1), kept: None, end: LogEnd::of(header) })
     }
 
     /// The whole log, for a caller who applies the rights of each reader later.
     pub(crate) fn whole(store: &'a dyn Store, room: RoomId, header: &BucketHeader) -> Self {
-        Self { store, user: None, room, first: 1, expired: 0, end: LogEnd::of(header) }
+        Self { store, user: None, room, first: 1, kept: None, end: LogEnd::of(header) }
     }
 
     /// The whole log, for a caller who has checked the reader's rights in another way. `None` if the room has none.
@@ -108,8 +108,16 @@ impl<'a> Readable<'a> {
     }
 
     /// Whether the user may read this entry.
-    pub const fn contains(&self, seq: Seq) -> bool {
-        self.first <= seq && self.expired < seq && seq <= self.head()
+    pub fn contains(&self, seq: Seq) -> bool {
+        (self.first..=self.head()).contains(&seq) && self.kept.is_none_or(|kept| kept.expired < seq)
+    }
+
+    /// The first entry that retention has left.
+    pub(crate) async fn first_kept(&self) -> Result<Seq, StoreError> {
+        Ok(match self.kept {
+            Some(kept) => kept.first(),
+            None => self.store.retention_state(self.room).await?.first(),
+        })
     }
 
     /// These messages and replies as they are now, in the same order and each once. Other entries, and what the user may not

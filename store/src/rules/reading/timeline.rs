@@ -71,7 +71,7 @@ async fn read(
     has_runs: bool,
 ) -> Result<Option<(TimelinePage, Vec<MemberRun>)>, StoreError> {
     let (store, room, head) = (log.store(), log.room(), log.head());
-    let first = log.first().max(store.retention_state(room).await?.first()).min(head + 1);
+    let first = log.first().max(log.first_kept().await?).min(head + 1);
     let (mut index, mut window) = (Index::new(log), Window::new(query, first, head));
     if has_runs {
         window.capacity = SPANNED_ENTRIES;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use actors::rooms::RoomCommand;
 use operations::Principal::Operator;
 use serde_json::json;
-use store::traits::kinds::{SLOTS};
+use store::traits::kinds::SLOTS;
 
 use crate::support::rest::server;
 

@@ -9,7 +9,8 @@ use std::{
 use actors::Clock;
 use data_encoding::BASE64;
 use operations::credentials::{
-    CredentialService, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
+    AuthSettings, Credential, CredentialService, KeyFileError, KeyLoadError, Seal,
+    passwords::PasswordSettings,
 };
 use protocol::{ErrorCode, Millis, UserId};
 use rookery_test_fakes::{FakeClock, FakeRandom};

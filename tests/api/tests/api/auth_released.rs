@@ -10,7 +10,7 @@ use std::{
 };
 
 use actors::{Clock, SecureRandom};
-use operations::credentials::{CredentialService, AuthSettings, Credential};
+use operations::credentials::{AuthSettings, Credential, CredentialService};
 use protocol::Millis;
 use serde_json::Value;
 use store::drivers::sqlite::{SqliteOptions, SqliteStore};
@@ -47,7 +47,8 @@ async fn assert_successors(release: &str, expected: [(&str, &str); 3]) {
     fs::copy(format!("{FIXTURES}/{release}/data/rookery.db"), folder.path().join("rookery.db")).unwrap();
     let store = Arc::new(SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap());
     let clock = Arc::new(FixedClock(told["made_at"].as_u64().unwrap() + 60_000));
-    let auth = CredentialService::start(store, clock, Arc::new(NoRandom), AuthSettings::default()).await.unwrap();
+    let auth =
+        CredentialService::start(store, clock, Arc::new(NoRandom), AuthSettings::default()).await.unwrap();
     let mut successors = BTreeMap::new();
     for (name, user) in told["users"].as_object().unwrap() {
         let token = user["refresh_token"].as_str().unwrap();

@@ -61,7 +61,7 @@ async fn an_expired_message_is_not_read_found_or_counted_and_its_text_and_file_a
     assert_eq!(timeline.matches("marmalade").count(), 1, "{timeline}");
     let found = async || column(&get("/v1/search?q=marmalade").await["items"], "/room").len() == 1;
     eventually_async("only the new message is found", found).await;
-    assert_eq!(get(&format!("/v1/rooms/{room}/unread")).await["messages"], 1);
+    assert_eq!(get(&format!("/v1/rooms/{room}/unread")).await["unread"], 1);
     assert_eq!(server.links(&bob, room, &[(with_file, &file)]).await, [] as [Value; 0]);
     let stored = server.store.rows_after(room, 0, kept, 100).await.unwrap();
     assert_eq!(stored.len() as u64, kept, "sequence numbers stay");

@@ -548,7 +548,7 @@ async fn the_document_describes_exactly_the_routes_of_the_list() {
 #[test]
 fn handlers_have_no_other_way_to_the_room_in_their_path() {
     const ONLY_IN: [(&str, &str); 4] = [
-        ("unchecked_id", "encryption/room_keys.rs"),
+        ("unchecked_id", "encrypted_rooms/room_keys.rs"),
         ("RawPathParams", "guard/checked.rs"),
         ("axum::extract::Path", "extract.rs"),
         ("DeferredRoom::new", "guard/permissions.rs"),

@@ -11,7 +11,7 @@ use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
 use identity::oidc::Provider;
 use operations::{
     OperationParts, Operations, Policy,
-    credentials::{CredentialService, AuthSettings, passwords::PasswordSettings},
+    credentials::{AuthSettings, CredentialService, passwords::PasswordSettings},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
     mail::{Mail, Mailer},
 };
@@ -261,7 +261,8 @@ async fn start(
     };
     let actors = Actors::start(environment).await.unwrap();
     let auth = AuthSettings { by_email: sends_mail, ..auth };
-    let auth = CredentialService::start(Arc::clone(&store), Arc::clone(&clock) as _, Arc::clone(&random) as _, auth);
+    let auth =
+        CredentialService::start(Arc::clone(&store), Arc::clone(&clock) as _, Arc::clone(&random) as _, auth);
     let auth = Arc::new(auth.await.unwrap());
     let (indexer, handle) = Indexer::new(Arc::clone(&store), Arc::clone(&index), Arc::new(|_| true));
     tokio::spawn(indexer.run(actors.rooms.changed_rooms(), CancellationToken::new()));

@@ -63,8 +63,9 @@ pub(super) async fn read(paths: &[PathBuf]) -> Result<Vec<Key>, KeyFileError> {
 async fn key(path: &Path) -> Result<Key, KeyFileError> {
     let shown = || path.display().to_string();
     let file = path.to_owned();
-    let read =
-        spawn_blocking(move || operator_files::read_pem(&file).map_err(|error| io::Error::other(error.reason)));
+    let read = spawn_blocking(move || {
+        operator_files::read_pem(&file).map_err(|error| io::Error::other(error.reason))
+    });
     let text = read
         .await
         .map_err(io::Error::from)

@@ -7,10 +7,7 @@ use futures_util::future::join_all;
 use protocol::RoomId;
 use rookery_test_fakes::devices::TestDevice;
 use serde_json::{Value, json};
-use store::{
-    rules::encryption::commit_parent,
-    traits::{documents::DocumentKey, },
-};
+use store::{rules::encryption::commit_parent, traits::documents::DocumentKey};
 use tokio::sync::mpsc;
 
 use super::{ann_and_bob, device, person};

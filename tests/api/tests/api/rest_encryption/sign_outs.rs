@@ -5,7 +5,7 @@ use std::time::Duration;
 use actors::Clock;
 use operations::Principal;
 use serde_json::{Value, json};
-use store::{rules::recovery::restores::expire_sessions, };
+use store::rules::recovery::restores::expire_sessions;
 use tokio::time::sleep;
 
 use super::{ann_and_bob, commits::stored, device, person, transport};

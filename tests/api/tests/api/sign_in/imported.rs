@@ -6,7 +6,7 @@ use archive::ArchiveInput;
 use operations::{Principal::Operator, archives::import::ImportOptions, file_service::FileAccess};
 use rookery_gateway_rest::RestSettings;
 use serde_json::{Value, json};
-use store::traits::{accounts::UserRecord, };
+use store::traits::accounts::UserRecord;
 use tokio::sync::watch;
 
 use super::{provider::TestProvider, server_of};

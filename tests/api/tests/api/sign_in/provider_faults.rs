@@ -9,11 +9,7 @@ use operations::Policy;
 use serde_json::{Value, json};
 use store::{
     drivers::memory::MemoryStore,
-    traits::{
-        accounts::AccountState,
-        documents::DocumentKey,
-        kinds::{SLOTS},
-    },
+    traits::{accounts::AccountState, documents::DocumentKey, kinds::SLOTS},
 };
 use tokio_util::sync::CancellationToken;
 

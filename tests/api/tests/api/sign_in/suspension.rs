@@ -11,7 +11,6 @@ use store::{
     traits::{
         accounts::AccountState::{Active, Suspended},
         documents::DocumentKey,
-        
     },
 };
 
@@ -193,7 +192,11 @@ async fn administrators_suspend_at_once_and_exempt_what_has_to_keep_working() {
     server.get("/v1/me").by(&bot).send().await.refused("disabled");
     exempt_all(true).await;
     company.act_on(ann, "disable").await.expect(204);
-    assert_eq!(count("paused").await, 3, "an exemption holds only during a suspension");
+    assert_eq!(
+        count("paused").await,
+        4,
+        "an exemption holds only during a suspension, and her incoming webhook stops too"
+    );
 }
 
 #[tokio::test]
