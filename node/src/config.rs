@@ -58,6 +58,9 @@ pub(crate) use sso::{ProviderConfig, SsoConfig};
 pub(crate) use telemetry::{Destination, TelemetryConfig};
 use variables::Variables;
 
+/// Values by key, such as `auth.registration`.
+type Values = BTreeMap<String, Value>;
+
 /// The default file, as `rookery config` prints it.
 pub(crate) const DEFAULTS: &str = include_str!("../config.default.toml");
 

@@ -1,6 +1,6 @@
 //! What every part of a server is started with.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::AtomicBool};
 
 use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
@@ -29,7 +29,7 @@ pub(crate) struct NodeContext {
     pub(crate) clock: Arc<SteadyClock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) tracer: Tracer,
-    pub(crate) scanner_check: crate::scanner_check::ScannerCheck,
+    pub(crate) scanner_passes_unscanned: Arc<AtomicBool>,
     /// The server waits for these before it stops its actors.
     pub(crate) tasks: TaskTracker,
     /// Cancelled when the server begins to stop. Cancelling it stops the server.
@@ -47,7 +47,7 @@ impl NodeContext {
             clock: Arc::new(SteadyClock::start()),
             random: Arc::new(SystemRandom),
             tracer,
-            scanner_check: Default::default(),
+            scanner_passes_unscanned: Arc::default(),
             tasks: TaskTracker::new(),
             leaving: CancellationToken::new(),
             stop: CancellationToken::new(),

@@ -152,7 +152,7 @@ fn processing_options(node: &NodeContext) -> ProcessingOptions {
         max_pixels: u64::from(config.max_megapixels) * 1_000_000,
         threads: config.threads,
         scanner: scanner(config),
-        scanner_passes_unscanned: Arc::clone(&node.scanner_check.0),
+        scanner_passes_unscanned: Arc::clone(&node.scanner_passes_unscanned),
     }
 }
 

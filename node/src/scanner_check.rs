@@ -20,12 +20,12 @@ const RETRY: Duration = Duration::from_secs(30);
 
 /// The result of the last probe that the scanner has answered.
 #[derive(Clone, Default)]
-pub(crate) struct ScannerCheck(pub(crate) Arc<AtomicBool>);
+pub(crate) struct ScannerCheck(Arc<AtomicBool>);
 
 impl ScannerCheck {
     /// Probes the configured scanner, if there is one, until the server stops.
     pub(crate) fn start(node: &NodeContext) -> Self {
-        let check = node.scanner_check.clone();
+        let check = Self(Arc::clone(&node.scanner_passes_unscanned));
         if let Some(scanner) = file_storage::scanner(&node.config.files) {
             node.spawn_until_stop(check.clone().run(scanner));
         }

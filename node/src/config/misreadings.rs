@@ -1,17 +1,14 @@
 //! Refuses values and variables that would have no effect, or another one than their author intended.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use anyhow::{Result, bail};
 use config::{Value, ValueKind};
 
 use super::{
-    HIDDEN, is_secret, paths,
+    HIDDEN, Values, is_secret, paths,
     variables::{OWN, Variables, is_own},
 };
-
-/// Values by key, such as `auth.registration`.
-pub(super) type Values = BTreeMap<String, Value>;
 
 /// The keys below a table, with their values.
 pub(super) fn flatten(table: &Value) -> Values {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use config::{Value, ValueKind};
 
-use super::misreadings::Values;
+use super::Values;
 
 /// A path with white space around it.
 pub(super) struct Correction {

@@ -8,7 +8,7 @@ use std::{cmp::Reverse, path::Path};
 use anyhow::{Error, anyhow};
 use config::{Value, ValueKind};
 
-use super::{HIDDEN, HiddenText, is_secret, misreadings::Values, paths::is_path, variables::OWN};
+use super::{HIDDEN, HiddenText, Values, is_secret, paths::is_path, variables::OWN};
 
 /// A shorter text counts as a secret only if it is the password of a URL.
 const SECRET_BYTES: usize = 8;

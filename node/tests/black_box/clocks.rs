@@ -116,11 +116,11 @@ async fn a_start_far_ahead_deletes_nothing_until_that_clock_has_moved_on_by_a_we
     for offset in ["+402d", "+408d"] {
         restart(&mut server, offset);
         assert_eq!(retain(&server, &[]), waits, "{offset}");
-        assert!(has_old_activity(&server) && server.export(room).first() == 1, "{offset}");
+        assert!(has_old_activity(&server) && server.export(room).head() > BLOCK, "{offset}");
     }
     restart(&mut server, "+410d");
     retain(&server, &[]);
-    assert_eq!(server.export(room).first(), BLOCK + 1);
+    assert_eq!(server.export(room).head(), 0, "all messages have expired");
     until("the deletion of old activity", || !has_old_activity(&server)).await;
 }
 

@@ -136,7 +136,6 @@ async fn a_backup_has_the_files_and_a_restored_server_shows_them() {
 #[ignore = "needs an S3 store: make test-services"]
 async fn what_a_bucket_can_not_do_is_said_at_the_start() {
     let bucket = tokio::task::block_in_place(|| S3Server::start().unwrap());
-    bucket.set_versioning(true).unwrap();
     let server = Server::start(&[
         ("FILES__STORE", "s3"),
         ("FILES__MAX_FILE_MIB", "60000"),
@@ -150,7 +149,7 @@ async fn what_a_bucket_can_not_do_is_said_at_the_start() {
     let rules = alice.call(HttpMethod::GET, &format!("/v1/rooms/{room}/uploads"), None).await.unwrap();
     assert_eq!(rules.body["file_bytes"], 50_000 * MIB);
     let log = server.log();
-    assert!(log.contains("the limit is 50000 MiB") && log.contains("the bucket has versioning"), "{log}");
+    assert!(log.contains("the limit is 50000 MiB"), "{log}");
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! What each kind of [document](crate::traits::documents) declares about its whole life.
 //!
-//! A [`Record`] needs a declaration, and [`kind!`] adds each one to [`Kind::all`]. Erasure, restore, export and the deletion of a room walk
+//! A record needs a declaration, and [`kind!`] adds each one to [`Kind::all`]. Erasure, restore, export and the deletion of a room walk
 //! that list. It has the kinds of all crates that the program links.
 
 use std::{collections::BTreeSet, sync::LazyLock};
@@ -8,8 +8,9 @@ use std::{collections::BTreeSet, sync::LazyLock};
 #[doc(hidden)]
 pub use inventory::submit;
 use protocol::UserId;
+use serde::{Serialize, de::DeserializeOwned};
 
-use crate::traits::{documents::Record, updates::Release};
+use crate::traits::updates::Release;
 
 /// Lists of the whole server are spread over so many parents, from 0.
 pub const SLOTS: u128 = 16;
@@ -125,7 +126,7 @@ impl Kind {
     }
 }
 
-/// Declares the [`Kind`] of a [`Record`], in its `impl`, and adds it to [`Kind::all`]. Every field is required.
+/// Declares the [`Kind`] of a [`Record`](crate::traits::documents::Record), in its `impl`, and adds it to [`Kind::all`]. Every field is required.
 #[macro_export]
 macro_rules! kind {
     (
@@ -175,7 +176,7 @@ impl Kind {
 }
 
 /// A record that lists users.
-pub trait ListsUsers: Record {
+pub trait ListsUsers: Serialize + DeserializeOwned {
     /// Removes these users, and returns whether it had any.
     fn remove(&mut self, users: &BTreeSet<UserId>) -> bool;
 }

@@ -1,5 +1,7 @@
 //! Where a bucket differs from a folder.
 
+use std::path::Path;
+
 use futures_util::stream;
 use rookery_files::{FileError, FileStorage, Objects, ProcessingOptions, StorageOptions};
 
@@ -7,14 +9,21 @@ use crate::storages::{outages::own_server, s3_options};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an S3 store: make test-services"]
-async fn a_bucket_that_keeps_deleted_files_is_recognised_when_it_is_opened() {
-    let (server, storage) = own_server().await;
-    assert!(!storage.keeps_deleted_files());
-    for is_enabled in [true, false] {
-        server.set_versioning(is_enabled).unwrap();
-        let options = StorageOptions::S3(s3_options(&server));
-        let storage = FileStorage::open(options, ProcessingOptions::default()).await.unwrap();
-        assert_eq!(storage.keeps_deleted_files(), is_enabled);
+async fn a_bucket_with_versioning_keeps_no_version_of_a_deleted_object() {
+    let (server, _) = own_server().await;
+    server.set_versioning(true).unwrap();
+    // The storage writes and deletes an object when it is opened.
+    let options = StorageOptions::S3(s3_options(&server));
+    assert!(!FileStorage::open(options, ProcessingOptions::default()).await.unwrap().keeps_deleted_files());
+    let versions =
+        server.objects().ancestors().map(|folder| folder.join("versions")).find(|one| one.exists());
+    assert_eq!(bytes_in(&versions.unwrap()), 0);
+}
+
+fn bytes_in(path: &Path) -> u64 {
+    match path.read_dir() {
+        Ok(entries) => entries.map(|entry| bytes_in(&entry.unwrap().path())).sum(),
+        Err(_) => path.metadata().unwrap().len(),
     }
 }
 

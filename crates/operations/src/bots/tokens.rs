@@ -1,4 +1,4 @@
-//! Creates, lists and revokes the tokens of bots. [`crate::auth`] verifies them.
+//! Creates, lists and revokes the tokens of bots. [`crate::credentials`] verifies them.
 
 use std::collections::HashSet;
 

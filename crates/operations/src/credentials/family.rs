@@ -9,7 +9,7 @@
 //!
 //! Any other old token has been copied. Nobody can say whether the owner or a thief uses it, so the whole sign-in ends.
 //!
-//! That goes for tokens that the server has issued ([`crate::auth::lineage`]). Made-up ones change nothing: otherwise
+//! That goes for tokens that the server has issued ([`crate::credentials::lineage`]). Made-up ones change nothing: otherwise
 //! whoever knows the id of a device could sign it out.
 
 use protocol::Millis;

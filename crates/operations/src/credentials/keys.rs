@@ -4,7 +4,7 @@
 //! purposes.
 //!
 //! **In the store**, the newest key signs. Older ones verify until the last token that they signed has expired, and are
-//! then deleted. After [`crate::auth::AuthSettings::key_ms`] the next node that signs creates a new key. Two nodes that
+//! then deleted. After [`crate::credentials::AuthSettings::key_ms`] the next node that signs creates a new key. Two nodes that
 //! do so at the same time create two: both verify, one of them signs. Keys that this node can't decrypt are logged once
 //! and ignored; other nodes may be able to. A node that can decrypt none creates its own.
 //!
@@ -13,7 +13,7 @@
 //! use.
 //!
 //! Refresh tokens depend on these keys as well: each is derived from its predecessor with a key that is derived from
-//! the signing key (see [`crate::auth::family`]). So there is one secret to keep. The signing keys may be rotated
+//! the signing key (see [`crate::credentials::family`]). So there is one secret to keep. The signing keys may be rotated
 //! between two requests with the same refresh token: therefore all keys are tried to find the successor that the first
 //! one got.
 

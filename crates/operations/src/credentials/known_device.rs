@@ -1,5 +1,5 @@
 //! Proofs that a device was signed in to an account before. With one, a client is not held up by the wrong passwords of
-//! others ([`crate::auth::guesses`]). It proves nothing else: signing in still needs the password.
+//! others ([`crate::credentials::guesses`]). It proves nothing else: signing in still needs the password.
 //!
 //! A proof is the device's id with a keyed hash of it and the account's name, so nothing is stored. It is valid as long as
 //! the signing key that it is made with is kept, and made anew with each refresh.

@@ -1,6 +1,6 @@
 //! Tells a refresh token that was replaced from one that was made up.
 //!
-//! Each refresh token is a keyed hash of the one before it (see [`crate::auth::keys`]). So whoever shows an earlier token
+//! Each refresh token is a keyed hash of the one before it (see [`crate::credentials::keys`]). So whoever shows an earlier token
 //! shows something from which the accepted ones can be computed, and nobody can find such a text without having been
 //! given it.
 //!

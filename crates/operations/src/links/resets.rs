@@ -22,7 +22,7 @@ pub struct ResetLink {
     pub created_by: UserId,
     /// Invalid from this time on.
     pub expires_at: Millis,
-    /// The key of its [`MailLink`].
+    /// The key of its [`MailLink`](store::traits::emails::MailLink).
     pub(crate) hash: [u8; 32],
 }
 

@@ -1,5 +1,5 @@
 //! A pause and whole days without notifications. They are apart from the daily
-//! [`QuietHours`](crate::traits::notifications::QuietHours), because clients that don't know them replace those as a whole.
+//! [`QuietHours`], because clients that don't know them replace those as a whole.
 
 use std::collections::BTreeSet;
 

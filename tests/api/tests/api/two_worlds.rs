@@ -127,7 +127,8 @@ async fn play(seeds: Range<u64>) -> Findings {
     let play = async |story: Story| {
         let first = World::play(story, None).await;
         let known = &first.landmarks.clone();
-        let other = async |difference| answers(World::play(story, Some(difference)).await, known).await;
+        let other =
+            async |difference| Box::pin(answers(World::play(story, Some(difference)).await, known)).await;
         let (first, others) = tokio::join!(answers(first, known), join_all(story.differences().map(other)));
         (story, first, others)
     };
