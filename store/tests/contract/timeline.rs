@@ -98,7 +98,7 @@ pub(crate) async fn a_page_spans_buckets_and_ends_where_retention_has_cut(store:
         assert_eq!((versions.len(), older), expected);
     }
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
-    let page = newest(&log).await;
+    let page = newest(&room.readable().await).await;
     assert_eq!((shown(&page), page.first, page.older), (vec![(reply, None)], BUCKET_ROWS + 1, None));
 }
 

@@ -55,8 +55,11 @@ impl RoomLog for SqliteStore {
     }
 
     async fn bucket_hint(&self, room: RoomId) -> Result<u64, StoreError> {
-        let sql = "SELECT bucket FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
-        Ok(self.first(sql, [room.to_bytes()], |row| row.number(0)).await?.unwrap_or(0))
+        self.read(move |db| last_bucket(db, room)).await
+    }
+
+    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
+        self.read(move |db| Ok((last_bucket(db, room)?, retention::retention_state(db, room)?))).await
     }
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
@@ -363,4 +366,9 @@ impl RoomLog for SqliteStore {
         while !self.write(move |db| retention::delete_some_rows(db, room, bucket)).await? {}
         Ok(())
     }
+}
+
+fn last_bucket(db: &Connection, room: RoomId) -> Result<u64, SqliteError> {
+    let sql = "SELECT bucket FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
+    Ok(db.first(sql, [room.to_bytes()], |row| row.number(0))?.unwrap_or(0))
 }
