@@ -29,6 +29,9 @@ const NAME_CHARS: usize = 64;
 /// More than any resource has.
 const RESOURCE_BYTES: usize = 1024 * 1024;
 
+/// Fields that change when people write, read, join or sign in.
+const ACTIVITY: [&str; 5] = ["devices", "mentions", "online", "rooms", "unread"];
+
 /// Made for the first request with an unknown field.
 static DOCUMENT: LazyLock<Value> =
     LazyLock::new(|| crate::openapi::finish(&crate::all_routes().router.into_openapi()));
@@ -139,13 +142,16 @@ fn refuse(summary: &str, message: &'static str, fields: &[FieldPath]) -> Result<
     ))
 }
 
-/// Whether the caller has changed a field. The server itself advances counters and times, which no request can set, and fields such as `last` and `last_error`.
+/// Whether the caller has changed a field. The server itself advances counters and times, which no request can set, fields such
+/// as `last` and `last_error`, and those of [`ACTIVITY`].
 fn is_changed(path: &FieldPath, sent: &Value, present: &Value) -> bool {
     let [sent, present] =
         [sent, present].map(|resource| path.iter().fold(resource, |inner, name| &inner[name]));
     let name = path.last().map_or("", String::as_str);
     let advances =
-        (sent.is_number() || present.is_number()) && !SETTABLE.contains(name) || name.starts_with("last");
+        (sent.is_number() || present.is_number()) && !SETTABLE.contains(name)
+        || name.starts_with("last")
+        || ACTIVITY.contains(&name);
     sent != present && !advances
 }
 

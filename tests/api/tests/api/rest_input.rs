@@ -249,6 +249,7 @@ async fn json_may_begin_with_a_byte_order_mark() {
 async fn a_resource_is_sent_back_with_changes_that_take_effect_or_are_refused() {
     let server = server().await;
     let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    let bob = server.new_member(&ann, room, "bob").await;
     let (of_ann, of_room) = (format!("/v1/admin/users/{}", ann.id), format!("/v1/rooms/{room}"));
     for (by, method, path, field, value) in [
         (&boss, Method::PATCH, of_ann.as_str(), "state", json!("disabled")),
@@ -256,7 +257,8 @@ async fn a_resource_is_sent_back_with_changes_that_take_effect_or_are_refused() 
         (&ann, Method::PUT, "/v1/me/notifications", "paused_until", json!(1)),
     ] {
         let mut read = server.get(path).by(by).send().await.expect(200).json();
-        server.send_message(&ann, room, "Meanwhile").await;
+        server.send_message(&bob, room, "Meanwhile").await;
+        server.sign_in("ann").await;
         let send = |resource| server.request(method.clone(), path).by(by).json(resource).send();
         let unchanged = send(read.clone()).await;
         assert!(unchanged.status.is_success(), "{path}: {}", unchanged.text);
