@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use actors::Rooms;
 use anyhow::{Result, bail, ensure};
 use cluster::{Cluster, gossip::KnownNode};
 use operations::{
@@ -36,6 +37,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub(crate) struct Finalisation {
     store: OpenStore,
     operations: Arc<Operations>,
+    rooms: Rooms,
     /// `None` outside a cluster.
     cluster: Option<Cluster>,
     /// How long all servers must have run this release.
@@ -66,10 +68,18 @@ impl Finalisation {
     pub(crate) fn new(
         node: &NodeContext,
         operations: Arc<Operations>,
+        rooms: Rooms,
         cluster: Option<Cluster>,
     ) -> Arc<Self> {
         let delay = Duration::from_secs(node.config.cluster.finalise_after_s.into());
-        Arc::new(Self { store: node.opened.clone(), operations, cluster, delay, countdown: Mutex::default() })
+        Arc::new(Self {
+            store: node.opened.clone(),
+            operations,
+            rooms,
+            cluster,
+            delay,
+            countdown: Mutex::default(),
+        })
     }
 
     /// Follows the cluster, and returns when the update is finalised. It asks the database when something has changed, and once a
@@ -78,7 +88,7 @@ impl Finalisation {
         let (mut handled, mut handled_at) = (None, Instant::now());
         loop {
             let is_due = || self.remaining() == Some(Duration::ZERO);
-            let announced = self.operations.rooms.servers().settings_version();
+            let announced = self.rooms.servers().settings_version();
             let situation = Some((self.known_nodes(), self.sees_cluster(), announced, is_due()));
             if situation != handled || handled_at.elapsed() >= LEASE_DURATION {
                 match self.finalise_if(|update| is_due() && !update.is_held, "automatically").await {
@@ -139,7 +149,7 @@ impl Finalisation {
             UpdateDecision::Wait
         });
         ensure!(outcome.await? != UpdateOutcome::FinalisedBefore, "the update is already finalised");
-        self.operations.rooms.servers().settings_changed();
+        self.rooms.servers().settings_changed();
         Ok(())
     }
 
@@ -159,7 +169,7 @@ impl Finalisation {
         let outcome = self.change(decide).await?;
         if outcome == UpdateOutcome::FinalisedNow {
             tracing::info!("the update was finalised {how}: the previous release can no longer start");
-            self.operations.rooms.servers().settings_changed();
+            self.rooms.servers().settings_changed();
             self.operations
                 .audit
                 .record(Operator.action(Action::UpdateFinalised, VERSION).with_detail(how))

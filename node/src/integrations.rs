@@ -33,7 +33,7 @@ pub(crate) fn start(node: &NodeContext, rooms: &Rooms) -> Result<Integrations> {
         counters: counters.clone(),
         retries: RetryPolicy::default(),
     };
-    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds(parts));
+    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds::new(parts));
     let previews = if config.previews.enabled {
         let (client, blocked) =
             (client.with_settings(&Previews::client_settings(shared)), config.previews.blocked()?);

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use operations::Operations;
-use store::rules::recovery::{copy::marks, restores};
+use store::rules::recovery::copy::marks;
 
 use crate::stores::OpenStore;
 
@@ -28,9 +28,9 @@ pub(crate) async fn ensure_ready(opened: &OpenStore) -> Result<()> {
 
 /// Does the part of a restore that needs an open database, unless it is done.
 pub(crate) async fn finish_restore(operations: &Operations) -> Result<()> {
-    if restores::is_unfinished(&*operations.store).await? {
+    if operations.restore.is_unfinished().await? {
         let ended = Box::pin(operations.restore.end_what_may_have_been_used()).await?;
-        restores::finish(&*operations.store, operations.clock.now()).await?;
+        operations.restore.finish().await?;
         tracing::info!(
             ?ended,
             "first use after a restore: links for one use have ended, and overdue scheduled messages wait"

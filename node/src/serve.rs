@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use cluster::Cluster;
 use gateway::{Gateway, GatewayParts, counters::QueueCounters};
 use integrations::Integrations;
-use operations::{Operations, Registration, digest::Digests, file_service::FileAccess};
+use operations::{Operations, Policy, Registration, digest::Digests, file_service::FileAccess};
 use rest::{Health, MessageSearch, RestParts, RestSettings, router};
 use store::drivers::scratch::Scratch;
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
@@ -27,8 +27,8 @@ use crate::{
     backups::Backups,
     cleanup,
     clock_check::ClockCheck,
-    cluster_database,
-    cluster_join::{self, ClusterJoin},
+    cluster_database, cluster_join,
+    cluster_join::ClusterJoin,
     cluster_recovery,
     cluster_view::ClusterView,
     config::Config,
@@ -42,8 +42,8 @@ use crate::{
     open_files, rebalancing, recovery,
     scanner_check::ScannerCheck,
     service_manager::ServiceManager,
-    settings,
-    signals::{self, ReloadSignal, StopSignals},
+    settings, signals,
+    signals::{ReloadSignal, StopSignals},
     stores::OpenStore,
     web_client::WEB_ASSETS,
 };
@@ -254,7 +254,7 @@ impl Server {
     /// Starts the mails about unread messages, if they are configured.
     fn start_digests(&self) -> Result<()> {
         let NodeContext { config, store, clock, .. } = self.node.clone();
-        let RestSettings { public_url, digest_interval: interval, .. } = settings::rest(&config);
+        let Policy { public_url, digest_interval: interval, .. } = settings::policy(&config);
         let Some(mailer) = self.operations.mailer.as_ref().filter(|_| interval > 0) else { return Ok(()) };
         mail::start_digests(&self.node, mailer, Digests { store, clock, public_url, interval })
     }
@@ -280,7 +280,12 @@ impl Server {
             cluster: self.cluster.clone(),
             public: settings::public_url(&config.listen),
             stop: leaving.clone(),
-            finalisation: Finalisation::new(&self.node, self.operations.clone(), self.cluster.clone()),
+            finalisation: Finalisation::new(
+                &self.node,
+                self.operations.clone(),
+                self.actors.rooms.clone(),
+                self.cluster.clone(),
+            ),
         };
         let metrics = Arc::new(Metrics {
             node: self.node.clone(),

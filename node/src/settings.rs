@@ -207,7 +207,7 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
         files_url: Some(config.files.public_url.trim_end_matches('/').to_owned())
             .filter(|url| !url.is_empty()),
         secure_cookies: uses_https(listen),
-        digest_interval: u64::from(config.mail.digest_hours) * 60 * 60_000,
+
         per_address: Rate {
             per_second: limits.requests_per_address_per_second,
             burst: limits.requests_per_address_burst,
@@ -243,6 +243,7 @@ pub(crate) fn policy(config: &Config) -> Policy {
         },
         is_reachable_by_others: config.listen.is_reachable_by_others(),
         deleted_room_days: config.retention.deleted_room_days,
+        digest_interval: u64::from(config.mail.digest_hours) * 60 * 60_000,
         administrators: config.admin.accounts.clone(),
         bot_creators: config.chosen.contains_key("bots.creators").then_some(match config.bots.creators {
             config::BotCreators::Everybody => Allowed::Everybody,

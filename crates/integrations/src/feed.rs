@@ -21,8 +21,15 @@ use std::time::Duration;
 
 use actors::{ChangedRooms, FeedVersions};
 pub use event::FeedEvent;
-pub use events::{FeedBatch, read_events, read_room};
-use store::rules::programs::backends::BackendId;
+pub use events::FeedBatch;
+use protocol::Seq;
+use store::{
+    StoreError,
+    rules::programs::{
+        backends::{Backend, BackendId},
+        feed::FeedCursor,
+    },
+};
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
@@ -43,9 +50,40 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The background work for feeds. Cheap to clone.
 #[derive(Clone)]
-pub struct Feeds(pub OutgoingParts);
+pub struct Feeds(OutgoingParts);
 
 impl Feeds {
+    /// Nothing happens before [`Self::run`].
+    pub const fn new(parts: OutgoingParts) -> Self {
+        Self(parts)
+    }
+
+    /// The events of a backend's rooms after a cursor.
+    pub async fn read(&self, backend: &Backend, after: Option<FeedCursor>) -> Result<FeedBatch, StoreError> {
+        events::read_events(&*self.0.store, backend, after).await
+    }
+
+    /// The entries of one room as events.
+    pub async fn read_room(
+        &self,
+        backend: &Backend,
+        room: &str,
+        after: Seq,
+        limit: usize,
+    ) -> Result<Vec<FeedEvent>, StoreError> {
+        events::read_room(&*self.0.store, backend, room, after, limit).await
+    }
+
+    /// Begins to watch a feed. Read it afterwards, so that no change is missed.
+    pub fn watch(&self, backend: BackendId) -> FeedWatch {
+        FeedWatch::new(backend, self.0.rooms.servers().feed_versions())
+    }
+
+    /// Asks the server that writes a feed's journal to announce its next change.
+    pub fn request_announcement(&self, backend: BackendId) {
+        self.0.rooms.servers().watch_feed(backend);
+    }
+
     /// Writes this server's share of the journals, and delivers to their webhooks, until `stop`.
     pub async fn run(self, stop: CancellationToken) {
         let (parts, grown) = (&self.0, &ChangedRooms::default());
@@ -76,7 +114,7 @@ pub struct FeedWatch {
 
 impl FeedWatch {
     /// Begins to watch. Read the feed afterwards, so that no change is missed.
-    pub fn new(backend: BackendId, versions: watch::Receiver<FeedVersions>) -> Self {
+    fn new(backend: BackendId, versions: watch::Receiver<FeedVersions>) -> Self {
         let seen = versions.borrow().get(&backend).copied().unwrap_or(0);
         Self { backend, versions, seen }
     }

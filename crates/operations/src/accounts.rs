@@ -2,13 +2,11 @@
 //!
 //! * [`joining`]: what every new user passes; [`registration`], with [`server_invites`] and [`invite_lists`]; `setup`: the first administrator;
 //! * `emails`, `password_reset` and `reset_links`; `stored_mails`: mails that outlast a restart;
-//! * [`claims`]: people take over imported accounts, with [`claim_mails`];
-//! * [`guests`]: what restricted users may see.
+//! * [`claims`]: people take over imported accounts, with [`claim_mails`].
 
 pub mod claim_mails;
 pub mod claims;
 mod emails;
-pub mod guests;
 pub mod invite_lists;
 pub mod joining;
 mod password_reset;
@@ -22,12 +20,12 @@ use std::sync::{Arc, Weak};
 
 use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
 use identity::oidc::Provider;
-use protocol::{CloseCode, InviteId, UserId, limits};
+use protocol::{CloseCode, ErrorCode, InviteId, UserId, limits};
 use serde::{Deserialize, Serialize};
 use store::{
     Store,
     traits::{
-        accounts::{ProfileChange, UserRecord},
+        accounts::{AccountKind, ProfileChange, UserRecord},
         people::StatusText,
     },
 };
@@ -40,7 +38,7 @@ use crate::{
     administrators::Administrators,
     audit::{Action, Audit},
     credentials::CredentialService,
-    directory::{Directory, account_deleted},
+    directory::{Directory, account_deleted, refuse_backend_user},
     error::Error,
     jobs::JobQueue,
     key_store::KeyStore,
@@ -183,5 +181,23 @@ impl Accounts {
             .await?;
         self.audit.record(caller.action(Action::AccountPasswordChanged, caller.user)).await;
         Ok(())
+    }
+
+    /// Makes an account a guest, or an ordinary one again. A guest stays in their rooms, and loses their links and the tokens of their bots.
+    ///
+    /// # Errors
+    /// `conflict` for an administrator, and for the user of a backend.
+    pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
+        self.server_rights.require_administrator(by).await?;
+        self.directory.person(user).await?;
+        refuse_backend_user(user)?;
+        if is_guest && self.server_rights.permissions(user).await?.administration.is_some() {
+            return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
+        }
+        self.account_states
+            .change_kind(user, if is_guest { AccountKind::Guest } else { AccountKind::Member })
+            .await?;
+        let action = if is_guest { Action::AccountRestricted } else { Action::AccountUnrestricted };
+        self.audit.try_record(by.action(action, user)).await
     }
 }

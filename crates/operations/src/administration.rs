@@ -2,13 +2,12 @@
 //!
 //! * `settings`: what they choose for the whole server; `health`, with its [`problems`];
 //! * `people`: finds accounts; `accounts`: changes them; `hand_over` and `secrets`: when somebody leaves;
-//! * `integrations`: the bots, webhooks and commands of everybody; [`names`]: names for ids, in output.
+//! * `integrations`: the bots, webhooks and commands of everybody.
 
 mod accounts;
 mod hand_over;
 mod health;
 mod integrations;
-pub mod names;
 mod people;
 pub mod problems;
 mod secrets;

@@ -3,11 +3,13 @@
 //! Users and rooms are named by the product's own ids, from which [`Backend`] derives ours. So no request can name anything that was not
 //! made through its backend.
 //!
-//! * `keys`: what administrators do; `settings`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
-//! * `messages`, with `attachments`; `lists`: all users and rooms;
+//! * `keys`: what administrators do; `settings`, `hooks` and `cursors`; `users`, with `sessions`; `rooms`, with `members` and `staff`;
+//! * `messages`, with `attachments`; `lists`: users, rooms, members and messages;
 //! * `push`: devices, and credentials for notifying them.
 
 mod attachments;
+mod cursors;
+mod hooks;
 mod keys;
 mod lists;
 mod members;
@@ -31,6 +33,7 @@ use store::{
 pub use self::{
     attachments::Attachments,
     keys::{KeyWish, NewKey},
+    lists::RoomMember,
     messages::{MessageChange, NewMessage},
     rooms::{BackendRoom, RoomChange, UnreadRoom},
     users::{BackendUser, UserChange},

@@ -1,9 +1,17 @@
 //! The accounts of bots, and what their owners can do with them.
 //!
-//! `tokens` manages their tokens, and `room_integrations` the bots that write for webhooks and commands.
+//! * `tokens`; [`feed`] and `answers`: for programs without a socket or a database;
+//! * `incoming_hooks`, [`outgoing_hooks`], and [`commands`] with their `command_runs` and [`command_answers`];
+//! * `room_integrations` and `posting`: what these share.
 
-mod commands;
+mod answers;
+pub mod command_answers;
+mod command_runs;
+pub mod commands;
+pub mod feed;
 mod incoming_hooks;
+pub mod outgoing_hooks;
+mod posting;
 pub(crate) mod room_integrations;
 mod tokens;
 
@@ -26,6 +34,7 @@ use crate::{
     credentials::CredentialService,
     directory::Directory,
     error::Error,
+    messages::Messages,
     principal::SignedIn,
     quotas::Quotas,
     rate_limits::KeyedRateLimiter,
@@ -53,8 +62,13 @@ pub struct Bots {
     pub(crate) directory: Arc<Directory>,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) account_states: Arc<AccountStates>,
+    pub(crate) messages: Arc<Messages>,
     /// New bots, webhooks and commands.
     pub(crate) integrations_by_user: KeyedRateLimiter,
+    /// Uses of commands.
+    pub(crate) runs_by_user: KeyedRateLimiter,
+    /// Requests for the feed.
+    pub(crate) feeds_by_user: KeyedRateLimiter,
 }
 
 impl Bots {

@@ -21,6 +21,7 @@ use store::{
     },
     traits::{
         accounts::{AccountState::Erasing, UserRecord},
+        emails::confirmed_email,
         members::RoomRecord,
         paging::visible_page,
     },
@@ -139,6 +140,26 @@ impl Directory {
             return Ok(None);
         }
         Ok(self.store.records().get(RoomDetails::key_of(room)).await?)
+    }
+
+    /// The account of a user, if there is one.
+    pub async fn account(&self, user: UserId) -> Result<Option<UserRecord>, Error> {
+        Ok(self.store.user(user).await?)
+    }
+
+    /// Those of these accounts that exist.
+    pub async fn accounts(&self, users: &[UserId]) -> Result<Vec<UserRecord>, Error> {
+        Ok(self.store.users(users).await?)
+    }
+
+    /// Those of these rooms that exist or were deleted.
+    pub async fn rooms(&self, rooms: &[RoomId]) -> Result<Vec<RoomRecord>, Error> {
+        Ok(self.store.rooms(rooms).await?)
+    }
+
+    /// Whether the user has confirmed the account's e-mail address.
+    pub async fn has_confirmed_email(&self, account: &UserRecord) -> Result<bool, Error> {
+        Ok(confirmed_email(&*self.store, account).await?.is_some())
     }
 }
 

@@ -134,7 +134,7 @@ impl Error {
         Self::Fields { refusal: Refusal::new(ErrorCode::Invalid, "some fields are invalid"), fields }
     }
 
-    pub(crate) fn field(field: &'static str, message: &'static str) -> Self {
+    pub(crate) fn field(field: &'static str, message: impl Into<Cow<'static, str>>) -> Self {
         Self::invalid(vec![FieldError { field, message: message.into() }])
     }
 }

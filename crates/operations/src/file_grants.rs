@@ -1,7 +1,10 @@
 //! A download URL lends the rights of the device that has asked for it, and stops working when that device loses them.
 
+mod in_messages;
+
 use std::sync::Arc;
 
+use actors::Rooms;
 use protocol::{DeviceId, ErrorCode, RoomId, UserId};
 use store::{
     Store,
@@ -46,6 +49,7 @@ pub struct FileGrants {
     pub(crate) credentials: Arc<CredentialService>,
     pub(crate) server_rights: Arc<ServerRights>,
     pub(crate) room_access: Arc<AccessChecks>,
+    pub(crate) rooms: Rooms,
 }
 
 impl FileGrants {

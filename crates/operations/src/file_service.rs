@@ -16,7 +16,7 @@
 //! ```
 
 pub mod addresses;
-mod avatars;
+pub(crate) mod avatars;
 pub(crate) mod error;
 mod removal;
 mod sharing;
@@ -24,10 +24,7 @@ mod space;
 pub mod transfers;
 mod uploads;
 
-use std::{
-    ops::Deref,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 use actors::{Clock, Rooms, SecureRandom};
 use files::{ContentKey, FileStorage, UploadId};
@@ -89,7 +86,15 @@ pub struct FileParts {
 
 /// Files of users.
 pub struct FileService {
-    parts: FileParts,
+    store: Arc<dyn Store>,
+    /// Where the bytes are.
+    pub storage: FileStorage,
+    rooms: Rooms,
+    clock: Arc<dyn Clock>,
+    random: Arc<dyn SecureRandom>,
+    tasks: TaskTracker,
+    /// Limits.
+    pub settings: FileSettings,
     /// Signs and checks download URLs.
     pub addresses: Addresses,
     uploading: TransferLimiter,
@@ -154,25 +159,23 @@ pub struct FileCounters {
     pub processing_times: Histogram,
 }
 
-impl Deref for FileService {
-    type Target = FileParts;
-
-    fn deref(&self) -> &FileParts {
-        &self.parts
-    }
-}
-
 impl FileService {
     /// The service. Run [`Self::remove_unused`] beside it.
     pub fn new(parts: FileParts) -> Arc<Self> {
-        let clock = Arc::clone(&parts.clock);
+        let FileParts { store, storage, rooms, clock, random, tasks, key, settings } = parts;
         Arc::new(Self {
-            new_files: KeyedRateLimiter::one_every(space::FILE_INTERVAL, space::FILES_AT_ONCE, clock),
-            addresses: Addresses::new(parts.key),
+            new_files: KeyedRateLimiter::one_every(space::FILE_INTERVAL, space::FILES_AT_ONCE, clock.clone()),
+            addresses: Addresses::new(key),
             uploading: TransferLimiter::new(transfers::UPLOADS, transfers::UPLOADS_OF_USER),
             downloading: TransferLimiter::new(transfers::DOWNLOADS, transfers::DOWNLOADS_OF_USER),
             counters: Arc::default(),
-            parts,
+            store,
+            storage,
+            rooms,
+            clock,
+            random,
+            tasks,
+            settings,
         })
     }
 

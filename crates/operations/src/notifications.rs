@@ -1,19 +1,32 @@
-//! Users pause their notifications, and choose days without any.
+//! What users want to be notified of, and when. `subscriptions` has their browsers, and `digests` their mails about unread messages.
 
-use std::{collections::BTreeSet, sync::Arc};
+mod digests;
+mod subscriptions;
 
-use actors::{Clock, Users};
-use protocol::{Millis, UserId};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+};
+
+use actors::{Clock, SecureRandom, Users};
+use protocol::{ErrorCode, Millis, RoomId, UserId};
 use store::{
     Store,
     rules::{
         calendar::{Weekday, Zone},
         notifications::quiet_times::{QuietDays, QuietTimes},
     },
-    traits::{documents::Record, notifications::UserNotifications},
+    traits::{
+        documents::Record,
+        notifications::{MAX_ROOM_CHOICES, NotificationSettings, RoomNotifications, UserNotifications},
+        paging::Pager,
+    },
 };
 
-use crate::{error::Error, profiles::Profiles, validate::Validator};
+use crate::{
+    directory::Directory, error::Error, mail::Mailer, notices::Notices, policy::Policy, profiles::Profiles,
+    validate::Validator,
+};
 
 /// How far ahead a pause can end.
 const MAX_PAUSE: Millis = 366 * 24 * 60 * 60_000;
@@ -26,12 +39,17 @@ pub struct QuietTimesChange {
     pub days: Option<(BTreeSet<Weekday>, String)>,
 }
 
-/// When users want to be notified.
+/// When and where users want to be notified.
 pub struct Notifications {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) users: Users,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) profiles: Arc<Profiles>,
+    pub(crate) mailer: Option<Mailer>,
+    pub(crate) random: Arc<dyn SecureRandom>,
+    pub(crate) policy: Policy,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) notices: Arc<Notices>,
 }
 
 impl Notifications {
@@ -80,5 +98,52 @@ impl Notifications {
         };
         self.store.records().change(QuietTimes::none(user).key(), apply).await?;
         Ok(self.store.set_user_notifications(user, chosen).await?)
+    }
+
+    /// Everything that a user has chosen.
+    pub async fn settings(&self, user: UserId) -> Result<(NotificationSettings, QuietTimes), Error> {
+        Ok(tokio::try_join!(self.store.notification_settings(user), QuietTimes::load(&*self.store, user))?)
+    }
+
+    /// What a user has chosen for a room.
+    pub async fn of_room(&self, user: UserId, room: RoomId) -> Result<RoomNotifications, Error> {
+        Ok(self.store.notification_settings(user).await?.of_room(room))
+    }
+
+    /// Replaces that choice.
+    pub async fn set_for_room(
+        &self,
+        user: UserId,
+        room: RoomId,
+        chosen: RoomNotifications,
+    ) -> Result<(), Error> {
+        if chosen != RoomNotifications::default() {
+            self.make_space_for_choice(user, room).await?;
+        }
+        self.store.set_room_notifications(user, room, chosen).await?;
+        self.users.preferences_changed(user);
+        Ok(())
+    }
+
+    /// Refuses a choice for one more room if the user has too many, also without those for rooms that they are no longer in.
+    async fn make_space_for_choice(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+        let chosen = self.store.notification_settings(user).await?.rooms;
+        if chosen.len() < MAX_ROOM_CHOICES || chosen.iter().any(|(of, _)| *of == room) {
+            return Ok(());
+        }
+        let mut unused: HashSet<RoomId> = chosen.iter().map(|(of, _)| *of).collect();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for mine in pager.advance(self.store.rooms_of(user, pager.cursor(), MAX_ROOM_CHOICES).await?) {
+                unused.remove(&mine.room.room);
+            }
+        }
+        // Earlier releases have stored the default, too.
+        let default = chosen.iter().find(|(_, chosen)| *chosen == RoomNotifications::default());
+        let Some(unused) = default.map(|(of, _)| *of).or(unused.into_iter().min()) else {
+            let reason = format!("you can choose notifications for at most {MAX_ROOM_CHOICES} rooms");
+            return Err(Error::new(ErrorCode::TooMany, reason));
+        };
+        Ok(self.store.set_room_notifications(user, unused, RoomNotifications::default()).await?)
     }
 }

@@ -25,6 +25,8 @@ pub struct Policy {
     pub retention: RetentionPolicy,
     /// Days after which a deleted room is purged, unless it belongs to a backend.
     pub deleted_room_days: u32,
+    /// Time between two mails about unread messages to one user, in milliseconds; 0: none are sent.
+    pub digest_interval: Millis,
 }
 
 impl Default for Policy {
@@ -39,6 +41,7 @@ impl Default for Policy {
             bot_creators: None,
             retention: RetentionPolicy::default(),
             deleted_room_days: 30,
+            digest_interval: 0,
         }
     }
 }

@@ -55,6 +55,11 @@ impl KeyedRateLimiter {
         Self::with_quota(quota, burst, clock)
     }
 
+    /// So many at once, and as many in a day.
+    pub fn daily(most: u32, clock: Arc<dyn Clock>) -> Self {
+        Self::one_every(Duration::from_hours(24) / most, most, clock)
+    }
+
     fn with_quota(quota: Quota, burst: u32, clock: Arc<dyn Clock>) -> Self {
         let (quota, clock) = (quota.allow_burst(at_least_one(burst)), MonotonicClock(clock));
         let buckets = RateLimiter::new(quota, HashMapStateStore::default(), clock.clone());

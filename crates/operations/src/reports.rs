@@ -1,6 +1,11 @@
 //! Tells the administrators of reports, and carries out what they decide.
+//!
+//! `filing` takes a report, with its `text` and its `evidence`, and `lists` shows the open ones.
 
 pub(crate) mod evidence;
+mod filing;
+mod lists;
+mod text;
 
 use std::sync::Arc;
 
@@ -9,17 +14,20 @@ use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
     Store,
     rules::{programs::integrations::RecordId, reading::deleted::row_at},
-    traits::people::{Report, SERVER_REPORTS, first_report_of},
+    traits::people::{Report, SERVER_REPORTS, first_report_of, first_report_to},
 };
+use tokio::sync::Mutex;
 
-pub use self::evidence::{Evidence, MAX_VERSIONS};
+pub use self::lists::OpenReport;
 use crate::{
     audit::{Action, Audit},
+    backend_events::BackendEvents,
     error::Error,
     jobs::{JobQueue, job::Job},
+    messages::Messages,
     notices::{Notice, Notices},
     policy::Policy,
-    principal::Principal,
+    principal::{Principal, SignedIn},
     server_rights::{AdminRole, ServerRights},
 };
 
@@ -34,11 +42,15 @@ pub struct Reports {
     pub(crate) audit: Arc<Audit>,
     pub(crate) server_rights: Arc<ServerRights>,
     pub(crate) notices: Arc<Notices>,
+    pub(crate) backend_events: Arc<BackendEvents>,
+    pub(crate) messages: Arc<Messages>,
+    /// Held while a report is made, so that those of its reporter are counted exactly.
+    pub(crate) reporting: Mutex<()>,
 }
 
 impl Reports {
     /// Sends each appointed administrator a notice of a new report about `author`'s message. After a failure, a job goes on.
-    pub async fn announce_report(&self, author: UserId) {
+    async fn announce_report(&self, author: UserId) {
         if self.server_rights.administration().await.is_ok_and(|document| document.administrators.is_empty())
         {
             return;
@@ -67,7 +79,7 @@ impl Reports {
     }
 
     /// Whether an administrator of the server gets the reports about their own messages: only if there is no other one to get them.
-    pub async fn sees_own_reports(&self, user: UserId) -> Result<bool, Error> {
+    pub(crate) async fn sees_own_reports(&self, user: UserId) -> Result<bool, Error> {
         Ok(self
             .server_rights
             .administration()
@@ -125,5 +137,17 @@ impl Reports {
         self.forget_evidence(room, seq).await?;
         self.store.delete_reports(SERVER_REPORTS, room, seq).await?;
         self.audit.try_record(by.action(action, author).with_detail(format!("{seq} in {room}"))).await
+    }
+
+    /// Closes the reports of a message for the administrators of its room, unless the caller has written it.
+    pub async fn close_in_room(&self, caller: SignedIn, room: RoomId, seq: Seq) -> Result<(), Error> {
+        let report = first_report_to(&*self.store, room, room, seq).await?;
+        if let Some(author) = report.map(|report| report.author).filter(|author| *author != caller.user) {
+            self.store.delete_reports(room, room, seq).await?;
+            self.audit
+                .record(caller.action(Action::ReportClosed, author).with_detail(format!("{seq} in {room}")))
+                .await;
+        }
+        Ok(())
     }
 }

@@ -32,6 +32,7 @@ use store::{
     rules::{
         notifications::fcm::FcmCredentials,
         programs::{backends::Backend, bots::is_bot, feed::FeedWebhook},
+        recovery::restores,
     },
     traits::{
         accounts::SERVER_INVITES,
@@ -156,6 +157,16 @@ impl Restorer {
         }
         names.sort();
         Ok(names)
+    }
+
+    /// Whether the database was restored, and [`Self::finish`] has not been called since.
+    pub async fn is_unfinished(&self) -> Result<bool, Error> {
+        Ok(restores::is_unfinished(&*self.store).await?)
+    }
+
+    /// Notes that a restore is complete.
+    pub async fn finish(&self) -> Result<(), Error> {
+        Ok(restores::finish(&*self.store, self.clock.now()).await?)
     }
 }
 

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use actors::rooms::is_group;
+use actors::{rooms::is_group, session::Refusal};
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Role, Visibility},
-    moderation::{Permitted, RoomPermissions},
+    moderation::{BAN_REASON, BanReason, Permitted, RoomPermissions},
 };
 use store::{
     Store,
@@ -17,7 +17,10 @@ use store::{
     },
 };
 
-use crate::error::Error;
+use crate::error::{Error, FieldError};
+
+/// Entries after a ban among which its reason is looked for: others may have written at the same time.
+const NEAR: usize = 100;
 
 /// A room and the membership of a user, whose permissions can be checked.
 #[derive(Clone)]
@@ -183,5 +186,26 @@ impl AccessChecks {
     pub async fn require_member(&self, room: RoomId, user: UserId) -> Result<MemberRecord, Error> {
         let member = self.store.member(room, user).await?.unwrap_or(MemberRecord::non_member(user));
         require_joined(member.state).map(|()| member)
+    }
+
+    /// A room that `user` may see. The refusal of a banned user has the field `reason`, if the ban has one.
+    pub async fn visible(&self, room: RoomId, user: UserId) -> Result<RoomAccess, Error> {
+        let access = self.of(room, user).await?;
+        if access.member.state != MemberState::Banned {
+            return access.may_see();
+        }
+        // The reason is an entry that follows the ban.
+        let head = self.store.heads(&[room]).await?.first().copied().unwrap_or(0);
+        let rows = self.store.rows_after(room, access.member.changed_seq, head, NEAR).await?;
+        let reasons = rows.iter().filter(|row| row.kind.as_str() == BAN_REASON);
+        let reason = reasons
+            .filter_map(|row| row.body.as_ref()?.parse::<BanReason>().ok())
+            .find(|ban| ban.user == user);
+        let fields =
+            Vec::from_iter(reason.map(|ban| FieldError { field: "reason", message: ban.reason.into() }));
+        Err(Error::Fields {
+            refusal: Refusal::new(ErrorCode::Banned, "you are banned from this room"),
+            fields,
+        })
     }
 }

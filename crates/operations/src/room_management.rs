@@ -1,50 +1,42 @@
-//! What users do with a room. The room's actor, or the reader of its log, checks each of these requests.
+//! What users do with a room. The room's actor checks each of these requests.
 //!
-//! `members` changes memberships, `invites` manages invitation links, and `archive` makes a room read-only. `by_administrators` and `all_invites`
-//! are for the administrators of the server.
+//! `creation` and `groups` create rooms, `members` changes memberships, `invites` manages invitation links, and `archive` makes a room
+//! read-only. `by_administrators` and `all_invites` are for the administrators of the server.
 
 mod all_invites;
 pub(crate) mod archive;
 pub(crate) mod by_administrators;
+mod creation;
+mod groups;
 mod invites;
 mod members;
 
 use std::sync::Arc;
 
 use actors::{
-    Clock, Rooms, SecureRandom, Users,
-    rooms::{NewEntry, PermissionChange, RoomCommand},
-    session::Refusal,
+    Clock, Rooms, SecureRandom,
+    rooms::{PermissionChange, RoomCommand},
 };
 use protocol::{
-    Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId,
-    client::HistoryFrom,
-    entry::{Durability, HistoryAccess, Visibility},
-    server::Page,
-    timeline::{MemberRun, TimelinePage, TimelineQuery},
+    ErrorCode, FileId, RoomId,
+    entry::{HistoryAccess, Visibility},
 };
-use serde::Serialize;
-use store::{
-    Store,
-    rules::{
-        programs::backends::BackendId,
-        reading::{readable::Readable, reader::ReadAs, timeline},
-    },
-    traits::members::RoomRecord,
-};
-use telemetry::TraceContext;
+use store::{Store, rules::programs::backends::BackendId, traits::members::RoomRecord};
 
-pub use self::by_administrators::RoomSummary;
+pub use self::{by_administrators::RoomSummary, creation::RoomWish};
 use crate::{
-    accounts::Accounts,
     audit::{Action, Audit},
     backend_events::BackendEvents,
     deletion::Deletion,
     directory::Directory,
     error::Error,
+    file_service::avatars::release_avatar,
     links::Links,
+    messages::Messages,
+    people::People,
     principal::SignedIn,
-    room_access::DeferredRoom,
+    rate_limits::KeyedRateLimiter,
+    room_access::{DeferredRoom, RoomAccess},
     server_rights::ServerRights,
     validate::Validator,
 };
@@ -67,7 +59,6 @@ pub struct RoomSettingsChange {
 pub struct RoomManagement {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) rooms: Rooms,
-    pub(crate) users: Users,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn SecureRandom>,
     pub(crate) audit: Arc<Audit>,
@@ -76,7 +67,12 @@ pub struct RoomManagement {
     pub(crate) links: Arc<Links>,
     pub(crate) backend_events: Arc<BackendEvents>,
     pub(crate) deletion: Arc<Deletion>,
-    pub(crate) accounts: Arc<Accounts>,
+    pub(crate) people: Arc<People>,
+    pub(crate) messages: Arc<Messages>,
+    /// New rooms and group conversations, by user.
+    pub(crate) new_rooms: KeyedRateLimiter,
+    /// New invitation links, by user.
+    pub(crate) new_links: KeyedRateLimiter,
 }
 
 impl RoomManagement {
@@ -135,91 +131,28 @@ impl RoomManagement {
         self.deletion.delete_room(caller, room).await
     }
 
-    /// A page of the entries that the caller may read.
-    pub async fn history_page(
-        &self,
-        caller: SignedIn,
-        DeferredRoom(room): DeferredRoom,
-        from: Option<HistoryFrom>,
-        limit: usize,
-    ) -> Result<Page, Error> {
-        Ok(self.rooms.page(caller.user, room, from, limit).await?)
+    /// Sets the picture of a room that the caller administers.
+    pub async fn set_room_avatar(&self, caller: SignedIn, room: RoomId, avatar: FileId) -> Result<(), Error> {
+        let before = self.store.room(room).await?.and_then(|room| room.avatar);
+        let changed = self.rooms.command(room, caller.user, RoomCommand::SetAvatar(Some(avatar))).await;
+        release_avatar(&*self.store, if changed.is_ok() { before } else { Some(avatar) }, self.clock.now())
+            .await?;
+        changed?;
+        self.audit.record(caller.action(Action::RoomChanged, room)).await;
+        Ok(())
     }
 
-    /// A page of messages as they are now. `None` if the thread does not begin with a message that the caller may read.
-    pub async fn timeline_page(
-        &self,
-        caller: SignedIn,
-        DeferredRoom(room): DeferredRoom,
-        query: TimelineQuery,
-    ) -> Result<Option<TimelinePage>, Error> {
-        let mut page = self.rooms.timeline(caller.user, room, query).await?;
-        if let (Some(page), Some(root)) = (&mut page, query.thread) {
-            let thread = self.store.thread_of(caller.user, room, root).await?;
-            (page.following, page.read_seq) = (Some(thread.following == Some(true)), Some(thread.read));
+    /// Removes that picture.
+    pub async fn remove_room_avatar(&self, caller: SignedIn, access: RoomAccess) -> Result<(), Error> {
+        if access.room.avatar.is_some() {
+            self.rooms.command(access.id(), caller.user, RoomCommand::SetAvatar(None)).await?;
+            self.audit.record(caller.action(Action::RoomChanged, access.id())).await;
         }
-        Ok(page)
-    }
-
-    /// As [`Self::timeline_page`], with long runs of joins and leaves as counts. Threads and ephemeral rooms have none.
-    pub async fn timeline_page_with_runs(
-        &self,
-        caller: SignedIn,
-        room: DeferredRoom,
-        query: TimelineQuery,
-    ) -> Result<Option<(TimelinePage, Vec<MemberRun>)>, Error> {
-        if query.thread.is_none()
-            && self.store.room(room.0).await?.is_some_and(|room| room.durability == Durability::Durable)
-            && let Some(log) = Readable::if_any(&*self.store, caller.user, ReadAs::Anybody, room.0).await?
-        {
-            return Ok(timeline::page_with_runs(&log, query).await?);
-        }
-        Ok(self.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new())))
-    }
-
-    /// Advances a member's read mark.
-    pub async fn mark_read(
-        &self,
-        caller: SignedIn,
-        DeferredRoom(room): DeferredRoom,
-        seq: Seq,
-    ) -> Result<(), Error> {
-        Ok(self.rooms.mark_read(&self.users, caller.user, room, seq).await?)
-    }
-
-    /// Appends an entry. The room detects a duplicate before it checks permissions.
-    pub async fn post_entry(
-        &self,
-        DeferredRoom(room): DeferredRoom,
-        entry: NewEntry,
-    ) -> Result<(Seq, Millis), Error> {
-        Ok(self.rooms.post(room, entry).await?)
-    }
-
-    /// Adds an entry that only administrators of the room may cause, as the first of its writer. Returns its sequence number.
-    pub async fn post_for_administrator(
-        &self,
-        user: UserId,
-        room: RoomId,
-        writer: WriterId,
-        kind: &str,
-        body: &impl Serialize,
-    ) -> Result<Seq, Refusal> {
-        let body = serde_json::to_value(body).expect("it has string keys");
-        let entry = NewEntry {
-            user,
-            writer,
-            n: 1,
-            kind: Kind::from_name(kind),
-            target: None,
-            body: Body::new(&body).expect("it is bounded below a body's limit"),
-            trace: TraceContext::current(),
-        };
-        Ok(self.rooms.post(room, entry).await?.0)
+        Ok(release_avatar(&*self.store, access.room.avatar, self.clock.now()).await?)
     }
 }
 
 /// Refuses the visibility `direct`, which users can't choose.
-pub fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
+fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
     rules.require(visibility != Some(Visibility::Direct), "visibility", "must be public or private");
 }

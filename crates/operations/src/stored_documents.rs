@@ -11,7 +11,6 @@ use store::{
             feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, ReportReason, StoredCursors},
             integrations::{
                 CachedPreview, Command, CommandRun, IncomingHook, ListedHook, OutgoingHook, PreviewPicture,
-                PreviewSetting,
             },
             staff::Staff,
             streamed::UnfinishedMessage,
@@ -134,7 +133,7 @@ fn released_documents_keep_their_keys_and_contents() {
         is_unchanged::<PendingPurge>,
         is_unchanged::<Position>,
         is_unchanged::<PreviewPicture>,
-        is_unchanged::<PreviewSetting>,
+        is_unchanged::<crate::link_previews::PreviewSetting>,
         is_unchanged::<ProfileDetails>,
         is_unchanged::<ProviderAccess>,
         is_unchanged::<ProviderUptime>,

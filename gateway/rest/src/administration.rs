@@ -5,7 +5,6 @@ mod backends;
 mod health;
 mod integrations;
 mod invites;
-mod report_text;
 mod reports;
 mod reset_links;
 mod rooms;

@@ -10,7 +10,6 @@ use gateway::{admission::AdmissionQueue, counters::QueueCounters};
 use integrations::Integrations;
 use operations::{Operations, file_service::FileAccess};
 use search::{Finder, IndexerHandle};
-use store::rules::people::strangers::StrangerLimits;
 use telemetry::Tracer;
 
 use crate::{
@@ -25,7 +24,7 @@ use crate::{
 /// What the REST API needs.
 #[derive(Clone)]
 pub struct RestParts {
-    /// Everything that changes accounts, and the store and actors that handlers read.
+    /// What the handlers translate requests into.
     pub operations: Arc<Operations>,
     /// Files of users.
     pub files: FileAccess,
@@ -63,12 +62,7 @@ pub(crate) struct RestContext {
     pub(crate) routes: Vec<Route>,
     pub(crate) rates: RateLimiters,
     pub(crate) read_queue: Arc<AdmissionQueue>,
-    pub(crate) stranger_limits: StrangerLimits,
     pub(crate) web_client: WebClient,
-    /// Held while the pinned messages of a room change.
-    pub(crate) pins: tokio::sync::RwLock<()>,
-    /// Held while a report is made, so that those of its reporter are counted exactly.
-    pub(crate) reporting: tokio::sync::Mutex<()>,
     /// Held while a large payload of a sender is converted.
     pub(crate) conversions: Arc<tokio::sync::Mutex<()>>,
     /// A permit for each of GitHub's huge payloads that is in memory.

@@ -23,10 +23,7 @@ use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
-pub(crate) use self::{
-    checked::{Checked, Item},
-    permissions::visible_room,
-};
+pub(crate) use self::checked::{Checked, Item};
 use crate::{
     context::Rest,
     extract::{address, bearer, refuse_unread_body},
@@ -96,7 +93,7 @@ async fn admit_user(
         if let Some(room) = route.room_in(path) {
             let room =
                 room.parse().map_err(|_| Problem::new(ErrorCode::Invalid, "this is no id of a room"))?;
-            rest.accounts.require_own_room(user, room, permission == Permission::Leave).await?;
+            rest.people.require_own_room(user, room, permission == Permission::Leave).await?;
         }
     }
     Ok((identity, place))

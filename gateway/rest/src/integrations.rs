@@ -3,7 +3,6 @@
 mod answers;
 mod bot_tokens;
 mod bots;
-mod command_answers;
 mod command_runs;
 mod commands;
 mod feed;

@@ -14,7 +14,7 @@
 //! ```text
 //!   request ─▶ CORS ─ rate by address ─ deadline ─▶ route ─ authentication ─ rate by user ─▶ handler
 //!                                                                                               │
-//!                                                                operations · store · rooms ◀─┘
+//!                                                                                operations ◀───┘
 //! ```
 
 use std::sync::{Arc, LazyLock};
@@ -100,11 +100,8 @@ pub fn router(parts: RestParts) -> Router {
             parts.settings.read_wait,
             Arc::clone(&parts.read_counters),
         ),
-        stranger_limits: store::rules::people::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         web_client: WebClient::new(parts.web_assets),
         parts,
-        pins: tokio::sync::RwLock::default(),
-        reporting: tokio::sync::Mutex::default(),
         conversions: Arc::default(),
         huge_payloads: tokio::sync::Semaphore::new(senders::HUGE_PAYLOADS),
         running_additions: tokio::sync::Semaphore::new(streams::RUNNING_ADDITIONS).into(),

@@ -1,6 +1,5 @@
 //! Rooms, their members, and invitations.
 
-mod bans;
 mod groups;
 pub(super) mod invites;
 mod listed;
@@ -9,7 +8,6 @@ mod members;
 mod people;
 mod permissions;
 mod recent;
-mod strangers;
 
 use super::context::Routes;
 

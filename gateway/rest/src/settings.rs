@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Millis, limits::Rate};
+use protocol::limits::Rate;
 
 /// Settings of the REST API.
 #[derive(Debug, Clone)]
@@ -23,8 +23,6 @@ pub struct RestSettings {
     pub push_key: Option<String>,
     /// Whether this server sends notifications through Firebase Cloud Messaging. Default: no.
     pub has_fcm: bool,
-    /// Time between two mails about unread messages to one user, in milliseconds; 0: none are sent. Default 0.
-    pub digest_interval: Millis,
     /// Timeout of a request. Default 30 s.
     pub request_timeout: Duration,
     /// `GET` requests of signed-in users that run at once. Default 64.
@@ -62,7 +60,6 @@ impl Default for RestSettings {
             secure_cookies: false,
             push_key: None,
             has_fcm: false,
-            digest_interval: 0,
             request_timeout: Duration::from_secs(30),
             concurrent_reads: 64,
             read_wait: Duration::from_secs(20),

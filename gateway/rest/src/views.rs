@@ -1,11 +1,13 @@
 //! The JSON of users, rooms and members in responses.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
-use futures_util::future::try_join_all;
-use operations::{Permissions, SignedIn};
+use operations::{
+    Permissions, SignedIn,
+    profiles::{FullProfile, full_profiles},
+};
 use protocol::{
-    DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
+    DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId,
     current::CurrentMessage,
     entry::{Durability, HistoryAccess, Role, Visibility},
     moderation::RoomPermissions,
@@ -15,13 +17,13 @@ use serde_json::Value;
 use store::{
     Store, StoreError,
     rules::programs::{
-        backends::{Backend, BackendId, DataObject, UserDetails, is_system_user},
-        bots::{Bot, Scope},
+        backends::{DataObject, UserDetails, is_system_user},
+        bots::Scope,
     },
     traits::{
         accounts::{AccountKind, AccountState, SignIn, UserRecord},
-        documents::Records,
         members::{InviteRecord, MemberState, RoomRecord},
+        people::StatusText,
     },
 };
 use utoipa::{IntoParams, ToSchema};
@@ -171,6 +173,19 @@ impl From<UserRecord> for Profile {
     }
 }
 
+impl From<FullProfile> for Profile {
+    fn from(FullProfile { account, status, bot, backend_details }: FullProfile) -> Self {
+        let profile = Self {
+            status: status.map(|StatusText { text, until }| StatusView { text, until }),
+            room_bot: bot.as_ref().is_some_and(|bot| bot.room.is_some()),
+            owner: bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner),
+            ..account.into()
+        };
+        let Some(UserDetails { picture, own, is_bot, .. }) = backend_details else { return profile };
+        Self { picture, data: own.data, trusted: own.trusted, bot: is_bot, ..profile }
+    }
+}
+
 /// What a user wants others to know now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = StatusText)]
@@ -188,71 +203,14 @@ pub(crate) async fn profile_json(
     user: UserId,
     now: Millis,
 ) -> Result<Option<Value>, StoreError> {
-    let profile = complete_profiles(&*store, store.users(&[user]).await?, now).await?.pop();
+    let profile = full_profiles(&*store, &[user], now).await?.pop().map(Profile::from);
     Ok(profile.and_then(|profile| serde_json::to_value(profile).ok()))
-}
-
-/// The profiles of a few users with all fields, as others see them.
-pub(crate) async fn complete_profiles(
-    store: &dyn Store,
-    users: Vec<UserRecord>,
-    now: Millis,
-) -> Result<Vec<Profile>, StoreError> {
-    let mut profiles = unfiltered_profiles(store, users, now).await?;
-    // A backend's message hook does not see status texts, so they would be a way around it.
-    let with_status = profiles.iter().filter(|profile| profile.status.is_some());
-    let backends: BTreeSet<_> = with_status.filter_map(|profile| BackendId::of_user(profile.id)).collect();
-    for id in backends {
-        let backend = Records::<Backend>::new(store).get(Backend::key_of(id)).await?;
-        if backend.is_some_and(|backend| backend.message_hook.is_some()) {
-            for profile in profiles.iter_mut().filter(|profile| BackendId::of_user(profile.id) == Some(id)) {
-                profile.status = None;
-            }
-        }
-    }
-    Ok(profiles)
-}
-
-async fn unfiltered_profiles(
-    store: &dyn Store,
-    users: Vec<UserRecord>,
-    now: Millis,
-) -> Result<Vec<Profile>, StoreError> {
-    let ids: Vec<UserId> = users.iter().map(|user| user.user).collect();
-    let statuses = store.status_texts(&ids).await?.into_iter().map(|status| {
-        let status = status.filter(|status| status.until.is_none_or(|until| until > now))?;
-        Some(StatusView { text: status.text, until: status.until })
-    });
-    let profiles = users.into_iter().map(Profile::from).zip(statuses);
-    let mut profiles: Vec<Profile> =
-        profiles.map(|(profile, status)| Profile { status, ..profile }).collect();
-    for profile in profiles.iter_mut().filter(|profile| profile.bot) {
-        let bot = Records::<Bot>::new(store).get((profile.id.as_u128(), 0)).await?;
-        profile.room_bot = bot.as_ref().is_some_and(|bot| bot.room.is_some());
-        profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
-    }
-    let external = profiles.iter_mut().filter(|profile| profile.external);
-    try_join_all(external.map(|profile| add_details(store, profile))).await?;
-    Ok(profiles)
-}
-
-async fn add_details(store: &dyn Store, profile: &mut Profile) -> Result<(), StoreError> {
-    let UserDetails { picture, own, is_bot, .. } = UserDetails::of(store, profile.id).await?;
-    (profile.picture, profile.data, profile.trusted, profile.bot) = (picture, own.data, own.trusted, is_bot);
-    Ok(())
 }
 
 impl RestContext {
     /// The profiles of a few users, with what they want others to know now.
-    pub(crate) async fn profiles(&self, users: Vec<UserRecord>) -> Result<Vec<Profile>, Problem> {
-        Ok(complete_profiles(&*self.store, users, self.clock.now()).await?)
-    }
-
-    /// The same for one user.
-    pub(crate) async fn profile(&self, user: UserRecord) -> Result<Profile, Problem> {
-        let id = user.user;
-        let found = self.profiles(vec![user]).await?.pop();
-        found.ok_or_else(|| Problem::new(ErrorCode::NotFound, format!("no user {id}")))
+    pub(crate) async fn profiles(&self, users: &[UserId]) -> Result<Vec<Profile>, Problem> {
+        Ok(self.profiles.of(users).await?.into_iter().map(Profile::from).collect())
     }
 
     /// Adds the job title and the time zone.
@@ -294,10 +252,10 @@ impl OwnProfile {
 impl RestContext {
     /// A user's own profile, with what they want others to know now.
     pub(crate) async fn own_profile(&self, user: UserRecord) -> Result<OwnProfile, Problem> {
-        let complete = unfiltered_profiles(&*self.store, vec![user.clone()], self.clock.now()).await?.pop();
+        let complete = self.profiles.own(user.clone()).await?;
         let (_, permissions) = self.server_rights.displayed_settings(user.user).await;
         let own = OwnProfile::new(user, permissions);
-        Ok(OwnProfile { profile: self.with_details(complete.unwrap_or(own.profile)).await?, ..own })
+        Ok(OwnProfile { profile: self.with_details(complete.into()).await?, ..own })
     }
 }
 

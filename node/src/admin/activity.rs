@@ -1,16 +1,18 @@
 //! Shows the activity log.
 
 use anyhow::{Result, ensure};
-use operations::administration::names::{Names, ids_in};
-use protocol::{Kind, RoomId, entry::RoomChange};
+use operations::{
+    Principal::Operator,
+    inspection::{
+        ROOM_DELETED,
+        names::{Names, ids_in},
+    },
+};
+use protocol::RoomId;
 use serde_json::{Value, json};
 use store::{
-    Listing, fold,
-    traits::{
-        audit::{AuditQuery, AuditRecord, audit_names_of},
-        members::RoomRecord,
-        paging::Pager,
-    },
+    Listing,
+    traits::audit::{AuditQuery, AuditRecord},
 };
 
 use super::{
@@ -19,19 +21,14 @@ use super::{
 };
 use crate::times::readable_time;
 
-const ROOM_DELETED: &str = "room.deleted";
-/// Rooms of one name that are searched for. With more, the operator has to name one by its id.
-const MAX_ROOMS: usize = 100;
-/// Entries at the end of a deleted room's log among which its deletion is.
-const LAST_ENTRIES: u64 = 64;
-
 impl AdminService {
     /// Sends entries, newest first; if there are more than the limit, also the cursor for the next ones.
     pub(super) async fn audit(&self, filter: ActivityFilter, output: &OutputSender) -> Result<()> {
         let query = self.query(&filter).await?;
         let (mut left, mut cursor) = (filter.limit, filter.cursor);
         while left > 0 {
-            let Listing { items, next } = query.find(&*self.store, cursor.as_deref(), left.min(PAGE)).await?;
+            let Listing { items, next } =
+                self.inspection.activity(Operator, &query, cursor.as_deref(), left.min(PAGE)).await?;
             left -= items.len().min(left);
             for act in items {
                 let AuditRecord { at, actor, action, subject, address, detail } = act;
@@ -58,9 +55,12 @@ impl AdminService {
     ) -> Result<()> {
         let query = self.query(&filter).await?;
         let rooms = match room {
-            Some(room) => self.find_rooms(room).await?,
+            Some(room) => self.inspection.find_rooms(room).await?,
             None => Vec::new(),
         };
+        if let Some(room) = room {
+            ensure!(!rooms.is_empty(), "there is no room {room:?}: expected a name or an id from list-rooms");
+        }
         let ids: Vec<String> = rooms.iter().map(|room| room.room.to_string()).collect();
         // Deletions that were not listed yet. With a cursor, an earlier command may have listed them.
         let mut deleted: Vec<RoomId> = rooms
@@ -71,7 +71,7 @@ impl AdminService {
         let (mut left, mut cursor) = (filter.limit, filter.cursor);
         while left > 0 {
             let Listing { mut items, next } =
-                query.find(&*self.store, cursor.as_deref(), left.min(PAGE)).await?;
+                self.inspection.activity(Operator, &query, cursor.as_deref(), left.min(PAGE)).await?;
             items.retain(|act| ids.is_empty() || ids_in(act).any(|id| ids.iter().any(|room| room == id)));
             left -= items.len().min(left);
             for act in items.iter().filter(|act| act.action == ROOM_DELETED) {
@@ -82,7 +82,8 @@ impl AdminService {
             if cursor.is_none() {
                 let mut unlisted = Vec::new();
                 for room in deleted {
-                    unlisted.extend(self.deletion_of(room).await?.filter(|act| query.matches(act)));
+                    unlisted
+                        .extend(self.inspection.deletion_of(room).await?.filter(|act| query.matches(act)));
                 }
                 return self.send_readable(&unlisted, output).await;
             }
@@ -91,60 +92,15 @@ impl AdminService {
     }
 
     async fn query(&self, filter: &ActivityFilter) -> Result<AuditQuery> {
-        let about = match &filter.about {
-            Some(about) => audit_names_of(&*self.store, about).await?,
-            None => Vec::new(),
-        };
+        let about = self.inspection.names_in_activity(filter.about.as_deref()).await?;
         let now = self.clock.now();
         let since = filter.since.map_or(0, |ago| now.saturating_sub(ago));
         let until = filter.until.map_or(u64::MAX, |ago| now.saturating_sub(ago));
         Ok(AuditQuery { action: filter.action.clone(), about, since, until, ..AuditQuery::default() })
     }
 
-    /// The room with this id, or else all with this name, whatever its case and accents. Deleted rooms keep their names until their purge.
-    async fn find_rooms(&self, room: &str) -> Result<Vec<RoomRecord>> {
-        if let Ok(id) = room.parse()
-            && let Some(found) = self.store.room(id).await?
-        {
-            return Ok(vec![found]);
-        }
-        let name = fold(room.trim());
-        let mut found = Vec::new();
-        let mut pager = Pager::default();
-        while pager.has_more() {
-            let rooms = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
-            found.extend(rooms.into_iter().filter(|room| !name.is_empty() && fold(&room.name) == name));
-            ensure!(
-                found.len() <= MAX_ROOMS,
-                "more than {MAX_ROOMS} rooms are named {room:?}: use an id from list-rooms"
-            );
-        }
-        ensure!(!found.is_empty(), "there is no room {room:?}: expected a name or an id from list-rooms");
-        Ok(found)
-    }
-
-    /// The deletion of a room as its own log has it. That outlasts the activity log, and a crash can't lose it.
-    async fn deletion_of(&self, room: RoomId) -> Result<Option<AuditRecord>> {
-        let head = self.store.heads(&[room]).await?.first().copied().unwrap_or(0);
-        let rows = self.store.rows_after(room, head.saturating_sub(LAST_ENTRIES), head, PAGE).await?;
-        let deletion = rows.into_iter().filter(|row| row.kind == Kind::Room).find(|row| {
-            row.body
-                .as_ref()
-                .and_then(|body| body.parse::<RoomChange>().ok())
-                .is_some_and(|change| change.deleted)
-        });
-        Ok(deletion.map(|row| AuditRecord {
-            at: row.at,
-            actor: Some(row.from),
-            action: ROOM_DELETED.to_owned(),
-            subject: room.to_string(),
-            address: None,
-            detail: "from the room's log".to_owned(),
-        }))
-    }
-
     async fn send_readable(&self, acts: &[AuditRecord], output: &OutputSender) -> Result<()> {
-        let names = Names::in_records(&*self.store, acts).await?;
+        let names = self.inspection.names_in(acts).await?;
         for act in acts {
             send_item(output, readable(act, &names)).await?;
         }

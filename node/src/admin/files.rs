@@ -9,16 +9,11 @@ use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage, StoredContent};
 use operations::{
     Principal::Operator,
-    administration::names::Names,
     audit::Action,
-    file_service::key_of,
     usage::{StorageUsage, UserStorage},
 };
 use serde_json::json;
-use store::traits::{
-    files::{FileRecord, FileState},
-    paging::Pager,
-};
+use store::traits::files::FileRecord;
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
 
@@ -30,7 +25,7 @@ impl AdminService {
     pub(super) async fn files(&self, limit: usize, output: &OutputSender) -> Result<()> {
         let StorageUsage { users, files, bytes, largest, .. } =
             self.usage.count_files(Operator, limit).await?;
-        let names = Names::of(&*self.store, largest.iter().map(|one| one.user).collect(), [].into()).await?;
+        let names = self.inspection.names(largest.iter().map(|one| one.user).collect(), [].into()).await?;
         for UserStorage { user, files, bytes } in largest {
             send_item(
                 output,
@@ -52,7 +47,7 @@ impl AdminService {
         let stored: HashSet<ContentKey> = contents.iter().map(|content| content.key).collect();
         contents.retain(|content| content.modified < before);
         // After the listing: what is in neither was unused all the time.
-        let (used, missing) = self.used_contents(&stored).await?;
+        let (used, missing) = self.inspection.used_contents(&stored).await?;
         contents.retain(|content| !used.contains(&content.key));
         ensure!(
             contents.is_empty() || !used.is_disjoint(&stored),
@@ -63,7 +58,7 @@ impl AdminService {
         report_missing(storage, missing, output).await?;
         if !contents.is_empty() {
             // A file that is forwarded and then deleted during a scan can pass its bytes to a record that the scan has already passed.
-            let (used, _) = self.used_contents(&stored).await?;
+            let (used, _) = self.inspection.used_contents(&stored).await?;
             contents.retain(|content| !used.contains(&content.key));
         }
         let (mut removed, mut bytes) = (0_u64, 0);
@@ -77,28 +72,6 @@ impl AdminService {
         }
         self.audit.try_record(Operator.action(Action::FilesCleaned, removed)).await?;
         send_item(output, json!({ "stored": stored.len(), "removed": removed, "removed_bytes": bytes })).await
-    }
-
-    /// The bytes that files use, from the table of files itself, and the files whose bytes are not among `stored`.
-    async fn used_contents(
-        &self,
-        stored: &HashSet<ContentKey>,
-    ) -> Result<(HashSet<ContentKey>, Vec<(ContentKey, FileRecord)>)> {
-        let (mut used, mut missing) = (HashSet::new(), Vec::new());
-        let mut pager = Pager::default();
-        while pager.has_more() {
-            let ids = pager.advance(self.store.all_files(pager.cursor()).await?);
-            for file in self.store.files(&ids).await?.into_iter().flatten() {
-                used.insert(key_of(file.file));
-                let FileState::Ready(content) = &file.state else { continue };
-                let key = key_of(content.key);
-                used.insert(key);
-                if !stored.contains(&key) {
-                    missing.push((key, file));
-                }
-            }
-        }
-        Ok((used, missing))
     }
 }
 

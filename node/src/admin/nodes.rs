@@ -32,7 +32,7 @@ impl AdminService {
 
     pub(super) async fn place(&self, room: RoomId, output: &OutputSender) -> Result<()> {
         let cluster = self.cluster()?;
-        self.store.room(room).await?.with_context(|| format!("there is no room {room}"))?;
+        self.directory.rooms(&[room]).await?.first().with_context(|| format!("there is no room {room}"))?;
         let home = cluster.home(room.as_u128());
         let line = json!({
             "room": room, "node": home.node, "here": home.is_here, "active_here": cluster.rooms.is_active(room),
@@ -45,7 +45,7 @@ impl AdminService {
         let rooms = self.cluster()?.rooms.all_active();
         for page in rooms.chunks(PAGE) {
             let ids: Vec<RoomId> = page.iter().map(|(room, _)| *room).collect();
-            let heads = self.store.heads(&ids).await?;
+            let heads = self.inspection.heads(&ids).await?;
             for ((room, epoch), head) in page.iter().zip(heads) {
                 send_item(output, json!({ "room": room, "head": head, "epoch": epoch })).await?;
             }

@@ -9,23 +9,16 @@ use serde_json::{Value, json};
 use store::{
     Store,
     drivers::scratch::Scratch,
-    rules::recovery::{
-        copy::{ensure_distinct, marks},
-        restores,
-    },
+    rules::recovery::copy::{ensure_distinct, marks},
     traits::paging::Pager,
 };
 
-use super::{
-    offline::{self, Access},
-    request::Replaced,
-    service::PAGE,
-};
+use super::{offline, offline::Access, request::Replaced, service::PAGE};
 use crate::{
     config::{Config, StoreKind},
     console::{print, warn},
-    settings,
-    stores::{self, OpenStore},
+    settings, stores,
+    stores::OpenStore,
 };
 
 pub(super) const COMES_BACK: &str = "Everything that was revoked since the backup: erased and disabled accounts, removed administrators and \
@@ -86,7 +79,7 @@ impl Replaced {
         let (outcome, restored) =
             offline::run(staged, Access::Restore { needs_index: false }, async |service| {
                 let outcome = self.repeat(service, &replaced.store).await?;
-                restores::finish(&*service.store, service.clock.now()).await?;
+                service.restore.finish().await?;
                 Ok((outcome, service.node.opened.clone()))
             })
             .await?;
@@ -97,9 +90,9 @@ impl Replaced {
 
     async fn repeat(&self, restored: &Operations, replaced: &OpenStore) -> Result<Outcome> {
         for id in &self.except {
-            let user = restored.store.user(UserId::from_u128(id.as_u128())).await?;
+            let user = restored.directory.account(UserId::from_u128(id.as_u128())).await?;
             ensure!(
-                user.is_some() || restored.store.room(*id).await?.is_some(),
+                user.is_some() || !restored.directory.rooms(&[*id]).await?.is_empty(),
                 "the backup has no user or room {id}"
             );
         }
@@ -224,9 +217,9 @@ pub(super) async fn expire_sessions(config: &Config, replaced: &Replaced) -> Res
     offline::run(config, Access::Restore { needs_index: true }, async |service| {
         service.node.opened.ensure_unused(config).await?;
         if let Some(opened) = &opened {
-            ensure_distinct(&*opened.store(), &*service.store).await?;
+            ensure_distinct(&*opened.store(), &*service.node.store).await?;
         }
-        marks::note_use(&*service.store).await?;
+        marks::note_use(&*service.node.store).await?;
         let mut line = json!({ "expired": service.administration.expire_sessions(Operator).await? });
         let outcome = match &opened {
             Some(opened) => replaced.repeat(service, opened).await?,
@@ -235,7 +228,7 @@ pub(super) async fn expire_sessions(config: &Config, replaced: &Replaced) -> Res
                 Outcome { revocations: None, bots: service.restore.bots_needing_tokens().await? }
             }
         };
-        restores::finish(&*service.store, service.clock.now()).await?;
+        service.restore.finish().await?;
         if let OpenStore::Scylla(store) = &service.node.opened {
             store.accept_tables().await?;
         }

@@ -1,4 +1,4 @@
-//! Translates admin commands into [`operations`] and queries, and their results into lines of JSON.
+//! Translates admin commands into [`operations`], and their results into lines of JSON.
 
 use std::{ops::Deref, sync::Arc};
 
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use store::{
     rules::removal::retention::RetentionPolicy,
     traits::{
-        accounts::{AccountKind, Among, SERVER_INVITES, UserRecord},
+        accounts::{AccountKind, SERVER_INVITES, UserRecord},
         paging::Pager,
     },
 };
@@ -179,7 +179,9 @@ impl AdminService {
                 Ok(self.backends.remove_staff(Operator, &backend, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListRooms => self.list_rooms(output).await,
-            AdminRequest::ExportRoom { room } => self.export(room, output).await,
+            AdminRequest::ExportRoom { room } => {
+                Ok(self.inspection.export_room(room, &Printed(output)).await?)
+            }
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,
             AdminRequest::SetRetention { room, max_age_days, max_entries, default } => {
                 let policy = (!default).then(|| settings::retention(max_age_days, max_entries));
@@ -279,9 +281,7 @@ impl AdminService {
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {
         let mut pager = Pager::default();
         while pager.has_more() {
-            for user in
-                pager.advance(self.store.search_users(Among::All, prefix, pager.cursor(), PAGE).await?)
-            {
+            for user in pager.advance(self.inspection.accounts(prefix, pager.cursor()).await?) {
                 if user.may_be_invited() {
                     send_item(output, shown(&user)).await?;
                 }
@@ -293,9 +293,9 @@ impl AdminService {
     async fn list_rooms(&self, output: &OutputSender) -> Result<()> {
         let mut pager = Pager::default();
         while pager.has_more() {
-            let rooms = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
+            let rooms = pager.advance(self.inspection.rooms(pager.cursor()).await?);
             let ids: Vec<RoomId> = rooms.iter().map(|room| room.room).collect();
-            let heads = self.store.heads(&ids).await?;
+            let heads = self.inspection.heads(&ids).await?;
             for (room, head) in rooms.iter().zip(heads) {
                 let line = json!({
                     "room": room.room, "name": room.name, "visibility": room.visibility,
@@ -308,32 +308,8 @@ impl AdminService {
         Ok(())
     }
 
-    async fn export(&self, room: RoomId, output: &OutputSender) -> Result<()> {
-        let head = self.store.heads(&[room]).await?.first().copied().unwrap_or(0);
-        if head == 0 && self.store.room(room).await?.is_none() {
-            bail!("there is no room {room}");
-        }
-        self.audit.try_record(Operator.action(Action::RoomExported, room)).await?;
-        let mut after = self.store.retention_state(room).await?.first() - 1;
-        while after < head {
-            let rows = self.store.rows_after(room, after, head, PAGE).await?;
-            let Some(last) = rows.last() else { return Ok(()) };
-            after = last.seq;
-            for row in &rows {
-                // As the sender sees it, which includes writer id and counter.
-                let line =
-                    serde_json::to_value(store::rules::reading::reader::to_entry(row, Some(row.from)))?;
-                send_item(output, line).await?;
-            }
-        }
-        Ok(())
-    }
-
     pub(super) async fn find(&self, user: &str) -> Result<UserRecord> {
-        let found = match user.parse() {
-            Ok(id) => self.store.user(id).await?,
-            Err(_) => self.store.user_by_name(user).await?,
-        };
+        let found = self.inspection.find_account(user).await?;
         found.with_context(|| format!("there is no user {user:?}: expected a name or an id"))
     }
 }

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use cluster::NodeName;
 use futures_util::{FutureExt, future::join_all};
 use gateway::session::reports::{ClosedSocket, SocketError, SocketReport, SocketReports, UserSockets};
-use operations::administration::names::Names;
+use operations::inspection::names::Names;
 use protocol::{CloseCode, RoomId, Seq, UserId};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -92,8 +92,8 @@ impl AdminService {
         behind.sort_unstable();
         behind.dedup();
         rooms.extend(&behind);
-        let names = Names::of(&*self.store, [user].into(), rooms.into_iter().collect()).await?;
-        let heads = self.store.heads(&behind).await?;
+        let names = self.inspection.names([user].into(), rooms.into_iter().collect()).await?;
+        let heads = self.inspection.heads(&behind).await?;
         Ok(Lookups { names, heads: behind.into_iter().zip(heads).collect() })
     }
 }

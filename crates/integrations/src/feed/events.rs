@@ -55,7 +55,7 @@ fn as_text<S: serde::Serializer>(cursor: &FeedCursor, serializer: S) -> Result<S
 ///
 /// # Errors
 /// When the store fails.
-pub async fn read_events(
+pub(super) async fn read_events(
     store: &dyn Store,
     backend: &Backend,
     cursor: Option<FeedCursor>,
@@ -89,7 +89,7 @@ pub async fn read_events(
 ///
 /// # Errors
 /// When the store fails.
-pub async fn read_room(
+pub(super) async fn read_room(
     store: &dyn Store,
     backend: &Backend,
     id: &str,

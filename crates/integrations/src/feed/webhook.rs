@@ -16,7 +16,7 @@ use telemetry::TraceContext;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{FeedBatch, FeedWatch, OWN_PAUSE, read_events};
+use super::{FeedBatch, FeedWatch, OWN_PAUSE, events::read_events};
 use crate::{
     outgoing::OutgoingParts,
     receivers::{SignedRequest, reason},

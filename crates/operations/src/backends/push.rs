@@ -100,6 +100,11 @@ impl Backends {
         }
         Ok(())
     }
+
+    /// Unregisters all browsers and apps of a user.
+    pub async fn remove_devices(&self, backend: &Backend, user: &str) -> Result<(), Error> {
+        Ok(Devices(&*self.store).remove_all(backend.user(user)).await?)
+    }
 }
 
 /// What the server needs of a key file. Not `Debug`, because it is secret.

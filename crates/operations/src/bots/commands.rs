@@ -1,26 +1,90 @@
-//! The commands of a room, and their runs.
+//! The commands of a room.
 
+use integrations::{Receivers, receivers::host_of};
 use protocol::{ErrorCode, RoomId};
-use store::{
-    StoreError,
-    rules::{
-        people::account_policy::Issued,
-        programs::integrations::{Command, CommandRun, RecordId},
-    },
-    traits::documents::Record,
-};
+use store::{rules::programs::integrations::Command, traits::documents::Record};
 
 use super::Bots;
 use crate::{
-    audit::Action,
-    error::Error,
-    principal::SignedIn,
-    room_access::{RoomAccess, require_joined},
+    audit::Action, error::Error, principal::SignedIn, receivers::ReceiverWish, room_access::RoomAccess,
+    validate::Validator,
 };
 
+/// Most characters of a name, and of each text of its help.
+const NAME_CHARS: usize = 32;
+const HELP_CHARS: usize = 100;
+
+/// A new command.
+pub struct CommandWish {
+    /// What users type after the slash.
+    pub name: String,
+    /// Where its program is.
+    pub url: String,
+    /// What it does, for its help.
+    pub description: Option<String>,
+    /// Its arguments, for its help.
+    pub usage: Option<String>,
+    /// Signs the requests; random by default.
+    pub secret: Option<String>,
+}
+
 impl Bots {
+    /// Creates a command and its bot.
+    pub async fn create_command(
+        &self,
+        caller: SignedIn,
+        room: RoomId,
+        wish: CommandWish,
+        receivers: &Receivers,
+    ) -> Result<Command, Error> {
+        let mut rules = Validator::default();
+        let name = wish.name.trim().trim_start_matches('/').to_ascii_lowercase();
+        let is_name = (1..=NAME_CHARS).contains(&name.len())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'));
+        rules.require(
+            is_name,
+            "name",
+            format!("must have 1 to {NAME_CHARS} of the characters a to z, 0 to 9, _ and -"),
+        );
+        let description = rules.line("description", &wish.description.unwrap_or_default(), HELP_CHARS);
+        let usage = rules.line("usage", &wish.usage.unwrap_or_default(), HELP_CHARS);
+        let receiver =
+            ReceiverWish::new(&mut rules, receivers, &wish.url, wish.secret).receiver(None, &*self.random);
+        rules.finish()?;
+        self.room_for_integration::<Command>(room, caller.user).await?;
+        let taken = || Error::new(ErrorCode::Taken, "this room has a command with this name");
+        if self.store.records::<Command>().get(Command::key_of(room, &name)).await?.is_some() {
+            return Err(taken());
+        }
+        let bot = self.create_room_bot(caller.user, room, format!("/{name}")).await?;
+        let command = Command {
+            room,
+            name,
+            description,
+            usage,
+            receiver,
+            bot,
+            created_by: caller.user,
+            created_at: self.clock.now(),
+            switched_off: false,
+        };
+        if !self.store_integration(&command, room, Some(bot)).await? {
+            return Err(taken());
+        }
+        let detail = format!("{room} {}", host_of(&command.receiver));
+        self.audit.record(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
+        Ok(command)
+    }
+
+    /// The commands of a room, by name.
+    pub async fn commands(&self, room: RoomId) -> Result<Vec<Command>, Error> {
+        let mut commands = self.store.records::<Command>().list(room.as_u128()).await?;
+        commands.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(commands)
+    }
+
     /// A command of a room, or `not_found`.
-    pub async fn slash_command(&self, room: RoomId, name: &str) -> Result<Command, Error> {
+    pub(super) async fn slash_command(&self, room: RoomId, name: &str) -> Result<Command, Error> {
         let found = self.store.records().get(Command::key_of(room, &name.to_ascii_lowercase())).await?;
         found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such command"))
     }
@@ -52,52 +116,5 @@ impl Bots {
         self.store.records::<Command>().delete(command.key()).await?;
         self.audit.record(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
         Ok(())
-    }
-
-    /// A run that has not expired.
-    pub async fn valid_run(&self, key: (u128, u128)) -> Result<Option<CommandRun>, StoreError> {
-        Ok(self
-            .store
-            .records::<CommandRun>()
-            .get(key)
-            .await?
-            .filter(|run| run.lifetime.until > self.clock.now()))
-    }
-
-    /// Whether the program of a run may still answer: not once its command is deleted, switched off or paused.
-    pub async fn takes_answers(&self, run: &CommandRun) -> Result<bool, StoreError> {
-        match self.store.records::<Command>().get(Command::key_of(run.room, &run.name)).await? {
-            Some(command) if command.bot == run.bot && !command.switched_off => {
-                Ok(self.reason_for_pause(&command).await?.is_none())
-            }
-            Some(_) | None => Ok(false),
-        }
-    }
-
-    /// A run of the caller, who must still be a member: its program may have answered after their removal.
-    pub async fn own_run(&self, caller: SignedIn, room: RoomId, id: RecordId) -> Result<CommandRun, Error> {
-        let own = self.valid_run((id.as_u128(), room.as_u128())).await?.filter(|run| run.user == caller.user);
-        let run = own.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such use of a command"))?;
-        require_joined(self.room_access.of(room, caller.user).await?.member.state)?;
-        Ok(run)
-    }
-
-    /// Refuses a command as `forbidden` while its creator, whose program receives what users type, is suspended, disabled, or removed
-    /// from the room.
-    pub async fn require_valid_creator(&self, command: &Command) -> Result<(), Error> {
-        let Some(reason) = self.reason_for_pause(command).await? else { return Ok(()) };
-        Err(Error::new(
-            ErrorCode::Forbidden,
-            format!("this command is paused, because {reason}: ask an administrator"),
-        ))
-    }
-
-    async fn reason_for_pause(&self, command: &Command) -> Result<Option<&'static str>, StoreError> {
-        if !Issued::Command(command.bot).is_valid(&*self.store, command.created_by).await? {
-            return Ok(Some("its creator's account is not active"));
-        }
-        let creator = self.store.member(command.room, command.created_by).await?;
-        let was_removed = creator.is_some_and(|member| member.state.is_removed());
-        Ok(was_removed.then_some("its creator was removed from the room"))
     }
 }

@@ -70,7 +70,7 @@ impl Bots {
 
     /// Whether the user who answers for the URL of an incoming webhook is disabled, erased, or removed from its room. Then the URL does not
     /// work until somebody renews it. After a hand-over that has kept the URL, the recipient answers for it.
-    pub async fn has_lost_its_user(&self, hook: &IncomingHook) -> Result<bool, StoreError> {
+    pub(crate) async fn has_lost_its_user(&self, hook: &IncomingHook) -> Result<bool, StoreError> {
         let user = hook.renewed_by.unwrap_or(hook.created_by);
         let (account, member) = tokio::try_join!(self.store.user(user), self.store.member(hook.room, user))?;
         Ok(account.is_some_and(|account| account.is_closed())
@@ -105,6 +105,21 @@ impl Bots {
         hooks.delete(hook.key()).await?;
         self.audit.record(caller.action(Action::HookDeleted, id).with_detail(room)).await;
         Ok(())
+    }
+
+    /// The incoming webhooks of a room, the oldest first.
+    pub async fn incoming_hooks(&self, room: RoomId) -> Result<Vec<IncomingHook>, Error> {
+        let mut hooks = self.store.records::<IncomingHook>().list(room.as_u128()).await?;
+        hooks.sort_by_key(|hook| hook.created_at);
+        Ok(hooks)
+    }
+
+    /// The webhook with this token, and whether it accepts messages.
+    pub async fn hook_with(&self, token: &KeyedSecret) -> Result<Option<(IncomingHook, bool)>, StoreError> {
+        let hook = self.store.records::<IncomingHook>().get(token.key()).await?;
+        let Some(hook) = hook.filter(|hook| hook.hash == token.hash()) else { return Ok(None) };
+        let works = !hook.switched_off && !self.has_lost_its_user(&hook).await?;
+        Ok(Some((hook, works)))
     }
 }
 

@@ -29,7 +29,7 @@ pub enum RoomBotState {
 
 impl Bots {
     /// The room, if `user` may add one more record of this type to it.
-    pub async fn room_for_integration<R: Record>(
+    pub(super) async fn room_for_integration<R: Record>(
         &self,
         room: RoomId,
         user: UserId,
@@ -54,7 +54,7 @@ impl Bots {
 
     /// Stores a webhook or command, unless its room has too many by now. `false` if its key exists. Its `bot` leaves the room unless
     /// the record is stored.
-    pub async fn store_integration<R: Record>(
+    pub(super) async fn store_integration<R: Record>(
         &self,
         record: &R,
         room: RoomId,
@@ -68,7 +68,7 @@ impl Bots {
     }
 
     /// Creates the bot of a webhook or command, as a member of its room.
-    pub async fn create_room_bot(
+    pub(super) async fn create_room_bot(
         &self,
         by: UserId,
         room: RoomId,
@@ -96,7 +96,12 @@ impl Bots {
     }
 
     /// Lets the bot of a webhook or command write again. The room refuses callers who don't administer it.
-    pub async fn restore_room_bot(&self, caller: SignedIn, room: RoomId, bot: UserId) -> Result<(), Error> {
+    pub(super) async fn restore_room_bot(
+        &self,
+        caller: SignedIn,
+        room: RoomId,
+        bot: UserId,
+    ) -> Result<(), Error> {
         for command in [RoomCommand::Unban(bot), RoomCommand::Unmute(bot)] {
             self.rooms.command(room, caller.user, command).await?;
         }
@@ -114,4 +119,8 @@ impl Bots {
 
 fn check_count(count: usize) -> Result<(), Error> {
     Error::limit(count, PER_ROOM, format!("a room can have at most {PER_ROOM} of these"))
+}
+
+pub(super) fn switched_off() -> Error {
+    Error::new(ErrorCode::Forbidden, "an administrator of the server has switched this off")
 }

@@ -1,8 +1,11 @@
 //! Pictures of users and rooms.
 
 use bytes::Bytes;
-use protocol::{FileId, RoomId, UserId};
-use store::traits::files::{FileContent, FilePurpose, FileRecord, FileState};
+use protocol::{FileId, Millis, RoomId, UserId};
+use store::{
+    Store, StoreError,
+    traits::files::{FileContent, FilePurpose, FileRecord, FileState},
+};
 
 use super::{FileService, error::FileServiceError, key_of, uploads::CLAIM};
 
@@ -38,5 +41,17 @@ fn content(avatar: FileId) -> FileContent {
         dimensions: None,
         picture: None,
         duration_ms: None,
+    }
+}
+
+/// Has a picture removed that nothing shows any more.
+pub(crate) async fn release_avatar(
+    store: &dyn Store,
+    avatar: Option<FileId>,
+    now: Millis,
+) -> Result<(), StoreError> {
+    match avatar {
+        Some(avatar) => store.put_file_checks(&[avatar.as_u128()], now).await,
+        None => Ok(()),
     }
 }

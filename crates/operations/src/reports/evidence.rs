@@ -21,6 +21,7 @@ use store::{
     },
     traits::{
         documents::{Lifetime, Record, Records},
+        files::{FileRecord, FileState},
         kinds::kind,
         log_index::MAX_EDITS,
         paging::Pager,
@@ -32,7 +33,7 @@ use super::Reports;
 use crate::{error::Error, principal::Principal};
 
 /// Most versions of one message in a report: the message and its edits.
-pub const MAX_VERSIONS: usize = MAX_EDITS + 1;
+pub(crate) const MAX_VERSIONS: usize = MAX_EDITS + 1;
 /// Most files that are kept for a message: those of its oldest versions.
 const MAX_KEPT_FILES: usize = 100;
 /// Reports that are read at once.
@@ -40,9 +41,9 @@ const PAGE: usize = 200;
 
 /// The versions of a message that a report proves.
 #[derive(Debug)]
-pub struct Evidence {
+pub(crate) struct Evidence {
     /// Oldest first, with their decrypted bodies.
-    pub versions: Vec<Entry>,
+    pub(crate) versions: Vec<Entry>,
     /// The keys of those that have files.
     keys: BTreeMap<Seq, MessageKey>,
 }
@@ -77,7 +78,7 @@ impl Reports {
     ///
     /// # Errors
     /// `invalid` unless each key opens a version of this message that its author has signed.
-    pub async fn verify_report(
+    pub(crate) async fn verify_report(
         &self,
         reporter: UserId,
         (room, seq): (RoomId, Seq),
@@ -101,7 +102,11 @@ impl Reports {
     }
 
     /// Keeps what the administrators of the server need to open the files of a reported message.
-    pub async fn keep_evidence(&self, (room, seq): (RoomId, Seq), evidence: &Evidence) -> Result<(), Error> {
+    pub(crate) async fn keep_evidence(
+        &self,
+        (room, seq): (RoomId, Seq),
+        evidence: &Evidence,
+    ) -> Result<(), Error> {
         let from = self.clock.now();
         let lifetime = Lifetime { from, until: from + report_lifetime(Durability::Durable) };
         self.keep_files((room, seq), &evidence.versions, lifetime).await?;
@@ -118,7 +123,7 @@ impl Reports {
     }
 
     /// Keeps the files of the reported version of a message, unless that is encrypted.
-    pub async fn keep_plain_files(&self, report: &Report, version: Entry) -> Result<(), Error> {
+    pub(crate) async fn keep_plain_files(&self, report: &Report, version: Entry) -> Result<(), Error> {
         if !has_files(&version) || version.body.as_ref().is_some_and(is_sealed) {
             return Ok(());
         }
@@ -140,13 +145,20 @@ impl Reports {
         by: Principal,
         room: RoomId,
         seq: Seq,
-    ) -> Result<Option<ReportedFiles>, Error> {
+    ) -> Result<Vec<(Value, FileRecord)>, Error> {
         self.server_rights.require_administrator(by).await?;
         let report = self.report_for(by, room, seq).await?;
         // A server of an older version may have taken the report.
         self.keep_files_of(&report.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such report"))?).await?;
         let kept = self.store.records::<ReportedFiles>().get((room.as_u128(), seq.into())).await?;
-        Ok(kept.filter(|kept| self.clock.now() < kept.lifetime.until))
+        let Some(kept) = kept.filter(|kept| self.clock.now() < kept.lifetime.until) else {
+            return Ok(Vec::new());
+        };
+        let records = self.store.files(&Vec::from_iter(kept.files.iter().map(|(id, _)| *id))).await?;
+        let is_shown =
+            |record: &FileRecord| kept.includes(record) && matches!(record.state, FileState::Ready(_));
+        let files = kept.files.iter().zip(records);
+        Ok(files.filter_map(|((_, file), record)| Some((file.clone(), record.filter(is_shown)?))).collect())
     }
 
     /// Keeps the files of the reports that older versions have taken.

@@ -16,7 +16,7 @@ use store::{
             backends::{Backend, BackendId, ExternalIdentity},
             bots::{BotToken, owner_of},
             feed::FeedWebhook,
-            integrations::{Command, HookState, IncomingHook, OutgoingHook, PreviewSetting},
+            integrations::{Command, HookState, IncomingHook, OutgoingHook},
             staff::Staff,
         },
         read_marks::receipts::ReceiptConsent,
@@ -39,6 +39,7 @@ use super::{
 use crate::{
     directory::unclaimed::UnclaimedAccount,
     error::Error,
+    link_previews::PreviewSetting,
     principal::OPERATOR,
     room_management::by_administrators::ArchiveLock,
     server_rights::settings::{AdministrationRecord, Settings},

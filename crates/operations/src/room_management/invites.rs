@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use actors::rooms::is_group;
 use protocol::{ErrorCode, InviteId, RoomId, UserId, entry::Visibility};
-use store::traits::members::{InviteRecord, MAX_INVITES, MemberState, revoke_invites_of};
+use store::traits::members::{InviteRecord, MAX_INVITES, MemberState, RoomRecord, revoke_invites_of};
 
 use super::RoomManagement;
 use crate::{
@@ -12,7 +12,6 @@ use crate::{
     error::Error,
     links::invitations::{invalid_invite, new_invite},
     principal::SignedIn,
-    rate_limits::KeyedRateLimiter,
     room_access::RoomAccess,
     validate::Validator,
 };
@@ -43,14 +42,13 @@ impl RoomManagement {
         Ok(valid)
     }
 
-    /// Creates an invitation link, which counts against `rate`. Returns the link and its secret.
+    /// Creates an invitation link. Returns the link and its secret.
     pub async fn create_invite_link(
         &self,
         caller: SignedIn,
         access: RoomAccess,
         expires_in_s: Option<u64>,
         max_uses: Option<u32>,
-        rate: &KeyedRateLimiter,
     ) -> Result<(InviteRecord, String), Error> {
         let access = access.may_administer()?;
         let room = access.id();
@@ -68,7 +66,7 @@ impl RoomManagement {
             let reason = format!("a room has at most {MAX_INVITES} invitation links: revoke some");
             return Err(Error::new(ErrorCode::TooMany, reason));
         }
-        rate.take(&caller.user)?;
+        self.new_links.take(&caller.user)?;
         let valid = now..now + seconds * 1000;
         let (invite, secret) = new_invite(&*self.random, room, caller.user, valid, max_uses);
         self.store.create_invite(&invite).await?;
@@ -121,5 +119,15 @@ impl RoomManagement {
         if let Err(error) = revoke_invites_of(&*self.store, room, user, self.clock.now()).await {
             tracing::warn!(room.id = %room, %error, "can't withdraw the invitation links of a former administrator");
         }
+    }
+
+    /// A valid invitation link and its room.
+    pub async fn preview_invite(
+        &self,
+        room: RoomId,
+        secret: &str,
+    ) -> Result<(InviteRecord, RoomRecord), Error> {
+        let invite = self.links.valid_invite(room, secret).await?;
+        Ok((invite, self.store.room(room).await?.filter(|room| !room.deleted).ok_or_else(invalid_invite)?))
     }
 }

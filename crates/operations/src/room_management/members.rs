@@ -1,16 +1,20 @@
 //! Joining and leaving a room, and what its administrators do with members. The room's actor checks each change.
 
-use actors::rooms::RoomCommand;
+use actors::rooms::{RoomCommand, is_group};
 use protocol::{
-    Millis, RoomId, UserId,
-    entry::{Durability, Role},
+    ErrorCode, Millis, RoomId, UserId,
+    entry::{Durability, Role, Visibility},
     moderation::{BAN_REASON, BanReason},
 };
 use store::records::request_writers::request_writer;
 
 use super::RoomManagement;
 use crate::{
-    audit::Action, error::Error, principal::SignedIn, room_access::DeferredRoom, validate::Validator,
+    audit::Action,
+    error::Error,
+    principal::SignedIn,
+    room_access::{DeferredRoom, RoomAccess},
+    validate::Validator,
 };
 
 impl RoomManagement {
@@ -64,13 +68,13 @@ impl RoomManagement {
         reason: Option<&str>,
     ) -> Result<(), Error> {
         let reason = Validator::check(|rules| rules.reason(reason.unwrap_or_default()))?;
-        self.accounts.known_user(caller, user).await?;
+        self.people.known_user(caller, user).await?;
         let banned_from = self.rooms.command(room, caller.user, RoomCommand::Ban(user)).await?;
         // An ephemeral room stores no messages, and so no reasons.
         if !reason.is_empty() && banned_from.durability == Durability::Durable {
             let body = BanReason { user, reason };
             let writer = request_writer(self.random.bits());
-            self.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
+            self.messages.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
         }
         self.end_invites_of(room, user).await;
         self.audit.record(caller.action(Action::MemberBanned, user).with_detail(room)).await;
@@ -131,6 +135,34 @@ impl RoomManagement {
         }
         let detail = format!("{role:?} in {room}").to_lowercase();
         self.audit.record(caller.action(Action::MemberRole, user).with_detail(detail)).await;
+        Ok(())
+    }
+
+    /// Invites a user.
+    pub async fn invite_member(&self, by: UserId, room: RoomId, user: UserId) -> Result<(), Error> {
+        if self.directory.existing_user(user).await?.is_closed() {
+            return Err(Error::new(ErrorCode::Conflict, "this account is disabled"));
+        }
+        self.people.require_not_blocked(user, by).await?;
+        if is_group(room) {
+            self.invite_to_group(by, room, user).await?;
+        } else {
+            self.people.approach(by, room, user).await?;
+            self.rooms.command(room, by, RoomCommand::Invite(user)).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds a bot that `by` manages.
+    pub async fn add_bot(&self, by: UserId, access: RoomAccess, bot: UserId) -> Result<(), Error> {
+        let room = access.id();
+        if is_group(room) {
+            access.may_administer()?;
+            self.invite_to_group(by, room, bot).await?;
+        } else if access.room.visibility != Visibility::Public {
+            self.rooms.command(room, by, RoomCommand::Invite(bot)).await?;
+        }
+        self.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
         Ok(())
     }
 }

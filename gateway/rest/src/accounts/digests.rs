@@ -5,11 +5,11 @@ use http::{HeaderValue, StatusCode, header};
 use operations::{SignedIn, credentials::secret::EndSecret};
 use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
-use store::traits::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
+use store::traits::emails::DigestChoice;
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
     routes::{Access, Permission, route},
@@ -31,13 +31,6 @@ struct NewDigest {
     digest: DigestChoice,
 }
 
-impl RestContext {
-    /// Whether this server sends mails about unread messages.
-    pub(crate) fn sends_digests(&self) -> bool {
-        self.mailer.is_some() && self.settings.digest_interval > 0
-    }
-}
-
 /// Choose whether you get mails about unread mentions and direct messages.
 ///
 /// Needs a confirmed e-mail address. Servers that send no such mails answer `not_found`.
@@ -48,31 +41,7 @@ async fn choose(
     caller: SignedIn,
     Json(request): Json<NewDigest>,
 ) -> Result<StatusCode, Problem> {
-    if !rest.sends_digests() {
-        return Err(Problem::new(ErrorCode::NotFound, "no such route"));
-    }
-    let user = rest.directory.own_record(caller.user).await?;
-    if request.digest != DigestChoice::Off && confirmed_email(&*rest.store, &user).await?.is_none() {
-        return Err(Problem::new(ErrorCode::Forbidden, "confirm your e-mail address first"));
-    }
-    // The same secret as before, so that the links in earlier mails stay valid.
-    let known = rest.store.digest(caller.user).await?;
-    let secret = known.map_or_else(|| *EndSecret::random(&*rest.random).bytes(), |known| known.secret);
-    put(&rest, caller.user, request.digest, secret).await
-}
-
-async fn put(
-    rest: &Rest,
-    user: UserId,
-    choice: DigestChoice,
-    secret: [u8; 16],
-) -> Result<StatusCode, Problem> {
-    // Whoever turns them off and on gets no more of them.
-    let next_at = match choice {
-        DigestChoice::Off => DIGEST_NEVER,
-        DigestChoice::Rooms | DigestChoice::Messages => rest.clock.now() + rest.settings.digest_interval,
-    };
-    rest.store.put_digest(&Digest { user, choice, secret, next_at }).await?;
+    rest.notifications.choose_digest(caller.user, request.digest).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -95,12 +64,7 @@ async fn show_end(
     params(("token" = String, Path)), responses((status = 204)), security(()))]
 async fn end(State(rest): State<Rest>, Path(token): Path<String>) -> Result<StatusCode, Problem> {
     let (user, secret) = parse(&token)?;
-    let digest = rest.store.digest(user).await?.ok_or_else(invalid)?;
-    // Compared by hashes, so that the time says nothing about the secret.
-    if EndSecret::from_bytes(digest.secret).hash() != secret.hash() {
-        return Err(invalid());
-    }
-    put(&rest, user, DigestChoice::Off, digest.secret).await
+    rest.notifications.end_digest(user, &secret).await?.then_some(StatusCode::NO_CONTENT).ok_or_else(invalid)
 }
 
 fn parse(token: &str) -> Result<(UserId, EndSecret), Problem> {

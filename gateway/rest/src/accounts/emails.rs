@@ -6,7 +6,7 @@ use http::StatusCode;
 use operations::SignedIn;
 use protocol::UserId;
 use serde::{Deserialize, Serialize};
-use store::traits::emails::{DigestChoice, confirmed_email};
+use store::traits::emails::DigestChoice;
 use utoipa::ToSchema;
 
 use crate::{
@@ -93,10 +93,7 @@ async fn confirm(
 
 async fn state_of(rest: &Rest, user: UserId) -> Result<Answer<EmailState>, Problem> {
     let user = rest.directory.own_record(user).await?;
-    let confirmed = confirmed_email(&*rest.store, &user).await?.is_some();
-    let digest = match rest.sends_digests() {
-        true => Some(rest.store.digest(user.user).await?.map_or(DigestChoice::Off, |digest| digest.choice)),
-        false => None,
-    };
+    let confirmed = rest.directory.has_confirmed_email(&user).await?;
+    let digest = rest.notifications.digest_choice(user.user).await?;
     Ok(Answer(EmailState { email: user.email, confirmed, digest }))
 }

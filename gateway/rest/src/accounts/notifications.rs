@@ -1,6 +1,6 @@
 //! What you want to be notified of, and the browsers and apps that show it while you are not connected.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use axum::{Extension, Json as Answer, extract::State};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
@@ -11,24 +11,17 @@ use serde::{Deserialize, Serialize};
 use store::{
     rules::{
         calendar::{Weekday, Zone},
-        notifications::{
-            devices::{AppOptions, Devices, PushAddress, PushDevice, device_id},
-            quiet_times::QuietTimes,
-        },
-        programs::{backends::BackendId, integrations::RecordId},
+        notifications::devices::{AppOptions, PushAddress, PushDevice},
+        programs::backends::BackendId,
     },
-    traits::{
-        notifications::{
-            MAX_BROWSERS, MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours,
-            RoomNotifications, SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
-        },
-        paging::Pager,
+    traits::notifications::{
+        NotificationLevel, PushSubscription, QuietHours, RoomNotifications, UserNotifications,
     },
 };
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::{Json, Path, unless_empty},
     guard::Checked,
     problem::Problem,
@@ -159,10 +152,7 @@ async fn show(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<Answer<NotificationSettingsView>, Problem> {
-    let (settings, times) = tokio::try_join!(
-        rest.store.notification_settings(caller.user),
-        QuietTimes::load(&*rest.store, caller.user)
-    )?;
+    let (settings, times) = rest.notifications.settings(caller.user).await?;
     let rooms = settings.rooms.into_iter();
     let rooms = rooms.filter(|(_, chosen)| *chosen != RoomNotifications::default());
     Ok(Answer(NotificationSettingsView {
@@ -212,8 +202,7 @@ async fn show_room(
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<RoomNotificationsView>, Problem> {
-    let settings = rest.store.notification_settings(caller.user).await?;
-    Ok(Answer(settings.of_room(room).into()))
+    Ok(Answer(rest.notifications.of_room(caller.user, room).await?.into()))
 }
 
 /// Replace what you want to be notified of in a room.
@@ -228,11 +217,7 @@ async fn change_room(
 ) -> Result<StatusCode, Problem> {
     let muted_until = request.muted_until.unwrap_or(0).min(limits::MAX_COUNTER);
     let chosen = RoomNotifications { level: request.level, muted_until };
-    if chosen != RoomNotifications::default() {
-        rest.make_space_for_choice(caller.user, room).await?;
-    }
-    rest.store.set_room_notifications(caller.user, room, chosen).await?;
-    rest.users.preferences_changed(caller.user);
+    rest.notifications.set_for_room(caller.user, room, chosen).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -333,8 +318,7 @@ async fn subscriptions(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<Answer<PushSubscriptionList>, Problem> {
-    let mut items = rest.store.push_subscriptions(caller.user).await?;
-    items.retain(|subscription| subscription.device == caller.device);
+    let items = rest.notifications.subscriptions(caller).await?;
     let (mut items, mut apps) = (Vec::from_iter(items.into_iter().map(SubscriptionView::from)), Vec::new());
     for device in rest.backends.push_devices(caller.user).await? {
         let app = AppView::from(&device);
@@ -377,34 +361,15 @@ async fn subscribe(
     let secret = decode(&request.keys.auth).unwrap_or_default();
     rules.require(secret.len() == 16, "auth", "must be 16 bytes in base64url");
     rules.finish()?;
-    let id = device_id(&request.endpoint);
+
     if BackendId::of_user(caller.user).is_some() {
         let address = PushAddress::WebPush { endpoint: request.endpoint.clone(), public_key, secret };
+        let id = address.id();
         let created_at =
             rest.backends.register_device(caller, address, AppOptions::default()).await?.registered_at;
         return Ok(Answer(SubscriptionView { id: id.to_string(), endpoint: request.endpoint, created_at }));
     }
-    Devices(&*rest.store).claim(caller.user, id, rest.clock.now()).await?;
-    let new = PushSubscription {
-        id: id.to_bytes(),
-        user: caller.user,
-        device: caller.device,
-        endpoint: request.endpoint,
-        public_key,
-        secret,
-        created_at: rest.clock.now(),
-    };
-    rest.store.put_push_subscription(&new).await?;
-    let mut others = rest.store.push_subscriptions(caller.user).await?;
-    let mut count = others.len();
-    others.retain(|other| other.device == caller.device && other.id != new.id);
-    for old in others.iter().skip(SUBSCRIPTIONS_OF_A_SIGN_IN - 1) {
-        rest.store.delete_push_subscription(old.user, old.device, old.id).await?;
-        count -= 1;
-    }
-    if count > MAX_BROWSERS {
-        rest.notices.tell_of_push_limit(caller.user).await?;
-    }
+    let new = rest.notifications.subscribe(&caller, request.endpoint, public_key, secret).await?;
     Ok(Answer(new.into()))
 }
 
@@ -446,7 +411,7 @@ async fn unregister(
     State(rest): State<Rest>,
     Json(request): Json<PushRemovalRequest>,
 ) -> Result<StatusCode, Problem> {
-    Devices(&*rest.store).remove(request.user, device_id(&request.address)).await?;
+    rest.notifications.unregister(request.user, &request.address).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -460,36 +425,8 @@ async fn unsubscribe(
 ) -> Result<StatusCode, Problem> {
     let id = HEXLOWER.decode(subscription.as_bytes()).ok().and_then(|id| id.try_into().ok());
     let id = id.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such subscription"))?;
-    if BackendId::of_user(caller.user).is_some() {
-        Devices(&*rest.store).remove(caller.user, RecordId::from_bytes(id)).await?;
-    } else {
-        rest.store.delete_push_subscription(caller.user, caller.device, id).await?;
-    }
+    rest.notifications.unsubscribe(caller, id).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl RestContext {
-    /// Refuses a choice for one more room if the user has too many, also without those for rooms that they are no longer in.
-    async fn make_space_for_choice(&self, user: UserId, room: RoomId) -> Result<(), Problem> {
-        let chosen = self.store.notification_settings(user).await?.rooms;
-        if chosen.len() < MAX_ROOM_CHOICES || chosen.iter().any(|(of, _)| *of == room) {
-            return Ok(());
-        }
-        let mut unused: HashSet<RoomId> = chosen.iter().map(|(of, _)| *of).collect();
-        let mut pager = Pager::default();
-        while pager.has_more() {
-            for mine in pager.advance(self.store.rooms_of(user, pager.cursor(), MAX_ROOM_CHOICES).await?) {
-                unused.remove(&mine.room.room);
-            }
-        }
-        // Earlier releases have stored the default, too.
-        let default = chosen.iter().find(|(_, chosen)| *chosen == RoomNotifications::default());
-        let Some(unused) = default.map(|(of, _)| *of).or(unused.into_iter().min()) else {
-            let reason = format!("you can choose notifications for at most {MAX_ROOM_CHOICES} rooms");
-            return Err(Problem::new(ErrorCode::TooMany, reason));
-        };
-        Ok(self.store.set_room_notifications(user, unused, RoomNotifications::default()).await?)
-    }
 }
 
 fn shown(QuietHours { from, until, utc_offset }: QuietHours, zone: Option<Zone>) -> Option<QuietHoursView> {

@@ -141,7 +141,7 @@ async fn check_invite(
 ) -> Result<Answer<CheckedInvite>, Problem> {
     let Invitation { record: invite, details } =
         rest.accounts.invite_for_new_account(link.room, &link.secret).await?;
-    let invited_by = rest.store.user(invite.created_by).await?.map(|creator| creator.display_name);
+    let invited_by = rest.directory.account(invite.created_by).await?.map(|creator| creator.display_name);
     Ok(Answer(CheckedInvite {
         expires_at: invite.expires_at,
         invited_by,

@@ -1,28 +1,16 @@
 //! Other users: profiles, search and blocking.
 
-use std::collections::HashSet;
-
-use actors::rooms::{RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
-use operations::{NOTICES_BOT, SignedIn};
-use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
+use operations::SignedIn;
+use protocol::UserId;
 use serde::Deserialize;
-use store::{
-    rules::programs::{
-        backends::BackendId,
-        bots::{Scope, owner_of},
-    },
-    traits::{
-        accounts::MAX_BLOCKS,
-        paging::{first_joined_rooms, joined_rooms},
-    },
-};
+use store::rules::programs::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
     routes::{Access, Permission, route},
@@ -33,8 +21,6 @@ use crate::{
 const QUERY_IDS: usize = 100;
 /// Profiles whose details are read from the store at the same time.
 const CONCURRENT: usize = 8;
-/// Rooms of another user that are read in any case. Beyond them, the caller's rooms are asked for that user.
-const THEIR_ROOMS: usize = 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -81,7 +67,7 @@ async fn find(
     Query(query): Query<UserSearch>,
 ) -> Result<Answer<Items<Profile>>, Problem> {
     let prefix = query.prefix.unwrap_or_default();
-    let found = rest.store.users_by_prefix(&prefix, query.cursor.as_deref(), page_size(query.limit)).await?;
+    let found = rest.people.find(&prefix, query.cursor.as_deref(), page_size(query.limit)).await?;
     Ok(Answer(Items { items: found.items.into_iter().map(Profile::from).collect(), next: found.next }))
 }
 
@@ -96,8 +82,7 @@ async fn query(
     if query.ids.len() > QUERY_IDS {
         return Err(Problem::field("ids", "at most 100 ids"));
     }
-    let users = rest.store.users(&rest.accounts.known_among(caller, query.ids).await?).await?;
-    let mut items = rest.profiles(users).await?;
+    let mut items = rest.profiles(&rest.people.known_among(caller, query.ids).await?).await?;
     if query.details == Some(true) {
         let reads: Vec<_> = items.into_iter().map(|profile| rest.with_details(profile)).collect();
         items = stream::iter(reads).buffered(CONCURRENT).try_collect().await?;
@@ -113,7 +98,7 @@ async fn show(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<Profile>, Problem> {
-    let profile = rest.profile(rest.accounts.known_user(caller, user).await?).await?;
+    let profile = rest.profiles.as_seen_by_others(rest.people.known_user(caller, user).await?).await?.into();
     Ok(Answer(rest.with_details(profile).await?))
 }
 
@@ -125,28 +110,16 @@ async fn shared(
     caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<All<RoomView>>, Problem> {
-    let mine =
-        joined_rooms(&*rest.store, caller.user, |one| one.room.visibility != Visibility::Direct).await?;
-    // The other user may be in far more rooms, such as the system user of a backend.
-    let theirs = first_joined_rooms(&*rest.store, user, THEIR_ROOMS.max(mine.len()), |_| true).await?;
-    let known: HashSet<RoomId> = theirs.items.iter().map(|one| one.room.room).collect();
-    let mut items = Vec::new();
-    for room in mine.into_iter().map(|one| one.room) {
-        let is_shared = known.contains(&room.room)
-            || (theirs.next.is_some()
-                && rest.store.member(room.room, user).await?.is_some_and(|member| member.is_joined()));
-        items.extend(is_shared.then(|| RoomView::from(room)));
-    }
-    Ok(Answer(All { items }))
+    let rooms = rest.people.shared_rooms(caller.user, user).await?;
+    Ok(Answer(All { items: rooms.into_iter().map(RoomView::from).collect() }))
 }
 
 /// List the users you have blocked.
 #[utoipa::path(get, path = "/v1/me/blocks", tag = "users", operation_id = "list_blocked_users",
     responses((status = 200, body = All<Profile>)))]
 async fn blocks(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<Profile>>, Problem> {
-    let blocked = rest.store.blocked_by(caller.user).await?;
-    let users = rest.store.users(&blocked).await?;
-    Ok(Answer(All { items: users.into_iter().map(Profile::from).collect() }))
+    let blocked = rest.people.blocked_by(caller.user).await?;
+    Ok(Answer(All { items: blocked.into_iter().map(Profile::from).collect() }))
 }
 
 /// Block a user: they can't write to you in a direct room, and can't invite you to rooms. Neither of you sees any more
@@ -158,22 +131,7 @@ async fn block(
     caller: SignedIn,
     Path(other): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    if other == caller.user {
-        return Err(Problem::new(ErrorCode::Invalid, "you can't block yourself"));
-    }
-    if other == NOTICES_BOT {
-        return Err(Problem::new(ErrorCode::Invalid, "the server's notices can't be blocked"));
-    }
-    rest.accounts.known_user(caller, other).await?;
-    let blocked = rest.store.blocked_by(caller.user).await?;
-    if blocked.len() >= MAX_BLOCKS && !blocked.contains(&other) {
-        return Err(Problem::new(ErrorCode::TooMany, format!("you can block at most {MAX_BLOCKS} users")));
-    }
-    rest.store.block(caller.user, other).await?;
-    rest.users.blocked(caller.user);
-    rest.users.preferences_changed(caller.user);
-    rest.in_direct_room(caller.user, other, RoomCommand::Block).await?;
-    rest.backend_events.tell_backend_of_block(caller.user, other, true).await?;
+    rest.people.block(caller, other).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -185,40 +143,6 @@ async fn unblock(
     caller: SignedIn,
     Path(other): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    // First, because a repeat after a failure would find no block.
-    if BackendId::of_user(caller.user).is_some() && rest.blocks(caller.user, other).await? {
-        rest.backend_events.tell_backend_of_block(caller.user, other, false).await?;
-    }
-    rest.store.unblock(caller.user, other).await?;
-    rest.users.preferences_changed(caller.user);
-    rest.in_direct_room(caller.user, other, RoomCommand::Unblock).await?;
+    rest.people.unblock(caller.user, other).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl RestContext {
-    /// Whether `user` has blocked `other`.
-    pub(crate) async fn blocks(&self, user: UserId, other: UserId) -> Result<bool, Problem> {
-        Ok(self.store.blocked_by(user).await?.contains(&other))
-    }
-
-    /// Refuses `caller` if `user` has blocked them, or the owner of a calling bot.
-    pub(crate) async fn require_not_blocked(&self, user: UserId, caller: UserId) -> Result<(), Problem> {
-        let (blocked, owner) = tokio::try_join!(self.store.blocked_by(user), owner_of(&*self.store, caller))?;
-        let is_blocked = blocked.iter().any(|one| *one == caller || Some(*one) == owner);
-        if is_blocked { Err(Problem::new(ErrorCode::Blocked, "this user has blocked you")) } else { Ok(()) }
-    }
-
-    /// Runs a command in the direct room of the two users, if there is one.
-    pub(crate) async fn in_direct_room(
-        &self,
-        user: UserId,
-        other: UserId,
-        command: RoomCommand,
-    ) -> Result<(), Problem> {
-        let room = direct_room(user, other);
-        if self.store.room(room).await?.is_some_and(|room| !room.deleted) {
-            self.rooms.command(room, user, command).await?;
-        }
-        Ok(())
-    }
 }

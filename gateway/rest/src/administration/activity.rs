@@ -1,7 +1,7 @@
 //! Reading the activity log, for the administrators of the server.
 
 use axum::{Json as Answer, extract::State};
-use operations::{AdminRole, SignedIn, administration::names::Names};
+use operations::{AdminRole, SignedIn, inspection::names::Names};
 use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::traits::audit::{AuditQuery, AuditRecord};
@@ -94,20 +94,19 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<ActivityQuery>,
 ) -> Result<Answer<Items<ActivityEntry>>, Problem> {
-    let about = match &query.about {
-        Some(about) => store::traits::audit::audit_names_of(&*rest.store, about).await?,
-        None => Vec::new(),
-    };
     let acts = AuditQuery {
         action: query.action.unwrap_or_default(),
-        about,
+        about: rest.inspection.names_in_activity(query.about.as_deref()).await?,
         room: query.room,
         since: query.since.unwrap_or(0),
         until: query.until.unwrap_or(Millis::MAX),
-        without_reports_of: (!rest.reports.sees_own_reports(caller.user).await?).then_some(caller.user),
+        without_reports_of: None,
     };
-    let found = acts.find(&*rest.store, query.cursor.as_deref(), page_size(query.limit)).await?;
-    let names = Names::in_records(&*rest.store, &found.items).await?;
+    let found = rest
+        .inspection
+        .activity(caller.into(), &acts, query.cursor.as_deref(), page_size(query.limit))
+        .await?;
+    let names = rest.inspection.names_in(&found.items).await?;
     let shows_rooms = rest.server_rights.admin_role(caller.into()).await? == Some(AdminRole::Full);
     let items = found.items.into_iter().map(|act| ActivityEntry::new(act, &names, shows_rooms)).collect();
     Ok(Answer(Items { items, next: found.next }))

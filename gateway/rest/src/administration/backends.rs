@@ -11,7 +11,6 @@ use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::{
     backends::{ApiKey, Backend, KeyId, KeyScope},
-    feed::FeedWebhook,
     integrations::Receiver,
 };
 use utoipa::ToSchema;
@@ -122,7 +121,7 @@ struct KeyRequest {
 #[utoipa::path(get, path = "/v1/admin/backends", tag = "administration", operation_id = "list_backends",
     responses((status = 200, body = All<BackendView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
-    let hooks = rest.records::<FeedWebhook>().list(0).await?;
+    let hooks = rest.backends.all_webhooks().await?;
     let mut staff = rest.backends.all_staff().await?;
     let pause_of = |receiver: &Receiver| receiver.is_paused().then(|| Receiver::PAUSE_REASON.to_owned());
     let shown = |(Backend { id, name, created_at, keys, message_hook, .. }, display_name)| {

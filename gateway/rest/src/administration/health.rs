@@ -175,7 +175,7 @@ async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<Clust
     let problems = cluster.problems(!failing.is_empty(), rest.clock.now()).into_iter().map(problem).collect();
     let backlogs = cluster.servers.iter().filter_map(|server| Some(server.report.as_ref()?.job_backlog));
     let job_backlog = backlogs.max().unwrap_or(0);
-    let accounts = rest.store.users(&cluster.accounts_without_provider).await?;
+    let accounts = rest.directory.accounts(&cluster.accounts_without_provider).await?;
     let UpdateStatus { state, old_servers, vanished_servers, finalises_in_s } = cluster.update;
     Ok(Answer(ClusterHealth {
         version: env!("CARGO_PKG_VERSION"),

@@ -67,7 +67,7 @@ impl Referenced {
         rooms: BTreeSet<RoomId>,
     ) -> Result<Self, Problem> {
         let (users, rooms) = (Vec::from_iter(users), Vec::from_iter(rooms));
-        let (users, rooms) = tokio::try_join!(rest.store.users(&users), rest.store.rooms(&rooms))?;
+        let (users, rooms) = tokio::try_join!(rest.directory.accounts(&users), rest.directory.rooms(&rooms))?;
         Ok(Self {
             users: users.into_iter().map(|user| (user.user, user.into())).collect(),
             rooms: rooms

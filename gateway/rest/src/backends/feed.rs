@@ -1,17 +1,14 @@
 //! A backend's feed, for a loop that asks for it, and the cursors that the server keeps for such loops.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use integrations::feed::{FeedBatch, FeedWatch, read_events};
+use integrations::feed::FeedBatch;
 use operations::backends::BackendCaller;
 use protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
-use store::rules::programs::{
-    backends::{Backend, KeyScope},
-    feed::{FeedCursor, Journal, StoredCursors},
-};
+use store::rules::programs::{backends::KeyScope, feed::FeedCursor};
 use tokio::time::{Instant, sleep_until};
 use utoipa::{IntoParams, ToSchema};
 
@@ -27,10 +24,6 @@ use crate::{
 
 /// The longest wait of a request. Proxies often end one after 30 s.
 const MAX_WAIT_S: u64 = 25;
-/// Most cursors that are kept for a backend.
-const MAX_CURSORS: usize = 20;
-/// No event has a longer id.
-const EVENT_ID_BYTES: usize = 128;
 
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Read));
@@ -96,15 +89,15 @@ async fn read(
     let mut after = query.after.map(|text| parse_cursor("after", &text)).transpose()?;
     let wait = Duration::from_secs(query.wait.unwrap_or(0).min(MAX_WAIT_S))
         .min(rest.settings.request_timeout * 5 / 6);
-    let (servers, deadline) = (rest.rooms.servers(), Instant::now() + wait);
-    let mut watch = FeedWatch::new(caller.id, servers.feed_versions());
+    let (feeds, deadline) = (&rest.integrations.feeds, Instant::now() + wait);
+    let mut watch = feeds.watch(caller.id);
     // No user has the empty id.
     let reader = caller.user("");
     loop {
-        servers.watch_feed(caller.id);
+        feeds.request_announcement(caller.id);
         // It has a place in the queue only while it reads, and does not wait behind the backend's other requests.
         let place = wait_to_read(&rest, reader).await?;
-        let batch = read_events(&*rest.store, &caller, after).await?;
+        let batch = feeds.read(&caller, after).await?;
         drop(place);
         if !batch.is_at_end || batch.gap {
             return Ok(Answer(batch));
@@ -126,9 +119,8 @@ async fn show_cursor(
     caller: BackendCaller,
     Path(PathId(name)): Path<PathId>,
 ) -> Result<Answer<KeptCursor>, Problem> {
-    let stored = rest.records::<StoredCursors>().get(Backend::key_of(caller.id)).await?;
-    let cursor = stored.as_ref().and_then(|stored| Some(stored.cursors.get(&*name)?.to_string()));
-    Ok(Answer(KeptCursor { cursor, finished: stored.and_then(|mut stored| stored.finished.remove(&*name)) }))
+    let (cursor, finished) = rest.backends.stored_cursor(&caller, &name).await?;
+    Ok(Answer(KeptCursor { cursor: cursor.as_ref().map(FeedCursor::to_string), finished }))
 }
 
 /// Store a cursor under one of at most 20 names. Scope `read`. It never moves back, and a cursor that a restore has lost
@@ -142,31 +134,8 @@ async fn advance_cursor(
     Json(request): Json<KeptCursor>,
 ) -> Result<StatusCode, Problem> {
     let cursor = parse_cursor("cursor", &request.cursor.unwrap_or_default())?;
-    let finished = request.finished.unwrap_or_default();
-    if finished.len() > StoredCursors::MAX_FINISHED || finished.iter().any(|id| id.len() > EVENT_ID_BYTES) {
-        return Err(Problem::field("finished", "must be at most 200 ids of events"));
-    }
-    let journal = Journal::of(&*rest.store, caller.id);
-    // A refusal would stop the loop, which gets `gap` with its next read and then continues at the right place.
-    if journal.has_lost(cursor).await? {
-        return Ok(StatusCode::NO_CONTENT);
-    }
-    // It could never be corrected.
-    if cursor.place() > journal.end().await? {
-        return Err(Problem::field("cursor", "is after the end of the feed"));
-    }
-    let mut has_room = true;
-    let advance = |stored: Option<StoredCursors>| {
-        let none = StoredCursors { backend: caller.id, cursors: BTreeMap::new(), finished: BTreeMap::new() };
-        let mut stored = stored.unwrap_or(none);
-        let has_changed = stored.advance(&name, cursor, &finished);
-        has_room = stored.cursors.len() <= MAX_CURSORS;
-        (has_room && has_changed).then_some(stored)
-    };
-    rest.records().change(Backend::key_of(caller.id), advance).await?;
-    let too_many =
-        || Problem::new(ErrorCode::TooMany, format!("a backend has at most {MAX_CURSORS} cursors"));
-    has_room.then_some(StatusCode::NO_CONTENT).ok_or_else(too_many)
+    rest.backends.advance_cursor(&caller, &name, cursor, &request.finished.unwrap_or_default()).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Get your settings. Scope `read`.

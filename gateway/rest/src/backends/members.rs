@@ -1,19 +1,11 @@
 //! The members of a backend's rooms, and bans.
 
 use axum::{Json as Answer, extract::State};
-use futures_util::future::try_join_all;
 use http::StatusCode;
-use operations::backends::BackendCaller;
+use operations::backends::{BackendCaller, RoomMember};
 use protocol::{UserId, entry::Role};
 use serde::{Deserialize, Serialize};
-use store::{
-    Store, StoreError,
-    rules::programs::{
-        backends::{Backend, KeyScope, UserDetails, is_system_user},
-        staff::{Staff, Standing},
-    },
-    traits::members::{MemberRecord, MemberState},
-};
+use store::{Listing, rules::programs::backends::KeyScope};
 use utoipa::ToSchema;
 
 use super::{ids::PathId, users::CursorQuery};
@@ -25,9 +17,6 @@ use crate::{
     schema,
     views::Items,
 };
-
-/// Members of one page.
-const PAGE: usize = 100;
 
 pub(super) fn routes() -> Routes {
     let access = Access::of(Permission::Backend(KeyScope::Rooms));
@@ -83,27 +72,16 @@ async fn list(
     Path(PathId(room)): Path<PathId>,
     Query(query): Query<CursorQuery>,
 ) -> Result<Answer<Items<BackendMember>>, Problem> {
-    let room = rest.directory.named_room(caller.room(&room)).await?.room;
-    let mut page = rest.store.members(room, Some(MemberState::Joined), query.cursor.as_deref(), PAGE).await?;
-    page.items.retain(|member| !is_system_user(member.user));
-    let items = try_join_all(page.items.iter().map(|member| describe(&*rest.store, &caller, member))).await?;
-    Ok(Answer(Items { items, next: page.next }))
-}
-
-async fn describe(
-    store: &dyn Store,
-    backend: &Backend,
-    member: &MemberRecord,
-) -> Result<BackendMember, StoreError> {
-    let staff = Staff::account_for(store, backend.id, member.user).await?;
-    Ok(BackendMember {
-        user: backend.subject_of(store, member.user).await?,
-        disabled: Staff::standing(store, backend.id, member.user).await? == Standing::Absent,
-        bot: UserDetails::of(store, member.user).await?.is_bot,
-        staff: staff.map(|account| account.shown_name()),
+    let Listing { items, next } = rest.backends.members(&caller, &room, query.cursor.as_deref()).await?;
+    let view = |RoomMember { member, id, staff, is_disabled, is_bot }| BackendMember {
+        user: id,
+        staff,
+        disabled: is_disabled,
+        bot: is_bot,
         user_id: member.user,
         role: member.role,
-    })
+    };
+    Ok(Answer(Items { items: items.into_iter().map(view).collect(), next }))
 }
 
 /// Make a user a member, who is created if they are new. Scope `rooms`. The answer is `conflict` if the user is banned or erased.

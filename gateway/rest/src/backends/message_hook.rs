@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::backends::BackendCaller;
+use operations::{backends::BackendCaller, receivers::ReceiverWish};
 use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::{
@@ -11,15 +11,12 @@ use store::rules::programs::{
 };
 use utoipa::ToSchema;
 
-use super::webhook::{checked_url, receiver};
 use crate::{
     context::{Rest, Routes},
     extract::Json,
     problem::Problem,
     routes::{Access, Permission, route},
 };
-
-const DEFAULT_TIMEOUT_MS: u32 = 1_500;
 
 pub(super) fn routes() -> Routes {
     // A hook reads all messages, and can rewrite them.
@@ -86,21 +83,9 @@ async fn put(
     caller: BackendCaller,
     Json(MessageHookRequest { url, secret, timeout_ms, on_failure }): Json<MessageHookRequest>,
 ) -> Result<Answer<MessageHookView>, Problem> {
-    let url = checked_url(&rest, &url, secret.as_deref())?;
-    if timeout_ms.is_some_and(|timeout| !(100..=3_000).contains(&timeout)) {
-        return Err(Problem::field("timeout_ms", "must be between 100 and 3,000"));
-    }
+    let wish = ReceiverWish::checked(&rest.integrations.receivers, &url, secret)?;
     let accepts = on_failure.map(|policy| policy == HookFailurePolicy::Accept);
-    let replace = |old: Option<&MessageHook>| {
-        Some(MessageHook {
-            receiver: receiver(&rest, &url, secret.as_deref(), old.map(|old| &old.receiver)),
-            timeout_ms: timeout_ms.or(old.map(|old| old.timeout_ms)).unwrap_or(DEFAULT_TIMEOUT_MS),
-            accepts_on_failure: accepts.or(old.map(|old| old.accepts_on_failure)).unwrap_or(false),
-            last_failure: None,
-            set_by: Some(caller.key),
-        })
-    };
-    answer(rest.backends.change_message_hook(&caller, replace).await?)
+    answer(rest.backends.set_message_hook(&caller, wish, timeout_ms, accepts).await?)
 }
 
 /// Get your message hook. Scopes `read` and `write`.
@@ -114,6 +99,6 @@ async fn show(caller: BackendCaller) -> Result<Answer<MessageHookView>, Problem>
 #[utoipa::path(delete, path = "/v1/backend/message-hook", tag = "backends", operation_id = "delete_message_hook",
     security(("api_key" = [])), responses((status = 204)))]
 async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
-    rest.backends.change_message_hook(&caller, |_| None).await?;
+    rest.backends.delete_message_hook(&caller).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,30 +1,24 @@
 //! The messages of a backend's rooms.
 
 use axum::{Json as Answer, extract::State};
-use futures_util::future::try_join_all;
 use http::StatusCode;
-use integrations::feed::{FeedEvent, read_room};
+use integrations::feed::FeedEvent;
 use operations::backends::{BackendCaller, MessageChange, NewMessage};
 use protocol::{Seq, cards::Card};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::rules::{
-    programs::backends::{DataObject, KeyScope, OwnData},
-    reading::readable::Readable,
-};
+use store::rules::programs::backends::{DataObject, KeyScope, OwnData};
 use utoipa::{IntoParams, ToSchema};
 
 use super::{
     files::attachments,
-    ids::{self, JsonId, PathId},
+    ids,
+    ids::{JsonId, PathId},
 };
 use crate::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
-    messages::{
-        current::no_such_message,
-        timeline::{Timeline, TimelineParams, members_in},
-    },
+    messages::timeline::{Timeline, TimelineParams},
     problem::Problem,
     routes::{Access, Permission, route},
     schema, timeline_schema,
@@ -132,7 +126,9 @@ async fn list(
 ) -> Result<Answer<BackendEntries>, Problem> {
     rest.directory.named_room(caller.room(&room)).await?;
     let (after, limit) = (query.after.unwrap_or(0), query.limit.unwrap_or(PAGE).clamp(1, PAGE));
-    Ok(Answer(BackendEntries { items: read_room(&*rest.store, &caller, &room, after, limit).await? }))
+    Ok(Answer(BackendEntries {
+        items: rest.integrations.feeds.read_room(&caller, &room, after, limit).await?,
+    }))
 }
 
 /// Read a page of a room or a thread: messages as they are now, with their reactions, threads, quoted messages and authors. Scope
@@ -145,22 +141,8 @@ async fn timeline(
     Path(PathId(room)): Path<PathId>,
     Query(params): Query<TimelineParams>,
 ) -> Result<Answer<Timeline>, Problem> {
-    let room = rest.directory.named_room(caller.room(&room)).await?.room;
-    let log = Readable::unrestricted(&*rest.store, room).await?.ok_or_else(no_such_message)?;
-    let mut page =
-        store::rules::reading::timeline::page(&log, params.checked()?).await?.ok_or_else(no_such_message)?;
-    for item in page.items.iter_mut().chain(&mut page.quoted).chain(&mut page.root) {
-        // Only its sender sees an entry's idempotency key.
-        for entry in item.changes.iter_mut().chain([&mut item.entry]) {
-            (entry.writer, entry.n) = (None, None);
-        }
-    }
-    // Without the users' data, which needs the scope `users`.
-    let users = rest.store.users(&Vec::from_iter(members_in(&page))).await?;
-    let subjects: Vec<_> = users.iter().map(|user| caller.subject_of(&*rest.store, user.user)).collect();
-    let subjects = try_join_all(subjects).await?;
-    let users =
-        users.into_iter().zip(subjects).map(|(user, external_id)| Profile { external_id, ..user.into() });
+    let (page, users) = rest.backends.timeline(&caller, &room, params.checked()?).await?;
+    let users = users.into_iter().map(|(user, external_id)| Profile { external_id, ..user.into() });
     Ok(Answer(Timeline { page, runs: Vec::new(), participants: Vec::new(), users: users.collect() }))
 }
 

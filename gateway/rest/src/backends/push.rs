@@ -6,10 +6,7 @@ use operations::backends::BackendCaller;
 use protocol::{ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::rules::{
-    notifications::{devices::Devices, fcm::FcmCredentials},
-    programs::backends::KeyScope,
-};
+use store::rules::{notifications::fcm::FcmCredentials, programs::backends::KeyScope};
 use utoipa::ToSchema;
 
 use super::ids::PathId;
@@ -118,6 +115,6 @@ async fn remove_devices(
     caller: BackendCaller,
     Path(PathId(id)): Path<PathId>,
 ) -> Result<StatusCode, Problem> {
-    Devices(&*rest.store).remove_all(caller.user(&id)).await?;
+    rest.backends.remove_devices(&caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

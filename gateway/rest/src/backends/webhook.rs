@@ -2,15 +2,10 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use integrations::signature::{is_secret, new_secret};
-use operations::backends::BackendCaller;
+use operations::{backends::BackendCaller, receivers::ReceiverWish};
 use protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
-use store::rules::programs::{
-    backends::{Backend, KeyScope},
-    feed::{FeedWebhook, Journal},
-    integrations::Receiver,
-};
+use store::rules::programs::{backends::KeyScope, feed::FeedWebhook, integrations::Receiver};
 use utoipa::ToSchema;
 
 use super::feed::parse_cursor;
@@ -66,46 +61,22 @@ async fn put(
     caller: BackendCaller,
     Json(request): Json<BackendWebhookRequest>,
 ) -> Result<Answer<BackendWebhook>, Problem> {
-    let url = checked_url(&rest, &request.url, request.secret.as_deref())?;
     let after = request.after.map(|text| parse_cursor("after", &text)).transpose()?;
-    let (backend, end) = (caller.id, Journal::of(&*rest.store, caller.id).end().await?);
-    let replace = |old: Option<FeedWebhook>| FeedWebhook {
-        backend,
-        cursor: after.or(old.as_ref().map(|old| old.cursor)).unwrap_or(end),
-        receiver: receiver(&rest, &url, request.secret.as_deref(), old.as_ref().map(|old| &old.receiver)),
-        failures: 0,
-        last_error: None,
-        set_by: Some(caller.key),
-    };
-    answer(rest.backends.change_backend_webhook(&caller, replace).await?)
+    let wish = ReceiverWish::checked(&rest.integrations.receivers, &request.url, request.secret)?;
+    answer(rest.backends.set_webhook(&caller, wish, after).await?)
 }
 
 /// Get your webhook. Scope `read`.
 #[utoipa::path(get, path = "/v1/backend/webhook", tag = "backends", operation_id = "get_backend_webhook", security(("api_key" = [])),
     responses((status = 200, body = BackendWebhook)))]
 async fn show(State(rest): State<Rest>, caller: BackendCaller) -> Result<Answer<BackendWebhook>, Problem> {
-    answer(rest.records().get(Backend::key_of(caller.id)).await?)
+    answer(rest.backends.webhook(&caller).await?)
 }
 
 /// Delete your webhook, if you have one. Scope `read`.
 #[utoipa::path(delete, path = "/v1/backend/webhook", tag = "backends", operation_id = "delete_backend_webhook",
     security(("api_key" = [])), responses((status = 204)))]
 async fn delete(State(rest): State<Rest>, caller: BackendCaller) -> Result<StatusCode, Problem> {
-    rest.records::<FeedWebhook>().delete(Backend::key_of(caller.id)).await?;
+    rest.backends.delete_webhook(&caller).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// The normal form of a receiver's URL, if that and the secret are valid.
-pub(super) fn checked_url(rest: &Rest, url: &str, secret: Option<&str>) -> Result<String, Problem> {
-    let url = rest.integrations.receivers.check_url(url).map_err(|reason| Problem::field("url", reason))?;
-    if secret.is_some_and(|secret| !is_secret(secret)) {
-        return Err(Problem::field("secret", "must be whsec_ and 24 to 64 bytes in base64"));
-    }
-    Ok(url)
-}
-
-/// A receiver with the chosen secret, or else with that of the `old` one, or else with a new one.
-pub(super) fn receiver(rest: &Rest, url: &str, secret: Option<&str>, old: Option<&Receiver>) -> Receiver {
-    let secret = secret.or(old.filter(|old| !old.is_paused()).map(|old| old.secret.as_str()));
-    Receiver { url: url.to_owned(), secret: secret.map_or_else(|| new_secret(&*rest.random), str::to_owned) }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use actors::rooms::RoomCommand;
 use axum::{
     Json as Answer,
     body::Body,
@@ -13,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
-use operations::{NOTICES_BOT, SignedIn, audit::Action, file_service::key_of, room_access::RoomAccess};
+use operations::{NOTICES_BOT, SignedIn, file_service::key_of, room_access::RoomAccess};
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -98,9 +97,7 @@ async fn set_of_account(rest: Rest, user: UserId, body: Body) -> Result<Answer<A
     let changing = rest.clone();
     let change = async move {
         let avatar = files.store_avatar(user, None, bytes).await?;
-        let before = files.store.set_avatar(user, Some(avatar)).await?;
-        changing.users.profile_changed(user);
-        changing.drop_picture(before).await?;
+        changing.profiles.set_avatar(user, Some(avatar)).await?;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -110,7 +107,8 @@ async fn set_of_account(rest: Rest, user: UserId, body: Body) -> Result<Answer<A
 #[utoipa::path(delete, path = "/v1/me/avatar", tag = "files", operation_id = "remove_own_avatar",
     responses((status = 204)))]
 async fn remove_own(State(rest): State<Rest>, caller: SignedIn) -> Result<StatusCode, Problem> {
-    remove_of_account(&rest, caller.user).await
+    rest.profiles.set_avatar(caller.user, None).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Remove the picture of a bot.
@@ -120,13 +118,7 @@ async fn remove_of_bot(
     State(rest): State<Rest>,
     Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<StatusCode, Problem> {
-    remove_of_account(&rest, bot).await
-}
-
-async fn remove_of_account(rest: &Rest, user: UserId) -> Result<StatusCode, Problem> {
-    let before = rest.store.set_avatar(user, None).await?;
-    rest.users.profile_changed(user);
-    rest.drop_picture(before).await?;
+    rest.profiles.set_avatar(bot, None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -146,11 +138,7 @@ async fn set_of_room(
     let changing = rest.clone();
     let change = async move {
         let avatar = files.store_avatar(caller.user, Some(room), bytes).await?;
-        let before = changing.store.room(room).await?.and_then(|room| room.avatar);
-        let changed = changing.rooms.command(room, caller.user, RoomCommand::SetAvatar(Some(avatar))).await;
-        changing.drop_picture(if changed.is_ok() { before } else { Some(avatar) }).await?;
-        changed?;
-        changing.audit.record(caller.action(Action::RoomChanged, room)).await;
+        changing.room_management.set_room_avatar(caller, room, avatar).await?;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -164,13 +152,7 @@ async fn remove_of_room(
     caller: SignedIn,
     Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    let room = access.id();
-    if access.room.avatar.is_none() {
-        return Ok(StatusCode::NO_CONTENT);
-    }
-    rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
-    rest.audit.record(caller.action(Action::RoomChanged, room)).await;
-    rest.drop_picture(access.room.avatar).await?;
+    rest.room_management.remove_room_avatar(caller, access).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -222,14 +204,6 @@ async fn show(
 }
 
 impl RestContext {
-    /// Has a picture removed that nothing shows any more.
-    async fn drop_picture(&self, picture: Option<FileId>) -> Result<(), Problem> {
-        if let Some(picture) = picture {
-            self.store.put_file_checks(&[picture.as_u128()], self.clock.now()).await?;
-        }
-        Ok(())
-    }
-
     /// Carries out a change in a task of its own: a client that disconnects does not leave it half done.
     pub(crate) async fn finish<T: Send + 'static>(
         &self,

@@ -1,9 +1,7 @@
 //! Files in messages: addresses that open them, and forwarding them to other rooms.
 
-use std::collections::{BTreeSet, HashMap};
-
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use operations::{
     SignedIn,
@@ -11,9 +9,7 @@ use operations::{
     file_service::{FileService, addresses::Size, key_of},
     room_access::RoomAccess,
 };
-use protocol::{
-    Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
-};
+use protocol::{ErrorCode, FileId, Millis, RoomId, Seq};
 use serde::{Deserialize, Serialize};
 use store::{
     rules::programs::bots::Scope,
@@ -22,7 +18,7 @@ use store::{
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::Json,
     file_descriptor::FileDescriptor,
     guard::Checked,
@@ -32,7 +28,7 @@ use crate::{
 
 /// Most files whose addresses are asked for at once.
 const LINKS: usize = 100;
-/// Pages of the log that are read at the same time.
+/// Files that are examined at the same time.
 const CONCURRENT: usize = 8;
 
 pub(super) fn routes() -> Routes {
@@ -122,21 +118,22 @@ async fn links(
         return Ok(Answer(FileLinkList { links: Vec::new() }));
     }
     let files = rest.file_service()?;
-    let found = rest.readable_files(files, caller.user, room, &wanted).await?;
+    let wanted = Vec::from_iter(wanted.iter().map(|shown| (shown.seq, shown.file)));
+    let found = rest.file_grants.readable_files(caller.user, room, &wanted).await?;
     let grant = Grant::of(caller, Basis::Room);
     let prefix = rest.settings.files_prefix();
     let now = rest.clock.now();
-    let found = stream::iter(found)
-        .map(|(shown, file)| async move { (is_animated(files, &file).await, shown, file) });
+    let found =
+        stream::iter(found).map(|(seq, file)| async move { (is_animated(files, &file).await, seq, file) });
     let found: Vec<_> = found.buffered(CONCURRENT).collect().await;
-    let link = |(animated, shown, file): (bool, MessageFile, FileRecord)| {
+    let link = |(animated, seq, file): (bool, Seq, FileRecord)| {
         let FileState::Ready(content) = &file.state else { return None };
         let address = |size| files.addresses.path(file.file, size, &file.name, grant, now);
         let (path, expires_at) = address(Size::Original);
         let picture = |size| content.picture.is_some().then(|| format!("{prefix}{}", address(size).0));
         Some(FileLink {
-            seq: shown.seq,
-            file: shown.file,
+            seq,
+            file: file.file,
             url: format!("{prefix}{path}"),
             thumbnail_url: picture(smallest(content, Size::Thumbnail)),
             preview_url: picture(smallest(content, Size::Preview)),
@@ -185,7 +182,7 @@ async fn forward(
     let room = access.id();
     let not_found = || Problem::new(ErrorCode::NotFound, "no such file");
     rest.room_access.of(source, caller.user).await?.may_read()?;
-    let found = rest.readable_files(files, caller.user, source, &[MessageFile { seq, file }]).await?;
+    let found = rest.file_grants.readable_files(caller.user, source, &[(seq, file)]).await?;
     let (_, found) = found.into_iter().next().ok_or_else(not_found)?;
     if found.is_encrypted() {
         return Err(Problem::new(
@@ -196,75 +193,4 @@ async fn forward(
     let forwarded = files.forward(&found, room, caller.user).await?.ok_or_else(not_found)?;
     let FileState::Ready(content) = &forwarded.state else { return Err(not_found()) };
     Ok((StatusCode::CREATED, Answer(FileDescriptor::new(&forwarded, content))))
-}
-
-impl RestContext {
-    /// Those of the wanted files that a message shows which the user may read now.
-    async fn readable_files(
-        &self,
-        files: &FileService,
-        user: UserId,
-        room: RoomId,
-        wanted: &[MessageFile],
-    ) -> Result<Vec<(MessageFile, FileRecord)>, Problem> {
-        // First, and for unknown files too: a refusal must not tell that the room has a file.
-        let entries = self.entries(user, room, wanted.iter().map(|shown| shown.seq).collect()).await?;
-        let ids: Vec<FileId> = wanted.iter().map(|shown| shown.file).collect();
-        let records = files.store.files(&ids).await?;
-        let known = wanted.iter().copied().zip(records);
-        let known = known.filter_map(|(shown, file)| Some((shown, file.filter(|file| file.room == room)?)));
-        let known: Vec<(MessageFile, FileRecord)> = known.collect();
-        let mut readable = Vec::new();
-        for (shown, file) in known {
-            if entries.get(&shown.seq).is_some_and(|entry| shows(entry, &file))
-                || self.is_added_by_edit(user, shown, &file).await?
-            {
-                readable.push((shown, file));
-            }
-        }
-        Ok(readable)
-    }
-
-    /// Whether an edit of the message shows the file.
-    async fn is_added_by_edit(
-        &self,
-        user: UserId,
-        shown: MessageFile,
-        file: &FileRecord,
-    ) -> Result<bool, Problem> {
-        let uses = self.store.file_uses(file.room, file.file).await?;
-        let later = uses.into_iter().filter(|seq| *seq > shown.seq).take(CONCURRENT).collect();
-        let entries = self.entries(user, file.room, later).await?;
-        let is_edit = |entry: &Entry| entry.kind == Kind::Edit && entry.target == Some(shown.seq);
-        Ok(entries.values().any(|entry| is_edit(entry) && shows(entry, file)))
-    }
-
-    /// The entries with these numbers that the user may read.
-    async fn entries(
-        &self,
-        user: UserId,
-        room: RoomId,
-        wanted: BTreeSet<Seq>,
-    ) -> Result<HashMap<Seq, Entry>, Problem> {
-        let mut pages: Vec<(Seq, Seq)> = Vec::new();
-        for seq in wanted.iter().copied().filter(|seq| (1..=limits::MAX_COUNTER).contains(seq)) {
-            match pages.last_mut() {
-                Some((first, last)) if seq - *first < limits::PAGE_ENTRIES as Seq => *last = seq,
-                Some(_) | None => pages.push((seq, seq)),
-            }
-        }
-        let read = |(first, last): (Seq, Seq)| {
-            let length = usize::try_from(last - first + 1).unwrap_or(limits::PAGE_ENTRIES);
-            self.rooms.page(user, room, Some(HistoryFrom::After(first - 1)), length)
-        };
-        let pages: Vec<_> = stream::iter(pages).map(read).buffer_unordered(CONCURRENT).try_collect().await?;
-        let entries = pages.into_iter().flat_map(|page| page.entries);
-        Ok(entries.filter(|entry| wanted.contains(&entry.seq)).map(|entry| (entry.seq, entry)).collect())
-    }
-}
-
-/// Whether an entry of the file's user shows it. Deleted ones have no body.
-fn shows(entry: &Entry, file: &FileRecord) -> bool {
-    let Some(body) = &entry.body else { return false };
-    entry.from == file.user && files_of(&entry.kind, body).contains(&file.file)
 }

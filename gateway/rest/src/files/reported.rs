@@ -9,7 +9,6 @@ use operations::{
 use protocol::{Millis, RoomId, Seq};
 use serde::Serialize;
 use serde_json::Value;
-use store::traits::files::FileState;
 use utoipa::ToSchema;
 
 use crate::{
@@ -50,20 +49,16 @@ async fn list(
     caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<Answer<ReportedFileList>, Problem> {
-    let Some(kept) =
-        rest.reports.reported_files(caller.into(), room, seq).await?.filter(|_| !rest.files.is_off())
-    else {
+    let kept = rest.reports.reported_files(caller.into(), room, seq).await?;
+    if kept.is_empty() || rest.files.is_off() {
         return Ok(Answer(ReportedFileList { items: Vec::new() }));
-    };
+    }
     let files = rest.file_service()?;
-    let records = files.store.files(&Vec::from_iter(kept.files.iter().map(|(id, _)| *id))).await?;
     let grant = Grant::of(caller, Basis::Report);
-    let items = kept.files.iter().cloned().zip(records).filter_map(|((_, file), record)| {
-        let record = record.filter(|record| kept.includes(record))?;
-        let FileState::Ready(_) = record.state else { return None };
+    let items = kept.into_iter().map(|(file, record)| {
         let (path, expires_at) =
             files.addresses.path(record.file, Size::Original, &record.name, grant, rest.clock.now());
-        Some(ReportedFile { file, url: format!("{}{path}", rest.settings.files_prefix()), expires_at })
+        ReportedFile { file, url: format!("{}{path}", rest.settings.files_prefix()), expires_at }
     });
     Ok(Answer(ReportedFileList { items: items.collect() }))
 }

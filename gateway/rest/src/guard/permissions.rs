@@ -10,10 +10,7 @@ use operations::{
     room_access::{DeferredRoom, RoomAccess, require_not_banned, require_room_role},
 };
 use protocol::{ErrorCode, RoomId, UserId, entry::Role};
-use store::{
-    rules::programs::backends::{BackendId, ExternalId},
-    traits::members::MemberState,
-};
+use store::rules::programs::backends::{BackendId, ExternalId};
 
 use super::checked::{grant, parameter};
 use crate::{
@@ -29,15 +26,6 @@ pub(super) async fn enforce(rest: &Rest, access: Access, request: Request) -> Re
     let mut check = Check { rest, access, parts, body };
     check.run().await?;
     Ok(Request::from_parts(check.parts, check.body))
-}
-
-/// A room that `user` may see. The refusal of a banned user has the reason of the ban.
-pub(crate) async fn visible_room(rest: &Rest, room: RoomId, user: UserId) -> Result<RoomAccess, Problem> {
-    let access = rest.room_access.of(room, user).await?;
-    if access.member.state == MemberState::Banned {
-        return Err(rest.banned(room, &access.member).await?);
-    }
-    Ok(access.may_see()?)
 }
 
 struct Check<'a> {
@@ -73,7 +61,7 @@ impl Check<'_> {
             }
             Permission::See => {
                 let (room, user) = self.room_and_user().await?;
-                self.grant_room(visible_room(rest, room, user).await?);
+                self.grant_room(rest.room_access.visible(room, user).await?);
             }
             Permission::Member => {
                 let (room, user) = self.room_and_user().await?;
@@ -128,7 +116,7 @@ impl Check<'_> {
                 let id = ExternalId::new(parameter::<String>(parts, "id").await?)
                     .map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))?;
                 let room = rest.backends.room_of_own_backend(caller.user, &id).await?;
-                self.grant_room(visible_room(rest, room, caller.user).await?);
+                self.grant_room(rest.room_access.visible(room, caller.user).await?);
             }
         }
         Ok(())

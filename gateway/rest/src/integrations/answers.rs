@@ -1,26 +1,10 @@
 //! What a program needs to answer each message exactly once without a database: a position, and answers that the room stores once.
-//!
-//! The answer to an entry is the first send of a writer that is derived from that entry. So the room recognises every later one as
-//! a repeat, whatever its content, and the position only saves work.
 
-use actors::rooms::{CheckedPosition, NewEntry};
 use axum::{Json as Answer, extract::State};
-use operations::{SignedIn, room_access::RoomAccess};
-use protocol::{
-    Body, Entry, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId,
-    entry::{BodyError, Durability},
-    limits::MAX_COUNTER,
-    threads::ThreadReply,
-};
+use operations::room_access::RoomAccess;
+use protocol::{Body, Kind, Millis, RoomId, Seq, entry::BodyError};
 use serde::{Deserialize, Serialize};
-use store::{
-    rules::{
-        programs::bots::{Position, Scope},
-        recovery::restores::dated_keys_from,
-    },
-    traits::members::{MemberRecord, RoomRecord},
-};
-use telemetry::TraceContext;
+use store::{rules::programs::bots::Scope, traits::members::MemberRecord};
 use utoipa::ToSchema;
 
 use crate::{
@@ -83,15 +67,11 @@ struct StoredAnswer {
     params(("room" = String, Path)), responses((status = 200, body = RoomPosition)))]
 async fn position(
     State(rest): State<Rest>,
-    caller: SignedIn,
     Checked(room): Checked<RoomId>,
     Checked(member): Checked<MemberRecord>,
 ) -> Result<Answer<RoomPosition>, Problem> {
-    require_durable(rest.store.room(room).await?.as_ref())?;
-    let stored = rest.records::<Position>().get((caller.user.as_u128(), room.as_u128())).await?;
-    let after = stored.map_or(0, |stored| stored.after).max(member.joined_seq);
-    let check = rest.store.rows_at(room, &[after].into()).await?.first().map(|row| row.at);
-    Ok(Answer(RoomPosition { after, check, dated_keys_from: dated_keys_from(&*rest.store).await? }))
+    let (after, check, dated_keys_from) = rest.bots.position(room, &member).await?;
+    Ok(Answer(RoomPosition { after, check, dated_keys_from }))
 }
 
 /// Move your position forward, at most to the newest entry. It never moves back.
@@ -99,21 +79,12 @@ async fn position(
     params(("room" = String, Path)), request_body = RoomPosition, responses((status = 200, body = RoomPosition)))]
 async fn advance(
     State(rest): State<Rest>,
-    caller: SignedIn,
     Checked(room): Checked<RoomId>,
     Checked(member): Checked<MemberRecord>,
     Json(RoomPosition { after, check, .. }): Json<RoomPosition>,
 ) -> Result<Answer<RoomPosition>, Problem> {
-    require_durable(rest.store.room(room).await?.as_ref())?;
-    let checked = check.map(|check| CheckedPosition { after: after.min(MAX_COUNTER), check });
-    let page = rest.rooms.page(caller.user, room, checked.map(CheckedPosition::page), 1).await?;
-    let is_lost = checked.is_some_and(|checked| checked.is_lost_in(&page) == Some(true));
-    let stored = at_least(&rest, room, caller.user, if is_lost { 0 } else { after.min(page.head) }).await?;
-    Ok(Answer(RoomPosition {
-        after: stored.after.max(member.joined_seq),
-        check: None,
-        dated_keys_from: None,
-    }))
+    let after = rest.bots.advance(room, &member, after, check).await?;
+    Ok(Answer(RoomPosition { after, check: None, dated_keys_from: None }))
 }
 
 /// Answer an entry of a durable room, once. If you have answered it before, with any content and from any process, this succeeds
@@ -123,71 +94,15 @@ async fn advance(
     responses((status = 200, body = StoredAnswer)))]
 async fn answer(
     State(rest): State<Rest>,
-    caller: SignedIn,
     Checked(access): Checked<RoomAccess>,
     Item(seq): Item<Seq>,
     Json(request): Json<AnswerRequest>,
 ) -> Result<Answer<StoredAnswer>, Problem> {
-    let room = access.id();
-    let (user, kind) = (caller.user, request.kind.unwrap_or(Kind::Reply));
+    let kind = request.kind.unwrap_or(Kind::Reply);
     if !matches!(kind, Kind::Reply | Kind::Message | Kind::Reaction) {
         return Err(Problem::field("kind", "must be reply, message or reaction"));
     }
     let body = sendable_body(&kind, request.body)?;
-    require_durable(Some(&access.room))?;
-    // A bot may mistake an imported message for a new one.
-    let question = rest.store.rows_at(room, &[seq.clamp(1, MAX_COUNTER)].into()).await?;
-    if question.iter().any(store::traits::log::Row::is_imported) {
-        return Ok(Answer(StoredAnswer { seq: None }));
-    }
-    if request.check.zip(question.first()).is_some_and(|(check, row)| row.at != check) {
-        return Err(Problem::new(ErrorCode::NotFound, "that entry was lost when a backup was restored"));
-    }
-    let writer = at_least(&rest, room, user, 0).await?.writer_of_answer(seq);
-    let target = match ThreadReply::of(&kind, Some(seq), &body) {
-        Some(_) => Some(root_of(&rest, room, user, seq).await?),
-        None => kind.needs_target().then_some(seq),
-    };
-    let entry = NewEntry { user, writer, n: 1, kind, target, body, trace: TraceContext::current() };
-    match rest.rooms.post(room, entry).await {
-        Ok((seq, _)) => Ok(Answer(StoredAnswer { seq: Some(seq) })),
-        // A room says either only when the earlier send is durable.
-        Err(earlier) if matches!(earlier.code, ErrorCode::Conflict | ErrorCode::Stored) => {
-            Ok(Answer(StoredAnswer { seq: earlier.seq }))
-        }
-        Err(refusal) => Err(refusal.into()),
-    }
-}
-
-/// The first message of the thread that a message is in, or would begin.
-pub(super) async fn root_of(rest: &Rest, room: RoomId, user: UserId, seq: Seq) -> Result<Seq, Problem> {
-    let Entry { kind, target, body, .. } = rest.undeleted_message(user, room, seq).await?.entry;
-    Ok(body.and_then(|body| ThreadReply::of(&kind, target, &body)).map_or(seq, |reply| reply.root))
-}
-
-fn require_durable(room: Option<&RoomRecord>) -> Result<(), Problem> {
-    match room.filter(|room| !room.deleted).map(|room| room.durability) {
-        Some(Durability::Durable) => Ok(()),
-        Some(Durability::Ephemeral) => {
-            Err(Problem::new(ErrorCode::Invalid, "an ephemeral room remembers neither positions nor answers"))
-        }
-        None => Err(Problem::new(ErrorCode::NotFound, "no such room")),
-    }
-}
-
-/// The user's position, which is created or moved to `after` if it is not there yet.
-pub(super) async fn at_least(
-    rest: &Rest,
-    room: RoomId,
-    user: UserId,
-    after: Seq,
-) -> Result<Position, Problem> {
-    let mut position = Position { user, room, after, seed: WriterId::from_u128(rest.random.bits()) };
-    let advance = |stored: Option<Position>| {
-        let Some(stored) = stored else { return Some(position.clone()) };
-        position = Position { after: stored.after.max(after), ..stored };
-        (stored.after < after).then(|| position.clone())
-    };
-    rest.records().change((user.as_u128(), room.as_u128()), advance).await?;
-    Ok(position)
+    let seq = rest.bots.answer(access, seq, request.check, kind, body).await?;
+    Ok(Answer(StoredAnswer { seq }))
 }

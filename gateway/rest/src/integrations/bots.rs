@@ -1,10 +1,9 @@
 //! Bots: accounts of programs, which people make and own.
 
-use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, room_access::RoomAccess};
-use protocol::{Millis, UserId, entry::Visibility};
+use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{rules::programs::bots::Bot, traits::accounts::UserRecord};
 use utoipa::ToSchema;
@@ -83,7 +82,7 @@ async fn create(
 #[utoipa::path(get, path = "/v1/bots", tag = "bots", operation_id = "list_bots",
     responses((status = 200, body = All<BotView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BotView>>, Problem> {
-    let mut accounts = rest.store.users(&rest.directory.bots_of(caller.user).await?).await?;
+    let mut accounts = rest.directory.accounts(&rest.directory.bots_of(caller.user).await?).await?;
     accounts.sort_by_key(|account| account.created_at);
     Ok(Answer(All {
         items: accounts.into_iter().map(|account| BotView::new(account, caller.user)).collect(),
@@ -124,13 +123,6 @@ async fn add_to_room(
     Checked(Bot { id: bot, .. }): Checked<Bot>,
     Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    let room = access.id();
-    if is_group(room) {
-        access.may_administer()?;
-        rest.invite_to_group(caller.user, room, bot).await?;
-    } else if access.room.visibility != Visibility::Public {
-        rest.rooms.command(room, caller.user, RoomCommand::Invite(bot)).await?;
-    }
-    rest.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
+    rest.room_management.add_bot(caller.user, access, bot).await?;
     Ok(StatusCode::NO_CONTENT)
 }

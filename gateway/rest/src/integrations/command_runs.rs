@@ -6,32 +6,27 @@ use axum::{
     body::{Body as RequestBody, Bytes},
     extract::{Path as RawPath, State},
 };
-use cards::PayloadError;
+use cards::{PayloadError, People, slack::parse_command_answer};
 use http::{HeaderMap, Response, StatusCode};
 use integrations::commands::{CommandCall, CommandError};
-use operations::{SignedIn, credentials::secret::KeyedSecret, room_access::RoomAccess};
-use protocol::{Body, Entry, ErrorCode, Millis, Seq, limits, threads::ThreadReply};
-use serde::{Deserialize, Serialize};
-use store::{
-    rules::programs::integrations::{CommandRun, RecordId},
-    traits::documents::Lifetime,
+use operations::{
+    SignedIn, bots::command_answers::ProgramResponse, credentials::secret::KeyedSecret,
+    room_access::RoomAccess,
 };
+use protocol::{Body, ErrorCode, Millis, Seq, limits};
+use serde::{Deserialize, Serialize};
+use store::rules::programs::integrations::{CommandRun, RecordId};
 use utoipa::ToSchema;
 
 use crate::{
     context::{Rest, Routes},
     extract::MaybeJson,
     guard::{Checked, Item},
-    integrations::hooks::switched_off,
     problem::Problem,
     routes::{Access, Owned, Permission, route},
     schema,
-    senders::{OK, SenderError, payload},
+    senders::{OK, SenderError, header_text, payload},
 };
-
-/// How many later answers a program may send, and for how long: as at Slack.
-const LATER_ANSWERS: u32 = 5;
-const LIFETIME: Millis = 30 * 60_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -77,42 +72,11 @@ async fn run(
     Item(name): Item<String>,
     MaybeJson(request): MaybeJson<RunRequest>,
 ) -> Result<(StatusCode, Answer<RunView>), Problem> {
-    let room = access.id();
-    let (text, now) = (request.text.unwrap_or_default(), rest.clock.now());
+    let (room, room_name, text) = (access.id(), access.room.name.clone(), request.text.unwrap_or_default());
     if text.len() > limits::BODY_BYTES {
         return Err(Problem::new(ErrorCode::TooLarge, "the text of a command has at most 16 KiB"));
     }
-    let room_name = access.not_encrypted("commands")?.room.name;
-    let command = rest.bots.slash_command(room, &name).await?;
-    if command.switched_off {
-        return Err(switched_off());
-    }
-    rest.bots.require_valid_creator(&command).await?;
-    let thread = match request.thread {
-        Some(seq) => {
-            let message = rest.messages(caller.user, room, &[seq]).await?.pop();
-            Some(root_of(&message.ok_or_else(|| Problem::field("thread", "no such message"))?.entry))
-        }
-        None => None,
-    };
-    rest.rates.commands.take(&caller.user)?;
-    let id = RecordId::from_u128(rest.random.bits());
-    let token = KeyedSecret::new((id.as_u128(), room.as_u128()), &*rest.random);
-    let run = CommandRun {
-        id,
-        room,
-        name: command.name.clone(),
-        bot: command.bot,
-        user: caller.user,
-        user_name: rest.directory.own_record(caller.user).await?.name,
-        hash: token.hash(),
-        answers_left: LATER_ANSWERS,
-        answers: Vec::new(),
-        thread,
-        posted: None,
-        lifetime: Lifetime { from: now, until: now + LIFETIME },
-    };
-    rest.records().create(&run).await?;
+    let (command, run, token) = rest.bots.start_run(caller.user, access, &name, request.thread).await?;
     let server = &rest.settings.public_url;
     let response_url = &format!("{server}/v1/command-responses/{}", token.text());
     let call = CommandCall { text: text.trim(), room_name: &room_name, server, response_url };
@@ -121,7 +85,7 @@ async fn run(
         Err(CommandError::Late) => StatusCode::ACCEPTED,
         Err(failed) => return Err(program_failed(failed.to_string())),
     };
-    Ok((status, view(rest.bots.own_run(caller, room, id).await?)))
+    Ok((status, view(rest.bots.own_run(caller, room, run.id).await?)))
 }
 
 /// Get the answers to your use of a command.
@@ -153,20 +117,12 @@ async fn respond(
 ) -> Result<&'static str, SenderError> {
     let ended = |word| SenderError::new(StatusCode::NOT_FOUND, word);
     let token = KeyedSecret::parse(&token).ok_or_else(|| ended("expired_url"))?;
-    let run = rest
-        .bots
-        .valid_run(token.key())
-        .await?
-        .filter(|run| run.hash == token.hash())
-        .ok_or_else(|| ended("expired_url"))?;
-    if !rest.bots.takes_answers(&run).await? {
-        return Err(ended("expired_url"));
-    }
-    let response = rest.read_response(&run, headers, payload(body).await?).await??;
+    let run = rest.bots.open_run(&token).await?.ok_or_else(|| ended("expired_url"))?;
+    let response = read_response(&rest, &run, headers, payload(body).await?).await??;
     if response.is_empty() {
         return Err(PayloadError::NoText.into());
     }
-    match rest.apply_response(&run, &response, true).await {
+    match rest.bots.apply_response(&run, &response, true).await {
         Ok(true) => Ok(OK),
         Ok(false) => Err(ended("used_url")),
         // Somebody has deleted the answer that it would replace.
@@ -175,32 +131,29 @@ async fn respond(
     }
 }
 
-/// The root of the thread that an entry is in or begins.
-fn root_of(entry: &Entry) -> Seq {
-    let reply = entry.body.as_ref().and_then(|body| ThreadReply::of(&entry.kind, entry.target, body));
-    reply.map_or(entry.seq, |reply| reply.root)
-}
-
 async fn show_first_answer(rest: &Rest, run: &CommandRun, response: Response<Bytes>) -> Result<(), Problem> {
     let (head, payload) = response.into_parts();
-    let read = rest.read_response(run, head.headers, payload).await.map_err(not_shown)?;
+    let read = read_response(rest, run, head.headers, payload).await.map_err(not_shown)?;
     let response = read.map_err(|error| {
         program_failed(format!("the answer of this command's program can't be read: {error}"))
     })?;
-    match rest.apply_response(run, &response, false).await {
-        // The program can't repeat this answer, so its user gets it if the room takes none now.
-        Err(refusal)
-            if matches!(
-                refusal.code,
-                ErrorCode::RateLimited | ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::Muted
-            ) =>
-        {
-            rest.apply_response(run, &response.into_private(), false).await
-        }
-        applied => applied,
-    }
-    .map(drop)
-    .map_err(not_shown)
+    rest.bots.apply_first_response(run, response).await.map_err(not_shown)
+}
+
+async fn read_response(
+    rest: &Rest,
+    run: &CommandRun,
+    headers: HeaderMap,
+    payload: Bytes,
+) -> Result<Result<ProgramResponse, PayloadError>, Refusal> {
+    let (room, run) = (run.room, run.clone());
+    let convert = move |payload: &[u8], people: &People| {
+        Ok(ProgramResponse::new(
+            &run,
+            parse_command_answer(header_text(&headers, "content-type"), payload, people)?,
+        ))
+    };
+    rest.convert_with_people(room, payload, convert).await
 }
 
 fn not_shown(refusal: Refusal) -> Problem {

@@ -4,8 +4,8 @@ use axum::{Json as Answer, extract::State};
 use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::receivers::host_of;
-use operations::{RoomBotState, SignedIn, audit::Action, room_access::RoomAccess, validate::Validator};
-use protocol::{ErrorCode, Millis, RoomId, UserId};
+use operations::{RoomBotState, SignedIn, bots::commands::CommandWish, room_access::RoomAccess};
+use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::rules::programs::integrations::Command;
 use utoipa::ToSchema;
@@ -19,10 +19,6 @@ use crate::{
     schema,
     views::All,
 };
-
-/// Most characters of a name, and of each text of its help.
-const NAME_CHARS: usize = 32;
-const HELP_CHARS: usize = 100;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -106,41 +102,9 @@ async fn create(
     Checked(room): Checked<RoomId>,
     Json(request): Json<CommandRequest>,
 ) -> Result<(StatusCode, Answer<CommandView>), Problem> {
-    let mut rules = Validator::default();
-    let name = request.name.trim().trim_start_matches('/').to_ascii_lowercase();
-    let is_name = (1..=NAME_CHARS).contains(&name.len())
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'));
-    rules.require(
-        is_name,
-        "name",
-        format!("must have 1 to {NAME_CHARS} of the characters a to z, 0 to 9, _ and -"),
-    );
-    let description = rules.line("description", &request.description.unwrap_or_default(), HELP_CHARS);
-    let usage = rules.line("usage", &request.usage.unwrap_or_default(), HELP_CHARS);
-    let receiver = rest.receiver(&mut rules, &request.url, request.secret);
-    rules.finish()?;
-    rest.bots.room_for_integration::<Command>(room, caller.user).await?;
-    let taken = || Problem::new(ErrorCode::Taken, "this room has a command with this name");
-    if rest.records::<Command>().get(Command::key_of(room, &name)).await?.is_some() {
-        return Err(taken());
-    }
-    let bot = rest.bots.create_room_bot(caller.user, room, format!("/{name}")).await?;
-    let command = Command {
-        room,
-        name,
-        description,
-        usage,
-        receiver,
-        bot,
-        created_by: caller.user,
-        created_at: rest.clock.now(),
-        switched_off: false,
-    };
-    if !rest.bots.store_integration(&command, room, Some(bot)).await? {
-        return Err(taken());
-    }
-    let detail = format!("{room} {}", host_of(&command.receiver));
-    rest.audit.record(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
+    let CommandRequest { name, url, description, usage, secret } = request;
+    let wish = CommandWish { name, url, description, usage, secret };
+    let command = rest.bots.create_command(caller, room, wish, &rest.integrations.receivers).await?;
     Ok((
         StatusCode::CREATED,
         Answer(CommandView { secret: Some(command.receiver.secret.clone()), ..view(&rest, command).await? }),
@@ -154,8 +118,7 @@ async fn list(
     State(rest): State<Rest>,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<CommandView>>, Problem> {
-    let mut commands = rest.records::<Command>().list(room.as_u128()).await?;
-    commands.sort_by(|one, other| one.name.cmp(&other.name));
+    let commands = rest.bots.commands(room).await?;
     Ok(Answer(All { items: try_join_all(commands.into_iter().map(|command| view(&rest, command))).await? }))
 }
 

@@ -2,16 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use actors::rooms::CheckedPosition;
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
-use operations::SignedIn;
-use protocol::{Entry, ErrorCode, Millis, RoomId, Seq, entry::Durability, input, limits};
-use serde::{Deserialize, Serialize};
-use store::{
-    rules::programs::bots::Scope,
-    traits::{log::DURABLE_INCARNATION, paging::first_joined_rooms},
+use operations::{
+    SignedIn,
+    bots::feed::{FeedPage, FeedPositions, RoomEntries},
 };
+use protocol::{Entry, Millis, RoomId, Seq, input};
+use serde::{Deserialize, Serialize};
+use store::rules::programs::bots::Scope;
 use utoipa::ToSchema;
 
 use crate::{
@@ -21,14 +19,6 @@ use crate::{
     routes::{Access, Permission, route},
     schema,
 };
-
-/// An answer ends after so many rooms, or after the room that passes so many bytes of bodies.
-const MAX_ROOMS: usize = 20;
-const MAX_BYTES: usize = 1024 * 1024;
-/// An account in more rooms is refused: each request has a position for every room, and reads every head.
-const MAX_JOINED: usize = 1_000;
-/// Rooms whose check values are read at the same time.
-const CONCURRENT: usize = 16;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
@@ -51,17 +41,6 @@ struct FeedRequest {
     checks: BTreeMap<RoomId, Option<Millis>>,
 }
 
-impl FeedRequest {
-    fn after(&self, room: RoomId) -> Seq {
-        self.after.get(&room).copied().flatten().unwrap_or(0)
-    }
-
-    fn checked(&self, room: RoomId) -> Option<CheckedPosition> {
-        let after = Some(self.after(room)).filter(|after| (1..=limits::MAX_COUNTER).contains(after))?;
-        Some(CheckedPosition { after, check: (*self.checks.get(&room)?)? })
-    }
-}
-
 /// New entries of your rooms.
 #[derive(Serialize, ToSchema)]
 struct Feed {
@@ -81,15 +60,6 @@ struct Feed {
     more: bool,
     /// Changes when a backup is restored. Your positions are then invalid: start again without `after`.
     incarnation: u64,
-}
-
-impl Feed {
-    fn restart(&mut self, room: RoomId) {
-        self.after.insert(room, 0);
-        self.checks.remove(&room);
-        self.reset.push(room);
-        self.more = true;
-    }
 }
 
 /// New entries of one room.
@@ -123,92 +93,19 @@ async fn feed(
     caller: SignedIn,
     MaybeJson(request): MaybeJson<FeedRequest>,
 ) -> Result<Answer<Feed>, Problem> {
-    rest.rates.feeds.take(&caller.user)?;
-    let rooms = durable_rooms(&rest, caller).await?;
-    let mut behind = changed_rooms(&rest, &rooms, &request).await?;
-    // Busy rooms must not keep the others waiting.
-    let first = rest.random.bits() as usize % behind.len().max(1);
-    behind.rotate_left(first);
-    let mut feed = Feed {
-        items: Vec::new(),
-        after: rooms.iter().map(|room| (*room, request.after(*room))).collect(),
-        checks: rooms.iter().filter_map(|room| Some((*room, request.checked(*room)?.check))).collect(),
-        reset: Vec::new(),
-        more: false,
-        incarnation: DURABLE_INCARNATION.0 + rest.store.incarnation_offset(),
+    let request = FeedPositions { after: request.after, checks: request.checks };
+    let FeedPage { items, after, checks, reset, more } = rest.bots.feed(caller, &request).await?;
+    let view = |(room, entries, gap): RoomEntries| FeedRoom {
+        room,
+        entries,
+        gap: gap.map(|(after, upto)| FeedGap { after, upto }),
     };
-    let mut bytes = 0;
-    for room in behind {
-        if feed.items.len() + feed.reset.len() == MAX_ROOMS || bytes > MAX_BYTES {
-            feed.more = true;
-            break;
-        }
-        let (after, checked) = (request.after(room), request.checked(room));
-        // The page begins with the entry that the check value is about.
-        let from = after - Seq::from(checked.is_some());
-        let mut page = match rest.rooms.missed_page(caller.user, room, from, limits::PAGE_ENTRIES).await {
-            Err(left)
-                if matches!(left.code, ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::NotFound) =>
-            {
-                continue;
-            }
-            page => page?,
-        };
-        match checked.and_then(|checked| checked.is_lost_in(&page)) {
-            Some(true) => {
-                feed.restart(room);
-                continue;
-            }
-            Some(false) => page.entries.retain(|entry| entry.seq > after),
-            // The entry is gone. With its check value, each request would read this page again.
-            None => _ = feed.checks.remove(&room),
-        }
-        let Some((first, last)) = page.entries.first().zip(page.entries.last()) else { continue };
-        let gap = (after > 0 && first.seq > after + 1).then(|| FeedGap { after, upto: first.seq - 1 });
-        bytes += page
-            .entries
-            .iter()
-            .filter_map(|entry| entry.body.as_ref())
-            .map(|body| body.as_json().len())
-            .sum::<usize>();
-        feed.more |= last.seq < page.head;
-        feed.after.insert(room, last.seq);
-        feed.checks.insert(room, last.at);
-        feed.items.push(FeedRoom { room, entries: page.entries, gap });
-    }
-    Ok(Answer(feed))
-}
-
-/// The rooms whose logs don't end at the given positions. For a room with a check value, its last rows are read instead of its head.
-async fn changed_rooms(rest: &Rest, rooms: &[RoomId], request: &FeedRequest) -> Result<Vec<RoomId>, Problem> {
-    let (mut unchecked, mut reads) = (Vec::new(), Vec::new());
-    for room in rooms.iter().copied() {
-        match request.checked(room) {
-            Some(CheckedPosition { after, check }) => reads.push(async move {
-                let rows = rest.store.rows_at(room, &[after, after + 1].into()).await?;
-                let is_at_end = matches!(&rows[..], [last] if (last.seq, last.at) == (after, check));
-                Ok::<_, Problem>((!is_at_end).then_some(room))
-            }),
-            None => unchecked.push(room),
-        }
-    }
-    let checked: Vec<Option<RoomId>> = stream::iter(reads).buffered(CONCURRENT).try_collect().await?;
-    let heads = unchecked.iter().copied().zip(rest.store.heads(&unchecked).await?);
-    let behind = heads.filter(|(room, head)| request.after(*room) < *head).map(|(room, _)| room);
-    Ok(behind.chain(checked.into_iter().flatten()).collect())
-}
-
-async fn durable_rooms(rest: &Rest, caller: SignedIn) -> Result<Vec<RoomId>, Problem> {
-    let only = caller.rights.only_room();
-    let rooms = first_joined_rooms(&*rest.store, caller.user, MAX_JOINED, |one| {
-        one.room.durability == Durability::Durable && only.is_none_or(|only| only == one.room.room)
-    });
-    let rooms = rooms.await?;
-    if rooms.next.is_some() {
-        return Err(Problem::new(
-            ErrorCode::TooMany,
-            format!("the feed can't be complete for more than {MAX_JOINED} rooms: use a WebSocket"),
-        ));
-    }
-    Ok(rooms.items.into_iter().map(|one| one.room.room).collect())
+    Ok(Answer(Feed {
+        items: items.into_iter().map(view).collect(),
+        after,
+        checks,
+        reset,
+        more,
+        incarnation: rest.messages.incarnation(),
+    }))
 }

@@ -6,15 +6,11 @@ use axum::{
     extract::{Path as RawPath, RawQuery, State},
     response::{IntoResponse, Response},
 };
-use cards::{
-    PayloadError, People, Post,
-    github::{self, Forge},
-    slack,
-};
+use cards::{PayloadError, People, Post, github, github::Forge, slack};
 use futures_util::future::try_join_all;
 use http::{HeaderMap, StatusCode};
 use operations::{RoomBotState, SignedIn, credentials::secret::KeyedSecret, room_access::RoomAccess};
-use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
+use protocol::{Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use store::rules::programs::integrations::IncomingHook;
@@ -114,8 +110,7 @@ async fn list(
     State(rest): State<Rest>,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<Hook>>, Problem> {
-    let mut hooks = rest.records::<IncomingHook>().list(room.as_u128()).await?;
-    hooks.sort_by_key(|hook| hook.created_at);
+    let hooks = rest.bots.incoming_hooks(room).await?;
     Ok(Answer(All { items: try_join_all(hooks.into_iter().map(|hook| view(&rest, hook, None))).await? }))
 }
 
@@ -176,7 +171,7 @@ async fn from_slack_sender(
             .map(|post| (post.body(), post.wanted))
     };
     let message = rest.convert_with_people(hook.room, payload(body).await?, convert).await??;
-    let seq = rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
+    let seq = rest.bots.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
     // Discord's libraries ask for the message in this way, and fail unless they get JSON.
     let waits = |pair: &str| pair.eq_ignore_ascii_case("wait=true") || pair == "wait=1";
     if query.0.is_some_and(|query| query.split('&').any(waits)) {
@@ -218,7 +213,7 @@ async fn from_github(
     };
     let (payload, _permit) = rest.github_payload(body).await?;
     if let Some(message) = rest.convert(payload, convert).await?? {
-        rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
+        rest.bots.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
     }
     Ok(OK)
 }
@@ -226,15 +221,6 @@ async fn from_github(
 async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> {
     let unknown = || SenderError::new(StatusCode::NOT_FOUND, "no_service");
     let token = KeyedSecret::parse(token).ok_or_else(unknown)?;
-    let hook = rest.records::<IncomingHook>().get(token.key()).await?;
-    let hook = hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)?;
-    if hook.switched_off || rest.bots.has_lost_its_user(&hook).await? {
-        Err(SenderError::new(StatusCode::FORBIDDEN, "action_prohibited"))
-    } else {
-        Ok(hook)
-    }
-}
-
-pub(crate) fn switched_off() -> Problem {
-    Problem::new(ErrorCode::Forbidden, "an administrator of the server has switched this off")
+    let (hook, works) = rest.bots.hook_with(&token).await?.ok_or_else(unknown)?;
+    works.then_some(hook).ok_or_else(|| SenderError::new(StatusCode::FORBIDDEN, "action_prohibited"))
 }

@@ -2,32 +2,22 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use integrations::{receivers::host_of, signature};
-use operations::{Error, SignedIn, audit::Action, room_access::RoomAccess, validate::Validator};
-use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
+use integrations::receivers::host_of;
+use operations::{SignedIn, bots::outgoing_hooks::OutgoingHookWish, room_access::RoomAccess};
+use protocol::{Kind, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
-    rules::programs::integrations::{
-        Delivery, EventFormat, HookState, ListedHook, OutgoingHook, Receiver, RecordId,
-    },
-    traits::documents::{MAX_DOCUMENTS, Record},
-};
+use store::rules::programs::integrations::{Delivery, EventFormat, HookState, OutgoingHook, RecordId};
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::Json,
     guard::{Checked, Item},
-    integrations::hooks::switched_off,
     problem::Problem,
     routes::{Access, Permission, route},
     schema,
     views::All,
 };
-
-/// Most outgoing webhooks that one person has made, and of the server. Each node reads the list of all at once.
-const PER_MAKER: usize = 100;
-const PER_SERVER: usize = MAX_DOCUMENTS - 1_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -158,60 +148,11 @@ async fn create(
     Checked(room): Checked<RoomId>,
     Json(request): Json<OutgoingHookRequest>,
 ) -> Result<(StatusCode, Answer<OutgoingHookView>), Problem> {
-    let (mut rules, format) = (Validator::default(), request.format.unwrap_or_default());
-    let receiver = rest.receiver(&mut rules, &request.url, request.secret);
-    let events = events(&mut rules, request.events, format);
-    rules.finish()?;
-    if rest.bots.room_for_integration::<OutgoingHook>(room, caller.user).await?.durability
-        != Durability::Durable
-    {
-        return Err(Problem::new(ErrorCode::Invalid, "an ephemeral room has no log to deliver from"));
-    }
-    let hook = OutgoingHook {
-        room,
-        id: RecordId::from_u128(rest.random.bits()),
-        receiver,
-        events,
-        format,
-        created_by: caller.user,
-        created_at: rest.clock.now(),
-        state: HookState::Active,
-        after: rest.rooms.page(caller.user, room, None, 1).await?.head,
-        failures: 0,
-        deliveries: Vec::new(),
-        switched_off: false,
-        first_creator: None,
-    };
-    rest.bots.store_integration(&hook, room, None).await?;
-    if let Err(error) =
-        rest.quotas.create_within_limit(&ListedHook::of(&hook, 0), |all| check_count(all, caller.user)).await
-    {
-        rest.records::<OutgoingHook>().delete(hook.key()).await?;
-        return Err(error.into());
-    }
-    rest.integrations.outgoing.list_changed();
-    let detail = format!("{room} {}", host_of(&hook.receiver));
-    rest.audit.record(caller.action(Action::OutgoingHookCreated, hook.id).with_detail(detail)).await;
+    let OutgoingHookRequest { url, events, format, secret } = request;
+    let wish = OutgoingHookWish { url, events, format, secret };
+    let hook = rest.bots.create_outgoing_hook(caller, room, wish, &rest.integrations).await?;
     let secret = Some(hook.receiver.secret.clone());
     Ok((StatusCode::CREATED, Answer(OutgoingHookView { secret, ..OutgoingHookView::new(hook, caller.user) })))
-}
-
-fn check_count(all: &[ListedHook], maker: UserId) -> Result<(), Error> {
-    let own = all.iter().filter(|hook| hook.created_by == maker).count();
-    Error::limit(own, PER_MAKER, format!("you can have {PER_MAKER} outgoing webhooks"))?;
-    Error::limit(all.len(), PER_SERVER, format!("this server can have {PER_SERVER} outgoing webhooks"))
-}
-
-fn events(rules: &mut Validator, chosen: Option<Vec<Kind>>, format: EventFormat) -> Vec<Kind> {
-    let mut events =
-        chosen.filter(|chosen| !chosen.is_empty()).unwrap_or_else(|| vec![Kind::Message, Kind::Reply]);
-    events.sort_by(|one, other| one.as_str().cmp(other.as_str()));
-    events.dedup();
-    let is_known = |kind: &Kind| !matches!(kind, Kind::Other(_)) || moderation::is_for_administrators(kind);
-    rules.require(events.iter().all(is_known), "events", "must name kinds of entries, such as message");
-    let is_possible = format != EventFormat::Slack || events.iter().all(Kind::is_message);
-    rules.require(is_possible, "events", "only message and reply exist in Slack's format");
-    events
 }
 
 /// List the outgoing webhooks of a room, the oldest first.
@@ -222,8 +163,7 @@ async fn list(
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<OutgoingHookView>>, Problem> {
-    let mut hooks = rest.records::<OutgoingHook>().list(room.as_u128()).await?;
-    hooks.sort_by_key(|hook| hook.created_at);
+    let hooks = rest.bots.outgoing_hooks(room).await?;
     Ok(Answer(All {
         items: hooks.into_iter().map(|hook| OutgoingHookView::new(hook, caller.user)).collect(),
     }))
@@ -238,18 +178,7 @@ async fn resume(
     Checked(access): Checked<RoomAccess>,
     Item(id): Item<RecordId>,
 ) -> Result<StatusCode, Problem> {
-    let room = access.id();
-    access.not_encrypted("webhooks")?;
-    let resumed = |hook: Option<OutgoingHook>| {
-        let own = hook.filter(|hook| hook.created_by == caller.user)?;
-        Some(OutgoingHook { state: HookState::Active, failures: 0, ..own })
-    };
-    let hook =
-        rest.records().change((room.as_u128(), id.as_u128()), resumed).await?.ok_or_else(no_such_hook)?;
-    if hook.switched_off {
-        return Err(switched_off());
-    }
-    start(&rest, &hook).await?;
+    rest.bots.resume_outgoing_hook(caller, access, id, &rest.integrations).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -262,39 +191,6 @@ async fn delete(
     Checked(room): Checked<RoomId>,
     Item(id): Item<RecordId>,
 ) -> Result<StatusCode, Problem> {
-    let hooks = rest.records::<OutgoingHook>();
-    let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
-    hooks.delete(hook.key()).await?;
-    rest.audit.record(caller.action(Action::OutgoingHookDeleted, id).with_detail(room)).await;
-    rest.records::<ListedHook>().delete(ListedHook::of(&hook, 0).key()).await?;
-    rest.integrations.outgoing.list_changed();
+    rest.bots.delete_outgoing_hook(caller, room, id, &rest.integrations).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Makes the node of its room begin or try again.
-async fn start(rest: &Rest, hook: &OutgoingHook) -> Result<(), Problem> {
-    let listed = |before: Option<ListedHook>| {
-        Some(ListedHook::of(hook, before.map_or(0, |before| before.resumed + 1)))
-    };
-    rest.records().change(ListedHook::of(hook, 0).key(), listed).await?;
-    rest.integrations.outgoing.list_changed();
-    Ok(())
-}
-
-impl RestContext {
-    /// A receiver from the fields `url` and `secret`.
-    pub(crate) fn receiver(&self, rules: &mut Validator, url: &str, secret: Option<String>) -> Receiver {
-        let url = self
-            .integrations
-            .receivers
-            .check_url(url)
-            .inspect_err(|reason| rules.require(false, "url", *reason));
-        let secret = secret.unwrap_or_else(|| signature::new_secret(&*self.random));
-        rules.require(signature::is_secret(&secret), "secret", "must be whsec_ and 24 to 64 bytes in base64");
-        Receiver { url: url.unwrap_or_default(), secret }
-    }
-}
-
-fn no_such_hook() -> Problem {
-    Problem::new(ErrorCode::NotFound, "no such webhook")
 }

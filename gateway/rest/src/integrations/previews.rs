@@ -10,16 +10,13 @@ use axum::{
 use futures_util::future::try_join_all;
 use http::header;
 use integrations::previews::PreviewRequest;
-use operations::{SignedIn, audit::Action, room_access::RoomAccess};
+use operations::{SignedIn, room_access::RoomAccess};
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, cards::CardMessage, current::CurrentMessage, markup};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::{
-    rules::programs::{
-        bots::is_bot,
-        integrations::{PagePreview, PreviewSetting, RecordId},
-    },
-    traits::documents::Record,
+use store::rules::programs::{
+    bots::is_bot,
+    integrations::{PagePreview, RecordId},
 };
 use utoipa::ToSchema;
 
@@ -143,12 +140,12 @@ async fn list(
         return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers")));
     }
     access.not_encrypted("previews of links")?;
-    if !is_enabled(&rest, room).await? {
+    if !rest.link_previews.are_enabled(room).await? {
         return Ok(Answer(All { items: Vec::new() }));
     }
     let (reader, messages) = (
         PreviewReader { rest: &rest, user: caller.user, room },
-        rest.messages(caller.user, room, &seqs).await?,
+        rest.messages.current(caller.user, room, &seqs).await?,
     );
     let mut items = try_join_all(messages.iter().map(|message| Box::pin(reader.of_message(message)))).await?;
     items.retain(|item| !item.previews.is_empty() || !item.pictures.is_empty());
@@ -165,7 +162,7 @@ async fn settings(
     let room = access.id();
     let is_encrypted = access.room.encryption.is_some();
     Ok(Answer(PreviewSettings {
-        enabled: !is_encrypted && is_enabled(&rest, room).await?,
+        enabled: !is_encrypted && rest.link_previews.are_enabled(room).await?,
         on_server: rest.integrations.previews.is_some(),
     }))
 }
@@ -179,11 +176,7 @@ async fn set_settings(
     Checked(access): Checked<RoomAccess>,
     Json(PreviewSettings { enabled, .. }): Json<PreviewSettings>,
 ) -> Result<Answer<PreviewSettings>, Problem> {
-    let room = access.id();
-    access.not_encrypted("previews of links")?;
-    let setting = PreviewSetting { room, enabled };
-    rest.records().change(setting.key(), |_| Some(setting.clone())).await?;
-    rest.audit.record(caller.action(Action::RoomChanged, room)).await;
+    rest.link_previews.set_enabled(caller, access, enabled).await?;
     Ok(Answer(PreviewSettings { enabled, on_server: rest.integrations.previews.is_some() }))
 }
 
@@ -203,10 +196,6 @@ async fn picture(State(rest): State<Rest>, Path(picture): Path<RecordId>) -> Res
         .ok_or_else(not_found)?;
     Ok(([(header::CONTENT_TYPE, "image/webp"), (header::CACHE_CONTROL, "private, max-age=3600")], webp)
         .into_response())
-}
-
-async fn is_enabled(rest: &Rest, room: RoomId) -> Result<bool, Problem> {
-    Ok(rest.records::<PreviewSetting>().get((room.as_u128(), 0)).await?.is_none_or(|setting| setting.enabled))
 }
 
 /// Finds previews for somebody who reads a room.
@@ -250,7 +239,7 @@ impl PreviewReader<'_> {
     async fn of_own_message(&self, url: String, room: RoomId, seq: Seq) -> Result<Option<Preview>, Problem> {
         let read = async {
             let room_name = self.rest.room_access.of(room, self.user).await?.may_read()?.room.name;
-            Ok::<_, Problem>((room_name, self.rest.undeleted_message(self.user, room, seq).await?))
+            Ok::<_, Problem>((room_name, self.rest.messages.undeleted_message(self.user, room, seq).await?))
         };
         let (room_name, message) = match read.await {
             Err(hidden)

@@ -4,9 +4,7 @@ use actors::streamed::WriteAccess;
 use axum::{Extension, Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, credentials::Identity, room_access::RoomAccess, streamed::NewStream};
-use protocol::{
-    Body, ErrorCode, Kind, LeaseId, RoomId, Seq, StreamedId, client::HistoryFrom, threads::ThreadReply,
-};
+use protocol::{Body, ErrorCode, Kind, LeaseId, RoomId, Seq, StreamedId, threads::ThreadReply};
 use serde::Deserialize;
 use store::rules::programs::{
     backends::{DataObject, ExternalId},
@@ -14,15 +12,15 @@ use store::rules::programs::{
 };
 use utoipa::ToSchema;
 
-use super::answers::{at_least, root_of};
 use crate::{
     context::{Rest, Routes},
     extract::Json,
     guard::{Checked, Item},
-    messages::{current::no_such_message, entries::sendable_body},
+    messages::entries::sendable_body,
     problem::Problem,
     routes::{Access, Permission, route},
-    streams::{self, StartedStream, StreamAdditions, StreamResults},
+    streams,
+    streams::{StartedStream, StreamAdditions, StreamResults},
 };
 
 pub(super) fn routes() -> Routes {
@@ -67,16 +65,14 @@ async fn start(
     }
     let fields = sendable_body(&Kind::Message, Body::new(&body.unwrap_or_default().into()))?;
     let target = match ThreadReply::of(&Kind::Reply, reply_to, &fields) {
-        Some(reply) => Some(root_of(&rest, room, user, reply.root).await?),
+        Some(reply) => Some(rest.messages.thread_root(user, room, reply.root).await?),
         None => reply_to,
     };
     let mut asked_by = None;
     if let Some(seq) = question.or(reply_to) {
-        let page = rest.rooms.page(user, room, Some(HistoryFrom::After(seq.saturating_sub(1))), 1).await?;
-        asked_by =
-            Some(page.entries.first().filter(|entry| entry.seq == seq).ok_or_else(no_such_message)?.from);
+        asked_by = Some(rest.messages.author(user, room, seq).await?);
     }
-    let writer = at_least(&rest, room, user, 0).await?.writer_of_stream(&id);
+    let writer = rest.bots.at_least(room, user, 0).await?.writer_of_stream(&id);
     let access = WriteAccess { writer, account: user, lease };
     streams::start(&rest, NewStream { room, access, from: user, target, asked_by, fields }).await.map(Answer)
 }

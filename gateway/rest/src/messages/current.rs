@@ -3,18 +3,15 @@
 use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{
-    Entry, ErrorCode, RoomId, Seq, UserId,
+    Entry, RoomId, Seq,
     current::{CurrentMessage, MAX_MESSAGES},
 };
 use serde::{Deserialize, Serialize};
-use store::rules::{
-    programs::bots::Scope,
-    reading::{readable::Readable, reader::ReadAs, timeline},
-};
+use store::rules::programs::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::Query,
     guard::{Checked, Item},
     problem::Problem,
@@ -60,7 +57,7 @@ async fn list(
     let Some(seqs) = seqs.ok().filter(|seqs| seqs.len() <= MAX_MESSAGES) else {
         return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers, separated by commas")));
     };
-    Ok(Answer(MessageList { items: rest.messages(caller.user, room, &seqs).await? }))
+    Ok(Answer(MessageList { items: rest.messages.current(caller.user, room, &seqs).await? }))
 }
 
 /// The versions of a message.
@@ -91,49 +88,6 @@ async fn versions(
     Item(seq): Item<Seq>,
     Query(VersionsQuery { before }): Query<VersionsQuery>,
 ) -> Result<Answer<VersionList>, Problem> {
-    let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
-    let log = readable.ok_or_else(no_such_message)?;
-    let (items, older) = timeline::versions(&log, seq, before.unwrap_or(Seq::MAX)).await?;
-    if items.is_empty() { Err(no_such_message()) } else { Ok(Answer(VersionList { items, older })) }
-}
-
-/// The answer for a message that does not exist, or that the user may not read.
-pub(crate) fn no_such_message() -> Problem {
-    Problem::new(ErrorCode::NotFound, "no such message")
-}
-
-impl RestContext {
-    /// Those of these messages that the user may read: none for a visitor of a public room that only members read.
-    pub(crate) async fn messages(
-        &self,
-        user: UserId,
-        room: RoomId,
-        seqs: &[Seq],
-    ) -> Result<Vec<CurrentMessage>, Problem> {
-        match self.rooms.messages(user, room, seqs).await {
-            Err(refusal) if refusal.code == ErrorCode::NotAMember => Ok(Vec::new()),
-            found => Ok(found?),
-        }
-    }
-
-    /// A message that the user may read, deleted or not.
-    pub(crate) async fn message(
-        &self,
-        user: UserId,
-        room: RoomId,
-        seq: Seq,
-    ) -> Result<CurrentMessage, Problem> {
-        self.rooms.messages(user, room, &[seq]).await?.pop().ok_or_else(no_such_message)
-    }
-
-    /// A message that the user may read and that is not deleted.
-    pub(crate) async fn undeleted_message(
-        &self,
-        user: UserId,
-        room: RoomId,
-        seq: Seq,
-    ) -> Result<CurrentMessage, Problem> {
-        let message = self.message(user, room, seq).await?;
-        if message.entry.masked.is_some() { Err(no_such_message()) } else { Ok(message) }
-    }
+    let (items, older) = rest.messages.versions(caller.user, room, seq, before).await?;
+    Ok(Answer(VersionList { items, older }))
 }

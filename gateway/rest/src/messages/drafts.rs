@@ -8,7 +8,7 @@ use operations::{
 };
 use protocol::{Body, Millis, RoomId, Seq};
 use serde::{Deserialize, Serialize};
-use store::{rules::programs::integrations::RecordId, traits::log::DURABLE_INCARNATION};
+use store::rules::programs::integrations::RecordId;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
@@ -104,7 +104,7 @@ async fn list(
 ) -> Result<Answer<DraftList>, Problem> {
     let drafts = rest.drafts.all(caller.user, room).await?;
     let items = drafts.into_iter().map(|(room, draft)| DraftView::new(room, draft)).collect();
-    Ok(Answer(DraftList { items, incarnation: DURABLE_INCARNATION.0 + rest.store.incarnation_offset() }))
+    Ok(Answer(DraftList { items, incarnation: rest.messages.incarnation() }))
 }
 
 /// Store your draft for a room or a thread. Not in encrypted rooms.

@@ -108,7 +108,7 @@ async fn page(
 ) -> Result<Answer<Page>, Problem> {
     let from = position(query.before, query.after, query.around)?;
     let limit = query.limit.unwrap_or(limits::PAGE_DEFAULT).clamp(1, limits::PAGE_ENTRIES);
-    Ok(Answer(rest.room_management.history_page(caller, room, from, limit).await?))
+    Ok(Answer(rest.messages.history_page(caller, room, from, limit).await?))
 }
 
 /// Add an entry to the room, such as a message.
@@ -144,7 +144,7 @@ async fn post(
         body,
         trace: TraceContext::current(),
     };
-    let (seq, at) = rest.room_management.post_entry(room, entry).await?;
+    let (seq, at) = rest.messages.post_entry(room, entry).await?;
     Ok((StatusCode::CREATED, Answer(PostedEntry { seq, at })))
 }
 
@@ -182,6 +182,6 @@ async fn read(
     if seq > limits::MAX_COUNTER {
         return Err(Problem::field("seq", "not a sequence number"));
     }
-    rest.room_management.mark_read(caller, room, seq).await?;
+    rest.messages.mark_read(caller, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }

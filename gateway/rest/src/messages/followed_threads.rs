@@ -1,30 +1,13 @@
 //! The list of the threads that a user follows.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeSet, HashMap},
-};
-
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
-use operations::SignedIn;
-use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, limits::MAX_COUNTER};
-use serde::{Deserialize, Serialize};
-use store::{
-    Store, StoreError,
-    rules::{
-        programs::bots::Scope,
-        read_marks::unread::erased,
-        reading::{
-            readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
-        },
-    },
-    traits::{
-        log::Row,
-        paging::MAX_EXAMINED,
-        threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
-    },
+use operations::{
+    SignedIn,
+    messages::followed_threads::{ListedThread, ThreadFilter},
 };
+use protocol::{RoomId, Seq, current::CurrentMessage};
+use serde::{Deserialize, Serialize};
+use store::{Listing, rules::programs::bots::Scope};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
@@ -34,15 +17,6 @@ use crate::{
     routes::{Access, Permission, route},
     schema,
 };
-
-/// The maximum number of threads in a page.
-const LISTED: usize = 100;
-/// Rooms, and threads of each, that are read from the store at the same time.
-const CONCURRENT: usize = 4;
-/// Threads that begin within such a part of the log are read together. It divides a bucket of the log.
-const NEIGHBOURS: Seq = 256;
-/// So many of a thread's newest unread replies are read, because the user's own scheduled ones don't count.
-const CHECKED_FOR_OWN: usize = 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default().add(
@@ -106,50 +80,6 @@ struct FollowedThreadView {
     read_seq: Seq,
 }
 
-/// The place of a thread in the list: those with unread replies first, then by their newest reply.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
-    is_read: bool,
-    last_at: Reverse<Millis>,
-    room: RoomId,
-    root: Seq,
-}
-
-impl Place {
-    fn cursor(self) -> String {
-        format!("{}.{}.{}.{}", self.is_read, self.last_at.0, self.room, self.root)
-    }
-
-    fn parse(cursor: &str) -> Option<Self> {
-        let mut parts = cursor.splitn(4, '.');
-        Some(Self {
-            is_read: parts.next()?.parse().ok()?,
-            last_at: Reverse(parts.next()?.parse().ok()?),
-            room: parts.next()?.parse().ok()?,
-            root: parts.next()?.parse().ok()?,
-        })
-    }
-}
-
-/// A thread with replies, without its messages.
-#[derive(Clone, Copy)]
-struct Summary<'a> {
-    readable: Readable<'a>,
-    place: Place,
-    replies: u64,
-    unread: u64,
-    last: Seq,
-    read: Seq,
-}
-
-/// The threads that a user follows in one room and may read, the newest first.
-struct RoomThreads<'a> {
-    readable: Readable<'a>,
-    threads: Vec<FollowedThread>,
-    /// Whether the store may have left out older ones.
-    has_older: bool,
-}
-
 /// List the threads that you follow in your rooms. Those with unread replies are on the first pages; each page has those with the
 /// newest replies first. You follow a thread that you have begun, written in or been mentioned in, until you stop following it.
 /// A new mention makes you follow it again. Of more than 1,000 threads, the list has the newest of each room.
@@ -160,184 +90,17 @@ async fn mine(
     caller: SignedIn,
     Query(query): Query<ThreadsQuery>,
 ) -> Result<Answer<FollowedThreadPage>, Problem> {
-    let invalid = || Problem::field("cursor", "belongs to another list");
-    let after = query.cursor.as_deref().map(|cursor| Place::parse(cursor).ok_or_else(invalid)).transpose()?;
-    let limit = query.limit.unwrap_or(LISTED).clamp(1, LISTED);
-    if query.root.is_some_and(|root| query.room.is_none() || root > MAX_COUNTER) {
-        return Err(Problem::field("root", "a message of the room in `room`"));
-    }
-    let (mut page, truncated) = summaries(&*rest.store, caller.user, &query).await?;
-    page.retain(|thread| Some(thread.place) > after && (thread.unread > 0 || query.unread != Some(true)));
-    page.sort_by_key(|thread| thread.place);
-    let next = (page.len() > limit).then(|| page[limit - 1].place.cursor());
-    page.truncate(limit);
-    let mut items = views(page).await?;
-    items.sort_by_key(|thread| Reverse((thread.last.entry.at, thread.room, thread.last.entry.seq)));
-    Ok(Answer(FollowedThreadPage { items, next, truncated }))
-}
-
-/// The threads with replies that a user follows, and whether some are left out. Who has left a room keeps following its threads, in
-/// case they come back.
-async fn summaries<'a>(
-    store: &'a dyn Store,
-    user: UserId,
-    query: &ThreadsQuery,
-) -> Result<(Vec<Summary<'a>>, bool), StoreError> {
-    let ids = match query.room {
-        Some(room) => vec![room],
-        None => store.rooms_with_threads(user).await?,
+    let ThreadsQuery { limit, cursor, unread, room, root } = query;
+    let filter = ThreadFilter { only_unread: unread == Some(true), room, root };
+    let (Listing { items, next }, truncated) =
+        rest.messages.followed_threads(caller.user, filter, cursor.as_deref(), limit).await?;
+    let view = |ListedThread { room, root, replies, unread, last, read_seq }| FollowedThreadView {
+        room,
+        root,
+        replies,
+        unread,
+        last,
+        read_seq,
     };
-    let lookups: Vec<_> = ids.iter().map(|room| followed_in(store, user, *room, query)).collect();
-    let rooms: Vec<_> = stream::iter(lookups).buffered(CONCURRENT).try_collect().await?;
-    let rooms: Vec<_> = rooms.into_iter().flatten().collect();
-    let share = fair_share(rooms.iter().map(|room| room.threads.len()).collect());
-    let is_truncated =
-        ids.len() >= MAX_EXAMINED || rooms.iter().any(|room| room.has_older || room.threads.len() > share);
-    let mut lookups = Vec::new();
-    for mut room in rooms {
-        room.threads.truncate(share);
-        lookups.push(summarise(store, user, room));
-    }
-    Ok((stream::iter(lookups).buffered(CONCURRENT).try_concat().await?, is_truncated))
-}
-
-async fn followed_in<'a>(
-    store: &'a dyn Store,
-    user: UserId,
-    room: RoomId,
-    query: &ThreadsQuery,
-) -> Result<Option<RoomThreads<'a>>, StoreError> {
-    let mut threads = match query.root {
-        Some(root) => vec![store.thread_of(user, room, root).await?],
-        None => store.threads_in(user, room).await?,
-    };
-    let has_older = threads.len() >= MAX_FOLLOWED;
-    threads.retain(|thread| thread.following == Some(true));
-    if query.unread == Some(true) {
-        // Most rooms have no unread thread, and need no further read.
-        let newest: HashMap<Seq, Seq> =
-            replies_in(store, &threads).await?.iter().map(|reply| (reply.root, reply.seq)).collect();
-        threads.retain(|thread| newest.get(&thread.root).is_some_and(|seq| *seq > thread.read));
-    }
-    if threads.is_empty() && !has_older {
-        return Ok(None);
-    }
-    let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else { return Ok(None) };
-    threads.retain(|thread| readable.contains(thread.root));
-    Ok(Some(RoomThreads { readable, threads, has_older }))
-}
-
-/// The replies in threads of one room, which are given newest first. Those of each thread are together and in order.
-async fn replies_in(store: &dyn Store, threads: &[FollowedThread]) -> Result<Vec<ThreadEntry>, StoreError> {
-    let part = |thread: &FollowedThread| thread.root.saturating_sub(1) / NEIGHBOURS;
-    let reads: Vec<_> = threads
-        .chunk_by(|one, next| part(one) == part(next))
-        .map(|near| replies_in_neighbours(store, near))
-        .collect();
-    stream::iter(reads).buffered(CONCURRENT).try_concat().await
-}
-
-async fn replies_in_neighbours(
-    store: &dyn Store,
-    threads: &[FollowedThread],
-) -> Result<Vec<ThreadEntry>, StoreError> {
-    let Some((newest, oldest)) = threads.first().zip(threads.last()) else { return Ok(Vec::new()) };
-    let mut replies = thread_replies(store, newest.room, oldest.root, newest.root).await?;
-    replies.retain(|reply| threads.iter().any(|thread| thread.root == reply.root));
-    Ok(replies)
-}
-
-/// How many threads each room may have, so that all have at most [`MAX_FOLLOWED`] and no room takes the place of others. At least one.
-fn fair_share(mut counts: Vec<usize>) -> usize {
-    counts.sort_unstable();
-    let mut left = MAX_FOLLOWED;
-    for (place, count) in counts.iter().enumerate() {
-        let share = left / (counts.len() - place);
-        if *count > share {
-            return share.max(1);
-        }
-        left -= count;
-    }
-    MAX_FOLLOWED
-}
-
-async fn summarise<'a>(
-    store: &dyn Store,
-    user: UserId,
-    room: RoomThreads<'a>,
-) -> Result<Vec<Summary<'a>>, StoreError> {
-    let RoomThreads { readable, threads, .. } = room;
-    let room = readable.room();
-    let marks: HashMap<Seq, Seq> = threads.iter().map(|thread| (thread.root, thread.read)).collect();
-    let mut replies = replies_in(store, &threads).await?;
-    replies.retain(|reply| readable.contains(reply.seq));
-    let replies = without_deleted(store, room, replies).await?;
-    let is_new = |reply: &&ThreadEntry| marks.get(&reply.root).is_some_and(|read| reply.seq > *read);
-    let first_new = replies.iter().filter(is_new).map(|reply| reply.seq).min();
-    let mut never_unread = match first_new {
-        Some(seq) => erased::after(store, room, seq - 1).await?,
-        None => BTreeSet::new(),
-    };
-    let threads: Vec<&[ThreadEntry]> = replies.chunk_by(|one, next| one.root == next.root).collect();
-    // Only an imported thread can have imported replies, so its root says whether the replies before the last have to be read.
-    let earlier: Vec<&ThreadEntry> =
-        threads.iter().flat_map(|thread| thread.iter().rev().skip(1)).filter(is_new).collect();
-    let lasts = threads.iter().filter_map(|thread| Some(thread.last()?.seq));
-    let newest = threads.iter().flat_map(|thread| thread.iter().rev().take(CHECKED_FOR_OWN)).filter(is_new);
-    let seqs = lasts.chain(earlier.iter().map(|reply| reply.root)).chain(newest.map(|reply| reply.seq));
-    let rows = readable.rows(&Vec::from_iter(seqs)).await?;
-    never_unread.extend(rows.iter().filter(|row| row.from == user).map(|row| row.seq));
-    let imported =
-        |rows: &[Row]| BTreeSet::from_iter(rows.iter().filter(|row| row.is_imported()).map(|row| row.seq));
-    let known = imported(&rows);
-    let unclear =
-        Vec::from_iter(earlier.iter().filter(|reply| known.contains(&reply.root)).map(|reply| reply.seq));
-    for seqs in unclear.chunks(LISTED) {
-        never_unread.extend(imported(&readable.rows(seqs).await?));
-    }
-    never_unread.extend(known);
-    let times: HashMap<Seq, Millis> = rows.iter().map(|row| (row.seq, row.at)).collect();
-    let summary = |thread: &[ThreadEntry]| {
-        let ThreadEntry { root, seq: last } = *thread.last()?;
-        let read = *marks.get(&root)?;
-        let unread =
-            thread.iter().filter(|reply| reply.seq > read && !never_unread.contains(&reply.seq)).count()
-                as u64;
-        let place = Place { is_read: unread == 0, last_at: Reverse(*times.get(&last)?), room, root };
-        Some(Summary { readable, place, replies: thread.len() as u64, unread, last, read })
-    };
-    Ok(threads.into_iter().filter_map(summary).collect())
-}
-
-async fn views(mut page: Vec<Summary<'_>>) -> Result<Vec<FollowedThreadView>, StoreError> {
-    page.sort_by_key(|thread| thread.place.room);
-    let rooms: Vec<_> =
-        page.chunk_by(|one, next| one.place.room == next.place.room).map(views_in_room).collect();
-    stream::iter(rooms).buffered(CONCURRENT).try_concat().await
-}
-
-async fn views_in_room(threads: &[Summary<'_>]) -> Result<Vec<FollowedThreadView>, StoreError> {
-    let Some(first) = threads.first() else { return Ok(Vec::new()) };
-    let seqs: Vec<Seq> = threads.iter().flat_map(|thread| [thread.place.root, thread.last]).collect();
-    let messages = first.readable.messages(&seqs).await?;
-    let message = |seq: Seq| messages.iter().find(|message| message.entry.seq == seq).cloned();
-    let view = |thread: &Summary<'_>| {
-        let Summary { place, replies, unread, last, read, .. } = *thread;
-        let (root, last) = (message(place.root)?, message(last)?);
-        Some(FollowedThreadView { room: place.room, root, replies, unread, last, read_seq: read })
-    };
-    Ok(threads.iter().filter_map(view).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_room_with_many_threads_gets_what_the_others_leave() {
-        assert_eq!(fair_share(vec![3, 400]), MAX_FOLLOWED);
-        assert_eq!(fair_share(vec![1_000, 3, 7]), 990);
-        assert_eq!(fair_share(vec![900, 900, 10]), 495);
-        assert_eq!(fair_share(vec![2; 1_001]), 1);
-    }
+    Ok(Answer(FollowedThreadPage { items: items.into_iter().map(view).collect(), next, truncated }))
 }

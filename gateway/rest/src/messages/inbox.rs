@@ -5,8 +5,8 @@ use operations::SignedIn;
 use protocol::{RoomId, Seq, current::CurrentMessage, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
 use store::rules::notifications::inbox::{
-    self, InboxItem, Reason,
-    states::{self, Change, Skipped},
+    InboxItem, Reason,
+    states::{Change, Skipped},
 };
 use utoipa::{IntoParams, ToSchema};
 
@@ -86,8 +86,7 @@ async fn list(
         u128::from_str_radix(&cursor, 16).map_err(|_| Problem::field("cursor", "belongs to another list"))
     };
     let after = query.cursor.map(parse).transpose()?;
-    let page =
-        inbox::page(&*rest.store, caller.user, after, page_size(query.limit), rest.clock.now()).await?;
+    let page = rest.messages.inbox(caller.user, after, page_size(query.limit)).await?;
     let items = page.items.into_iter().map(Into::into).collect();
     Ok(Answer(Items { items, next: page.next.map(|place| format!("{place:x}")) }))
 }
@@ -111,8 +110,7 @@ async fn list_states(
 ) -> Result<Answer<Items<InboxItemView>>, Problem> {
     let parse =
         |cursor: String| cursor.parse().map_err(|_| Problem::field("cursor", "belongs to another list"));
-    let page =
-        states::page(&*rest.store, caller.user, cursor.map(parse).transpose()?, rest.clock.now()).await?;
+    let page = rest.messages.inbox_states(caller.user, cursor.map(parse).transpose()?).await?;
     let items = page.items.into_iter().map(Into::into).collect();
     Ok(Answer(Items { items, next: page.next.map(|room| room.to_string()) }))
 }
@@ -174,11 +172,6 @@ async fn change_states(
     Checked(room): Checked<RoomId>,
     Json(change): Json<InboxChange>,
 ) -> Result<Answer<All<InboxItemView>>, Problem> {
-    let change = change.try_into()?;
-    let (items, is_changed) =
-        states::change(&*rest.store, caller.user, room, &change, rest.clock.now()).await?;
-    if is_changed {
-        rest.users.preferences_changed(caller.user);
-    }
+    let items = rest.messages.change_inbox_states(caller.user, room, &change.try_into()?).await?;
     Ok(Answer(All { items: items.into_iter().map(Into::into).collect() }))
 }

@@ -3,34 +3,18 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, room_access::RoomAccess};
-use protocol::{
-    ErrorCode, RoomId, Seq, UserId,
-    current::CurrentMessage,
-    entry::Durability,
-    moderation::{PINS, Pins},
-};
+use protocol::{RoomId, Seq, current::CurrentMessage};
 use serde::Serialize;
-use store::{
-    records::request_writers::request_writer,
-    rules::{
-        programs::bots::Scope,
-        reading::{pins, readable::Readable, reader::ReadAs},
-    },
-};
+use store::rules::programs::bots::Scope;
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission, route},
     schema,
 };
-
-/// The maximum number of pinned messages in a room.
-const MOST: usize = store::rules::reading::pins::MAX_PINS;
-/// How often a change is tried when others change the list at the same time.
-const ATTEMPTS: usize = 5;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -55,15 +39,7 @@ async fn list(
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<PinnedMessages>, Problem> {
-    let pinned = {
-        // Members hear of a change before it is noted where the new list is, and then ask for it.
-        let _no_change = rest.pins.read().await;
-        pins::read(&*rest.store, room).await?
-    };
-    let mut items =
-        if pinned.is_empty() { Vec::new() } else { rest.messages(caller.user, room, &pinned).await? };
-    items.retain(|message| message.entry.masked.is_none());
-    Ok(Answer(PinnedMessages { items }))
+    Ok(Answer(PinnedMessages { items: rest.messages.pinned(caller.user, room).await? }))
 }
 
 /// Pin a message, so that everybody in the room finds it. A room has at most 50 pinned messages.
@@ -75,7 +51,8 @@ async fn pin(
     Checked(access): Checked<RoomAccess>,
     Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    change(&rest, caller.user, access, seq, true).await
+    rest.messages.set_pinned(caller.user, access, seq, true).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Unpin a message.
@@ -87,89 +64,6 @@ async fn unpin(
     Checked(access): Checked<RoomAccess>,
     Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    change(&rest, caller.user, access, seq, false).await
-}
-
-async fn change(
-    rest: &RestContext,
-    user: UserId,
-    access: RoomAccess,
-    seq: Seq,
-    is_pinned: bool,
-) -> Result<StatusCode, Problem> {
-    let room = access.id();
-    // Decided first, so that no answer tells whether a message is pinned that the user may not read.
-    if is_pinned {
-        if access.room.durability == Durability::Ephemeral {
-            return Err(Problem::new(ErrorCode::Invalid, "the messages of this room are not stored"));
-        }
-        rest.undeleted_message(user, room, seq).await?;
-    } else if !Readable::if_any(&*rest.store, user, ReadAs::Member, room)
-        .await?
-        .is_some_and(|of| of.contains(seq))
-    {
-        return Ok(StatusCode::NO_CONTENT);
-    }
-    // Members hear of a change before it is noted where the new list is, and then ask for it.
-    let _one = rest.pins.write().await;
-    for attempt in 1.. {
-        let position = pins::position(&*rest.store, room).await?;
-        let mut pins = pins::read_at(&*rest.store, room, position).await?;
-        if pins.contains(&seq) == is_pinned {
-            break;
-        }
-        pins.retain(|pinned| *pinned != seq);
-        if is_pinned {
-            if pins.len() >= MOST {
-                pins = rest.without_removed(user, room, pins).await?;
-            }
-            if pins.len() >= MOST {
-                let message = format!("a room has at most {MOST} pinned messages");
-                return Err(Problem::new(ErrorCode::TooMany, message));
-            }
-            pins.insert(0, seq);
-        }
-        // A client may have used the writer, so that no change would ever follow this list.
-        let is_last = attempt == ATTEMPTS;
-        let writer = if is_last { request_writer(rest.random.bits()) } else { pins::writer(position) };
-        match rest
-            .room_management
-            .post_for_administrator(user, room, writer, PINS, &Pins { pins, changed: seq })
-            .await
-        {
-            Ok(at) => {
-                pins::set_position(&*rest.store, room, at).await?;
-                break;
-            }
-            // Somebody else's change has followed the same list.
-            Err(refusal)
-                if !is_last
-                    && matches!(
-                        refusal.code,
-                        ErrorCode::Conflict | ErrorCode::Stored | ErrorCode::Forbidden
-                    ) =>
-            {
-                pins::find_newer(&*rest.store, room, position).await?;
-            }
-            Err(refusal) => return Err(refusal.into()),
-        }
-    }
+    rest.messages.set_pinned(caller.user, access, seq, false).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl RestContext {
-    /// The pins without messages that were deleted, or removed by retention: no list shows them, so nobody would unpin them.
-    async fn without_removed(
-        &self,
-        user: UserId,
-        room: RoomId,
-        mut pins: Vec<Seq>,
-    ) -> Result<Vec<Seq>, Problem> {
-        let kept = self.store.retention_state(room).await?.first();
-        let messages = self.messages(user, room, &pins).await?;
-        let is_deleted =
-            |seq: Seq| messages.iter().any(|one| one.entry.seq == seq && one.entry.masked.is_some());
-        pins.retain(|seq| *seq >= kept && !is_deleted(*seq));
-        Ok(pins)
-    }
 }

@@ -1,11 +1,9 @@
 //! How far the other members of a room have read.
 
 use axum::{Json as Answer, extract::State};
-use futures_util::future::try_join_all;
 use operations::SignedIn;
 use protocol::{RoomId, Seq, UserId};
 use serde::Serialize;
-use store::rules::programs::backends::BackendId;
 use utoipa::ToSchema;
 
 use crate::{
@@ -47,19 +45,7 @@ async fn list(
     caller: SignedIn,
     Checked(room): Checked<RoomId>,
 ) -> Result<Answer<ReadReceipts>, Problem> {
-    let Some(partners) = rest.users.receipt_partners(caller.user, room).await? else {
-        return Ok(Answer(ReadReceipts { enabled: false, items: Vec::new() }));
-    };
-    // An erased user stays a member.
-    let accounts = rest.store.users(&partners).await?.into_iter().filter(|account| !account.is_erased());
-    let (mut partners, rooms) = (Vec::from_iter(accounts.map(|account| account.user)), [room]);
-    if BackendId::of_room(room).is_some() {
-        let reads: Vec<_> = partners.iter().map(|user| rest.store.blocked_by(*user)).collect();
-        let mut blocks = try_join_all(reads).await?.into_iter();
-        partners.retain(|_| blocks.next().is_some_and(|blocked| !blocked.contains(&caller.user)));
-    }
-    let reads: Vec<_> = partners.iter().map(|user| rest.store.read_marks(*user, &rooms)).collect();
-    let marks = try_join_all(reads).await?.concat();
-    let items = partners.into_iter().zip(marks).map(|(user, seq)| ReadReceipt { user, seq }).collect();
-    Ok(Answer(ReadReceipts { enabled: true, items }))
+    let marks = rest.messages.receipts(caller.user, room).await?;
+    let items = marks.iter().flatten().map(|&(user, seq)| ReadReceipt { user, seq }).collect();
+    Ok(Answer(ReadReceipts { enabled: marks.is_some(), items }))
 }

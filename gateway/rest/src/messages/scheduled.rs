@@ -203,7 +203,7 @@ async fn create(
     let repeat = repeat.map(ReminderRepeat::checked).transpose()?;
     let series = repeat.map(|(every, zone)| Series { every, zone, first: at });
     if caller.rights.is_restricted() {
-        rest.accounts.require_own_room(caller.user, room, false).await?;
+        rest.people.require_own_room(caller.user, room, false).await?;
     }
     Ok(Answer(rest.scheduled.schedule(caller, id, Plan { room, target, at, content, series }).await?.into()))
 }

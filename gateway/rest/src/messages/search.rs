@@ -1,7 +1,5 @@
 //! Search in messages.
 
-mod names;
-
 use std::collections::BTreeSet;
 
 use axum::{Json as Answer, extract::State};
@@ -160,7 +158,7 @@ async fn find(
         ..IndexQuery::default()
     };
     let with_public = request.public == Some(true);
-    let coverage = rest.resolve_names(caller, &asked.names, with_public, &mut query).await?;
+    let coverage = rest.search_names.resolve(caller, &asked.names, with_public, &mut query).await?;
     let sort = match request.sort {
         None | Some(Order::Newest) => Sort::Newest,
         Some(Order::Best) => Sort::Best,
@@ -175,7 +173,7 @@ async fn find(
         .filter(|room| with_public && !coverage.joined.contains(room))
         .collect();
     let others =
-        if others.is_empty() { Vec::new() } else { rest.store.rooms(&Vec::from_iter(others)).await? };
+        if others.is_empty() { Vec::new() } else { rest.directory.rooms(&Vec::from_iter(others)).await? };
     Ok(Answer(FoundMessages {
         rooms: others.into_iter().map(RoomView::from).collect(),
         items: found.items.into_iter().map(FoundMessage::from).collect(),

@@ -2,18 +2,10 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
+use operations::{SignedIn, messages::threads::ThreadPart};
 use protocol::{RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
-use store::{
-    rules::{
-        programs::bots::Scope,
-        reading::{
-            readable::Readable, reader::ReadAs, thread_readers::without_deleted, timeline::thread_replies,
-        },
-    },
-    traits::threads::{FollowedThread, ThreadEntry},
-};
+use store::{rules::programs::bots::Scope, traits::threads::ThreadEntry};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
@@ -107,12 +99,7 @@ async fn in_range(
     if to < from || to - from >= RANGE || to > limits::MAX_COUNTER {
         return Err(Problem::field("to", format!("0 to {} later than from", RANGE - 1)));
     }
-    let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
-    let Some(from) = readable.and_then(|readable| (from..=to).find(|root| readable.contains(*root))) else {
-        return Ok(Answer(All { items: Vec::new() }));
-    };
-    let replies = thread_replies(&*rest.store, room, from, to).await?;
-    Ok(Answer(All { items: sizes(&without_deleted(&*rest.store, room, replies).await?) }))
+    Ok(Answer(All { items: sizes(&rest.messages.replies_to(caller.user, room, from..=to).await?) }))
 }
 
 fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
@@ -134,18 +121,16 @@ async fn show(
     Item(seq): Item<Seq>,
     Query(page): Query<ThreadPage>,
 ) -> Result<Answer<Thread>, Problem> {
-    let root = rest.message(caller.user, room, seq).await?;
-    let all = thread_replies(&*rest.store, room, seq, seq).await?;
-    let after = page.after.unwrap_or(0);
-    let mut wanted: Vec<Seq> = all.iter().map(|reply| reply.seq).filter(|seq| *seq > after).collect();
-    let size = page_size(page.limit);
-    let has_more = wanted.len() > size;
-    wanted.truncate(size);
-    let next = wanted.last().copied().filter(|_| has_more);
-    let entries = rest.messages(caller.user, room, &wanted).await?;
-    let FollowedThread { following, read, .. } = rest.store.thread_of(caller.user, room, seq).await?;
-    let replies = without_deleted(&*rest.store, room, all).await?.len() as u64;
-    Ok(Answer(Thread { root, entries, replies, following: following.unwrap_or(false), read_seq: read, next }))
+    let found = rest.messages.thread(caller.user, room, seq, page.after.unwrap_or(0), page_size(page.limit));
+    let ThreadPart { root, entries, replies, mine, next } = found.await?;
+    Ok(Answer(Thread {
+        root,
+        entries,
+        replies,
+        following: mine.following == Some(true),
+        read_seq: mine.read,
+        next,
+    }))
 }
 
 /// Mark a thread as read, or begin or stop following it. All your devices are told.
@@ -158,20 +143,6 @@ async fn change(
     Item(seq): Item<Seq>,
     Json(ThreadUpdate { following, read }): Json<ThreadUpdate>,
 ) -> Result<StatusCode, Problem> {
-    let user = caller.user;
-    rest.message(user, room, seq).await?;
-    let before = rest.store.thread_of(user, room, seq).await?;
-    if before.following.is_none() && before.read == 0 {
-        rest.rates.new_threads.take(&rest.quotas.quota_holder(user).await?)?;
-    }
-    if let Some(following) = following {
-        rest.store.follow_thread(user, room, seq, following, rest.clock.now()).await?;
-    }
-    if let Some(read) = read {
-        let newest = thread_replies(&*rest.store, room, seq, seq).await?.last().map_or(0, |last| last.seq);
-        let read = read.min(newest);
-        rest.store.put_thread_mark(user, room, seq, read).await?;
-        rest.users.thread_read(user, room, seq, read);
-    }
+    rest.messages.change_thread(caller.user, room, seq, following, read).await?;
     Ok(StatusCode::NO_CONTENT)
 }

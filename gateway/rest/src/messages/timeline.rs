@@ -1,28 +1,22 @@
 //! Pages of messages as they are now, with everything that a screen shows.
 
-use std::collections::BTreeSet;
-
 use axum::{Json as Answer, extract::State};
-use operations::{SignedIn, room_access::DeferredRoom};
+use operations::{
+    SignedIn,
+    messages::{no_such_message, timeline::ThreadParticipants},
+    room_access::DeferredRoom,
+};
 use protocol::{
-    Kind, Seq, UserId,
-    entry::MembershipChange,
+    Seq,
     timeline::{MemberRun, TimelinePage, TimelineQuery},
 };
 use serde::{Deserialize, Serialize};
-use store::rules::{
-    programs::{backends::BackendId, bots::Scope},
-    reading::{
-        readable::Readable,
-        reader::ReadAs,
-        timeline::{abridge_reactions, participants},
-    },
-};
+use store::rules::{programs::bots::Scope, reading::timeline::abridge_reactions};
 use utoipa::IntoParams;
 
-use super::{current::no_such_message, entries::position};
+use super::entries::position;
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::Query,
     guard::Checked,
     problem::Problem,
@@ -30,9 +24,6 @@ use crate::{
     timeline_schema,
     views::{Profile, page_size},
 };
-
-/// The users of each reaction whose profiles come with a page. A client looks up the others when it lists them.
-const NAMED_REACTORS: usize = 3;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -89,13 +80,6 @@ struct ExtraParams {
     participants: Option<bool>,
 }
 
-/// Who takes part in a thread.
-#[derive(Serialize)]
-pub(crate) struct ThreadParticipants {
-    root: Seq,
-    users: Vec<UserId>,
-}
-
 /// A page with the profiles of its users.
 #[derive(Serialize)]
 pub(crate) struct Timeline {
@@ -121,82 +105,17 @@ async fn page(
 ) -> Result<Answer<Timeline>, Problem> {
     let (query, counts) = (params.checked()?, counts.unwrap_or(false));
     let found = match counts {
-        true => rest.room_management.timeline_page_with_runs(caller, room, query).await?,
-        false => {
-            rest.room_management.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new()))
-        }
+        true => rest.messages.timeline_page_with_runs(caller, room, query).await?,
+        false => rest.messages.timeline_page(caller, room, query).await?.map(|page| (page, Vec::new())),
     };
     let (mut page, runs) = found.ok_or_else(no_such_message)?;
     if counts || reactors.is_some() {
         abridge_reactions(&mut page, caller.user, reactors);
     }
     let participants = match extras.participants {
-        Some(true) => rest.participants_in(caller.user, &page).await?,
+        Some(true) => rest.messages.participants_in(caller.user, &page).await?,
         Some(false) | None => Vec::new(),
     };
-    let users = rest.store.users(&rest.known_in_page(caller, &page, &participants).await?).await?;
-    Ok(Answer(Timeline { page, runs, participants, users: rest.profiles(users).await? }))
-}
-
-impl RestContext {
-    async fn participants_in(
-        &self,
-        reader: UserId,
-        page: &TimelinePage,
-    ) -> Result<Vec<ThreadParticipants>, Problem> {
-        let roots: Vec<Seq> =
-            page.items.iter().filter(|item| item.thread.is_some()).map(|item| item.entry.seq).collect();
-        if roots.is_empty() {
-            return Ok(Vec::new());
-        }
-        let Some(log) = Readable::if_any(&*self.store, reader, ReadAs::Anybody, page.room).await? else {
-            return Ok(Vec::new());
-        };
-        let found = participants(&log, &roots).await?;
-        Ok(found.into_iter().map(|(root, users)| ThreadParticipants { root, users }).collect())
-    }
-
-    /// The users of a page whose profiles the caller may see.
-    async fn known_in_page(
-        &self,
-        caller: SignedIn,
-        page: &TimelinePage,
-        threads: &[ThreadParticipants],
-    ) -> Result<Vec<UserId>, Problem> {
-        let mut known = members_in(page);
-        known.extend(threads.iter().flat_map(|thread| &thread.users));
-        let others: BTreeSet<UserId> =
-            page.items.iter().map(|item| item.entry.from).filter(|user| !known.contains(user)).collect();
-        let all: Vec<UserId> = known.union(&others).copied().collect();
-        let is_open = |user: UserId| !caller.rights.is_restricted() && BackendId::of_user(user).is_none();
-        if all.iter().copied().all(is_open) {
-            return Ok(all);
-        }
-        if !self.store.member(page.room, caller.user).await?.is_some_and(|member| member.is_joined()) {
-            return Ok(self.accounts.known_among(caller, all).await?);
-        }
-        // A member knows everybody who was in the room. An event may also come from an administrator of the server.
-        for user in others {
-            if is_open(user) || self.store.member(page.room, user).await?.is_some() {
-                known.insert(user);
-            }
-        }
-        Ok(known.into_iter().collect())
-    }
-}
-
-/// The present and former members whom a page names.
-pub(crate) fn members_in(page: &TimelinePage) -> BTreeSet<UserId> {
-    let mut users = BTreeSet::new();
-    for item in page.all_items() {
-        let entry = &item.entry;
-        users.extend(entry.kind.is_message().then_some(entry.from));
-        let membership = entry.body.as_ref().filter(|_| entry.kind == Kind::Membership);
-        users.extend(
-            membership.and_then(|body| body.parse().ok()).map(|change: MembershipChange| change.user),
-        );
-        let reactors = item.reactions.iter().flat_map(|reaction| reaction.users.iter().take(NAMED_REACTORS));
-        users.extend(reactors.map(|reactor| reactor.user));
-    }
-    users
+    let users = rest.messages.known_in_page(caller, &page, &participants).await?;
+    Ok(Answer(Timeline { page, runs, participants, users: rest.profiles(&users).await? }))
 }

@@ -47,5 +47,5 @@ async fn count_unread(
     if after > limits::MAX_COUNTER {
         return Err(Problem::field("after", "not a sequence number"));
     }
-    Ok(Answer(UnreadCount { unread: rest.rooms.unread_after(caller.user, room, after).await? }))
+    Ok(Answer(UnreadCount { unread: rest.messages.unread_after(caller.user, room, after).await? }))
 }

@@ -2,21 +2,14 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{
-    SignedIn,
-    links::invitations::{invalid_invite, link},
-    room_access::RoomAccess,
-};
+use operations::{SignedIn, links::invitations::link, room_access::RoomAccess};
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
-use store::{
-    rules::programs::bots::Scope,
-    traits::members::{MemberState, UserRoom},
-};
+use store::rules::programs::bots::Scope;
 use utoipa::ToSchema;
 
 use crate::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::{Json, MaybeJson},
     guard::{Checked, Item},
     problem::Problem,
@@ -111,10 +104,8 @@ async fn create(
     MaybeJson(request): MaybeJson<InviteOptions>,
 ) -> Result<(StatusCode, Answer<CreatedInvite>), Problem> {
     let InviteOptions { expires_in_s, max_uses } = request;
-    let (invite, secret) = rest
-        .room_management
-        .create_invite_link(caller, access, expires_in_s, max_uses, &rest.rates.invite_links)
-        .await?;
+    let (invite, secret) =
+        rest.room_management.create_invite_link(caller, access, expires_in_s, max_uses).await?;
     let url = link(&rest.settings.public_url, invite.room, &secret);
     Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
 }
@@ -139,25 +130,8 @@ async fn preview(
     State(rest): State<Rest>,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<InvitePreview>, Problem> {
-    let invite = rest.links.valid_invite(link.room, &link.secret).await?;
-    let room = rest.store.room(link.room).await?.filter(|room| !room.deleted).ok_or_else(invalid_invite)?;
+    let (invite, room) = rest.room_management.preview_invite(link.room, &link.secret).await?;
     let room = RoomPreview { id: room.room, name: room.name, topic: room.topic, member_count: room.joined };
-    let invited_by = rest.store.user(invite.created_by).await?.map(Profile::from);
+    let invited_by = rest.directory.account(invite.created_by).await?.map(Profile::from);
     Ok(Answer(InvitePreview { room, expires_at: invite.expires_at, invited_by }))
-}
-
-impl RestContext {
-    /// Who has invited a user to a room, while the user has not joined it.
-    pub(crate) async fn inviter(&self, invited: &UserRoom) -> Result<Option<Profile>, Problem> {
-        let UserRoom { room, member } = invited;
-        if member.state != MemberState::Invited {
-            return Ok(None);
-        }
-        let rows = self
-            .store
-            .rows_after(room.room, member.changed_seq.saturating_sub(1), member.changed_seq, 1)
-            .await?;
-        let Some(invitation) = rows.first() else { return Ok(None) };
-        Ok(self.store.user(invitation.from).await?.map(Profile::from))
-    }
 }

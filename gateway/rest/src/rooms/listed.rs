@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use actors::rooms::{ListError, ListedRoom, direct_room, is_group};
+use actors::rooms::{ListedRoom, is_group};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use operations::room_lists::others;
 use protocol::{UserId, entry::Visibility};
 use store::traits::members::UserRoom;
 
@@ -15,12 +16,6 @@ use crate::{
 
 /// Invitations whose senders are read from the store at the same time.
 const CONCURRENT: usize = 8;
-
-impl From<ListError> for Problem {
-    fn from(error: ListError) -> Self {
-        operations::Error::from(error).into()
-    }
-}
 
 impl RestContext {
     /// The rooms of one user, in the same order.
@@ -38,7 +33,7 @@ impl RestContext {
         if ids.is_empty() {
             return Ok(HashMap::new());
         }
-        let profiles = self.profiles(self.store.users(&Vec::from_iter(ids)).await?).await?;
+        let profiles = self.profiles(&Vec::from_iter(ids)).await?;
         Ok(profiles.into_iter().map(|profile| (profile.id, profile)).collect())
     }
 
@@ -48,7 +43,7 @@ impl RestContext {
         people: &HashMap<UserId, Profile>,
     ) -> Result<MyRoom, Problem> {
         let others: Vec<Profile> = others(&listed).filter_map(|other| people.get(&other).cloned()).collect();
-        let invited_by = self.inviter(&listed.mine).await?;
+        let invited_by = self.room_lists.inviter(&listed.mine).await?.map(Profile::from);
         let details = self.directory.room_details(listed.mine.room.room).await?;
         let (external_id, own) = details.map(|details| (Some(details.id), details.own)).unwrap_or_default();
         let ListedRoom { mine: UserRoom { room, member }, position, last, .. } = listed;
@@ -69,11 +64,4 @@ impl RestContext {
             room: room.into(),
         })
     }
-}
-
-/// The people after whom a room is named. A room for notes to oneself is named after its only member.
-pub(super) fn others(listed: &ListedRoom) -> impl Iterator<Item = UserId> {
-    let UserRoom { room, member } = &listed.mine;
-    let is_own = room.visibility == Visibility::Direct && room.room == direct_room(member.user, member.user);
-    listed.people.iter().copied().filter(move |other| is_own || *other != member.user)
 }

@@ -1,32 +1,25 @@
 //! Rooms: creating, finding, reading and changing them.
 
-use actors::rooms::{ListedRoom, NewRoom, RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    audit::Action,
     room_access::{DeferredRoom, RoomAccess},
-    room_management::{RoomSettingsChange, not_direct},
-    validate::Validator,
+    room_management::{RoomSettingsChange, RoomWish},
 };
 use protocol::{
-    ErrorCode, RoomId, UserId,
+    RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
     input,
 };
 use serde::Deserialize;
-use store::{
-    Listing,
-    rules::programs::bots::Scope,
-    traits::members::{MemberState, UserRoom},
-};
+use store::rules::programs::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
-    guard::{Checked, visible_room},
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission, route},
     schema,
@@ -109,31 +102,9 @@ async fn create(
     caller: SignedIn,
     Json(request): Json<CreateRoomRequest>,
 ) -> Result<(StatusCode, Answer<RoomView>), Problem> {
-    let mut rules = Validator::default();
-    let name = rules.room_name(&request.name);
-    let topic = rules.topic(request.topic.as_deref().unwrap_or_default());
-    not_direct(&mut rules, Some(request.visibility));
-    rules.finish()?;
-    if !rest.server_rights.permissions(caller.user).await?.create_rooms {
-        return Err(Problem::new(
-            ErrorCode::Forbidden,
-            "only administrators of this server may create rooms",
-        ));
-    }
-    rest.rates.new_rooms.take(&caller.user)?;
-    let new = NewRoom {
-        room: RoomId::from_u128(rest.random.bits()),
-        by: caller.user,
-        peer: None,
-        name,
-        topic,
-        visibility: request.visibility,
-        durability: request.durability.unwrap_or(Durability::Durable),
-        history: request.history.unwrap_or(HistoryAccess::All),
-    };
-    let room = rest.rooms.create(new).await?;
-    rest.audit.record(caller.action(Action::RoomCreated, room.room)).await;
-    Ok((StatusCode::CREATED, Answer(room.into())))
+    let CreateRoomRequest { name, topic, visibility, durability, history } = request;
+    let wish = RoomWish { name, topic, visibility, durability, history };
+    Ok((StatusCode::CREATED, Answer(rest.room_management.create_room(caller, wish).await?.into())))
 }
 
 /// Get the direct room with another user. It is created if there is none. You accept it with this request, or come back to
@@ -147,54 +118,7 @@ async fn direct(
     caller: SignedIn,
     Path(peer): Path<UserId>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    let id = direct_room(caller.user, peer);
-    if !direct_exists(&rest, caller.user, peer).await? {
-        create_direct(&rest, caller, peer).await?;
-    }
-    if !rest.store.member(id, caller.user).await?.is_some_and(|member| member.has_accepted()) {
-        rest.rooms.command(id, caller.user, RoomCommand::Join { invite: None }).await?;
-    }
-    show_room(&rest, id, caller).await.map(Answer)
-}
-
-/// Up to release 0.3.0, a crash could leave a direct room with only its creator. Creating it again completes it.
-async fn direct_exists(rest: &Rest, by: UserId, peer: UserId) -> Result<bool, Problem> {
-    let id = direct_room(by, peer);
-    let Some(record) = rest.store.room(id).await? else { return Ok(false) };
-    if peer == by || record.joined > 1 || record.deleted {
-        return Ok(true);
-    }
-    let other = if record.created_by == by { peer } else { by };
-    Ok(rest.store.member(id, other).await?.is_some())
-}
-
-async fn create_direct(rest: &Rest, caller: SignedIn, peer: UserId) -> Result<(), Problem> {
-    let by = caller.user;
-    if peer != by {
-        if !rest.accounts.known_user(caller, peer).await?.may_be_invited() {
-            return Err(Problem::new(ErrorCode::NotFound, "no such user"));
-        }
-        rest.require_not_blocked(peer, by).await?;
-        rest.approach(by, direct_room(by, peer), peer).await?;
-    }
-    let new = NewRoom {
-        room: direct_room(by, peer),
-        by,
-        peer: (peer != by).then_some(peer),
-        name: String::new(),
-        topic: String::new(),
-        visibility: Visibility::Direct,
-        durability: Durability::Durable,
-        history: HistoryAccess::All,
-    };
-    let room = rest.rooms.create(new).await?;
-    // A race: one of the two may block the other while the room is created. The room has to know of all blocks.
-    for (user, other) in [(by, peer), (peer, by)] {
-        if rest.blocks(user, other).await? {
-            rest.rooms.command(room.room, user, RoomCommand::Block).await?;
-        }
-    }
-    Ok(())
+    show_room(&rest, rest.room_management.open_direct_room(caller, peer).await?, caller).await.map(Answer)
 }
 
 /// List the rooms that you are a member of or invited to.
@@ -205,24 +129,8 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<MyRoom>>, Problem> {
-    let listed = match caller.rights.only_room() {
-        Some(room) => {
-            Listing { items: own_room(&rest, room, caller.user).await?.into_iter().collect(), next: None }
-        }
-        None => rest.rooms.list(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?,
-    };
+    let listed = rest.room_lists.own(caller, query.cursor.as_deref(), page_size(query.limit)).await?;
     Ok(Answer(Items { items: rest.my_rooms(listed.items).await?, next: listed.next }))
-}
-
-/// The room, if it is in the user's list.
-async fn own_room(rest: &Rest, room: RoomId, user: UserId) -> Result<Option<ListedRoom>, Problem> {
-    let Some((room, member)) = rest.store.room(room).await?.zip(rest.store.member(room, user).await?) else {
-        return Ok(None);
-    };
-    if room.deleted || !matches!(member.state, MemberState::Joined | MemberState::Invited) {
-        return Ok(None);
-    }
-    Ok(Some(rest.rooms.describe(UserRoom { room, member }).await?))
 }
 
 /// List or search public rooms.
@@ -233,7 +141,7 @@ async fn public(
     Query(query): Query<RoomSearch>,
 ) -> Result<Answer<Items<RoomView>>, Problem> {
     let text = query.q.unwrap_or_default();
-    let found = rest.store.search_rooms(&text, query.cursor.as_deref(), page_size(query.limit)).await?;
+    let found = rest.room_lists.public(&text, query.cursor.as_deref(), page_size(query.limit)).await?;
     Ok(Answer(Items { items: found.items.into_iter().map(RoomView::from).collect(), next: found.next }))
 }
 
@@ -276,13 +184,12 @@ async fn delete(
 
 /// The room with the membership of the caller, who must be allowed to see it.
 pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Result<MyRoom, Problem> {
-    room_view(rest, visible_room(rest, room, caller.user).await?, caller).await
+    room_view(rest, rest.room_access.visible(room, caller.user).await?, caller).await
 }
 
 /// The same for a room that has been checked.
 pub(crate) async fn room_view(rest: &Rest, access: RoomAccess, caller: SignedIn) -> Result<MyRoom, Problem> {
-    let RoomAccess { room, member } = access;
-    let listed = rest.rooms.describe(UserRoom { room, member }).await?;
+    let listed = rest.room_lists.describe(access).await?;
     let people = rest.people_in_list(std::slice::from_ref(&listed)).await?;
     Ok(rest.my_room(listed, &people).await?.shown_to(caller))
 }

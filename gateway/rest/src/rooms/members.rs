@@ -1,29 +1,15 @@
 //! Members of a room: joining and leaving, and what administrators do.
 
-use std::collections::HashMap;
-
-use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
-use futures_util::future::try_join_all;
 use http::StatusCode;
 use operations::{
     SignedIn,
     room_access::{DeferredRoom, RoomAccess},
+    room_lists::members::{ListedMember, MemberFilter},
 };
-use protocol::{
-    ErrorCode, Millis, RoomId, UserId,
-    entry::{Role, Visibility},
-    mentions,
-};
+use protocol::{Millis, RoomId, UserId, entry::Role};
 use serde::Deserialize;
-use store::{
-    Listing,
-    rules::{
-        people::member_search::{Found, MemberSearch, with_accounts},
-        programs::bots::{Scope, owner_of},
-    },
-    traits::members::{MemberRecord, MemberState, RoomRecord},
-};
+use store::{Listing, rules::programs::bots::Scope, traits::members::MemberState};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{
@@ -31,7 +17,7 @@ use crate::{
     extract::{Json, MaybeJson, Query},
     guard::{Checked, Item},
     problem::Problem,
-    rooms::{bans::BanRequest, management::show_room},
+    rooms::management::show_room,
     routes::{Access, Permission, route},
     schema,
     views::{Items, MemberView, MembershipState, MyRoom, page_size},
@@ -56,6 +42,13 @@ pub(super) fn routes() -> Routes {
 struct JoinRequest {
     /// The secret of an invitation link. Not needed for public rooms and for users who were invited by name.
     invite_secret: Option<String>,
+}
+
+/// How to ban a user.
+#[derive(Default, Deserialize, ToSchema)]
+struct BanRequest {
+    /// Why: at most 256 characters. The user and the members of the room can read it.
+    reason: Option<String>,
 }
 
 /// How long to mute a member.
@@ -135,85 +128,32 @@ async fn list(
     Checked(access): Checked<RoomAccess>,
     Query(query): Query<MembersQuery>,
 ) -> Result<Answer<Items<MemberView>>, Problem> {
-    let administers = access.member.administers();
     let state = match query.state.unwrap_or(ListedState::Joined) {
         ListedState::Joined => MemberState::Joined,
         ListedState::Invited => MemberState::Invited,
         ListedState::Banned => MemberState::Banned,
     };
-    let record = access.room.clone();
-    if state != MemberState::Joined {
-        access.may_administer()?;
-    }
-    let search = MemberSearch {
-        store: &*rest.store,
-        room: &record,
-        state,
-        sees_accounts: !caller.rights.is_restricted(),
-    };
-    let members = find(&search, &query).await?;
-    let ids: Vec<UserId> = members.items.iter().map(|(_, (member, _))| member.user).collect();
-    let owners = owners_of_bots(&rest, &record, &ids).await?;
-    let now = rest.clock.now();
-    let items = members.items.into_iter().map(|(matched, (member, user))| {
-        let is_shown = administers || member.user == caller.user;
-        let owner = owners.get(&member.user);
-        MemberView {
-            user: user.into(),
-            role: owner.map_or(member, |owner| member.limited_by(owner, &record)).role,
-            state: MembershipState::of(member.state),
-            muted_until: member.muted_until.filter(|until| is_shown && *until > now).map(safe_in_json),
-            since_seq: member.changed_seq,
-            without_owner: administers && owner.is_some_and(|owner| !owner.is_joined()),
-            matched,
-        }
-    });
-    Ok(Answer(Items { items: items.collect(), next: members.next }))
-}
-
-/// The members that a query asks for, each with the name that has matched.
-async fn find(
-    search: &MemberSearch<'_>,
-    query: &MembersQuery,
-) -> Result<Listing<(Option<String>, Found)>, Problem> {
     let (cursor, limit) = (query.cursor.as_deref(), page_size(query.limit));
-    let Listing { items, next } = match (&query.names, &query.q) {
+    let filter = match (&query.names, &query.q) {
         (Some(names), None) if cursor.is_none() => {
-            let names: Vec<&str> = names.split(',').map(str::trim).collect();
-            if names.len() > mentions::MAX_USERS {
-                return Err(Problem::field(
-                    "names",
-                    format!("must have at most {} names", mentions::MAX_USERS),
-                ));
-            }
-            let found = search.by_names(&names).await?.into_iter();
-            return Ok(Listing { items: found.map(|(name, one)| (Some(name), one)).collect(), next: None });
+            MemberFilter::Names(names.split(',').map(str::trim).collect())
         }
         (Some(_), _) => return Err(Problem::field("names", "excludes q and cursor")),
-        (None, Some(prefix)) => search.by_prefix(prefix, cursor, limit).await?,
-        (None, None) => {
-            let page = search.store.members(search.room.room, Some(search.state), cursor, limit).await?;
-            Listing { items: with_accounts(search.store, page.items).await?, next: page.next }
-        }
+        (None, Some(prefix)) => MemberFilter::Prefix(prefix),
+        (None, None) => MemberFilter::All,
     };
-    Ok(Listing { items: items.into_iter().map(|one| (None, one)).collect(), next })
-}
-
-/// For each user's bot among these accounts, the membership of its owner. In a direct room, a bot needs no owner.
-async fn owners_of_bots(
-    rest: &Rest,
-    room: &RoomRecord,
-    accounts: &[UserId],
-) -> Result<HashMap<UserId, MemberRecord>, Problem> {
-    let find = |account: UserId| async move {
-        let Some(owner) = owner_of(&*rest.store, account).await? else { return Ok::<_, Problem>(None) };
-        Ok(Some((
-            account,
-            rest.store.member(room.room, owner).await?.unwrap_or(MemberRecord::non_member(owner)),
-        )))
+    let Listing { items, next } =
+        rest.room_lists.members(caller, access, state, filter, cursor, limit).await?;
+    let view = |ListedMember { member, account, without_owner, matched }| MemberView {
+        user: account.into(),
+        role: member.role,
+        state: MembershipState::of(member.state),
+        muted_until: member.muted_until.map(safe_in_json),
+        since_seq: member.changed_seq,
+        without_owner,
+        matched,
     };
-    let accounts = accounts.iter().copied().filter(|_| room.visibility != Visibility::Direct);
-    Ok(try_join_all(accounts.map(find)).await?.into_iter().flatten().collect())
+    Ok(Answer(Items { items: items.into_iter().map(view).collect(), next }))
 }
 
 /// Muted forever is stored as the highest number, which JavaScript can't represent: limits it to one that it can.
@@ -231,16 +171,7 @@ async fn invite(
     Checked(room): Checked<RoomId>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    if rest.directory.existing_user(user).await?.is_closed() {
-        return Err(Problem::new(ErrorCode::Conflict, "this account is disabled"));
-    }
-    rest.require_not_blocked(user, caller.user).await?;
-    if is_group(room) {
-        rest.invite_to_group(caller.user, room, user).await?;
-    } else {
-        rest.approach(caller.user, room, user).await?;
-        rest.rooms.command(room, caller.user, RoomCommand::Invite(user)).await?;
-    }
+    rest.room_management.invite_member(caller.user, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

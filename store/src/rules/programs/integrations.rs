@@ -277,26 +277,6 @@ impl Record for CommandRun {
     }
 }
 
-/// Whether links in a room get previews. Without this record they do.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PreviewSetting {
-    /// The room.
-    pub room: RoomId,
-    /// Whether they do.
-    pub enabled: bool,
-}
-
-impl Record for PreviewSetting {
-    kind! {
-        name: "preview_setting", owner: Room, retention: Permanent, since: V0_3, other_users: Absent,
-        restore: Mirror("link_previews"), archive: Omitted("link previews, and whether rooms allow them"),
-    }
-
-    fn key(&self) -> (u128, u128) {
-        (self.room.as_u128(), 0)
-    }
-}
-
 /// What was found at an address. Each room has its own: a quick answer would tell that somebody elsewhere has sent the link.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CachedPreview {

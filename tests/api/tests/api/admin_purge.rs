@@ -18,7 +18,7 @@ async fn a_room_is_purged_after_30_days_and_one_that_an_earlier_release_deleted_
     let ann = server.sign_up("ann").await;
     let create = async || server.create_room(&ann, json!({ "name": "Ovens", "visibility": "private" })).await;
     let [kept, deleted, deleted_earlier] = [create().await, create().await, create().await];
-    server.operations.rooms.command(deleted_earlier, ann.id, RoomCommand::Delete).await.unwrap();
+    server.actors.rooms.command(deleted_earlier, ann.id, RoomCommand::Delete).await.unwrap();
     server.delete(&format!("/v1/rooms/{deleted}")).by(&ann).send().await.expect(204);
     let noted = async {
         while server.store.documents("pending_purge", deleted.as_u128() % SLOTS, 0).await.unwrap().is_empty()

@@ -5,17 +5,17 @@ use std::{future::ready, sync::Arc};
 use actors::Clock;
 use http::Method;
 use operations::{
+    Policy,
     digest::Digests,
     mail::{Mail, MailFailure},
 };
-use rookery_gateway_rest::settings::RestSettings;
 use rookery_test_fakes::START;
 use serde_json::{Value, json};
-use store::traits::notifications::RoomNotifications;
+use store::{drivers::memory::MemoryStore, traits::notifications::RoomNotifications};
 
 use crate::{
     rest_mail::{confirmed, sign_up},
-    support::rest::{ORIGIN, RestServer, SignedInUser, lenient, server, server_with},
+    support::rest::{ORIGIN, RestServer, SignedInUser, server, server_with_policy},
 };
 
 const HOUR: u64 = 60 * 60_000;
@@ -165,8 +165,7 @@ async fn only_a_confirmed_address_gets_mails_and_only_where_the_server_sends_the
     choose(&server, &ann, "messages", 204).await;
     assert_eq!(server.get("/v1/me/email").by(&ann).send().await.json()["digest"], "messages");
 
-    let (auth, rest) = lenient();
-    let without = server_with(auth, RestSettings { digest_interval: 0, ..rest }).await;
+    let without = server_with_policy(Arc::new(MemoryStore::new()), Policy::default()).await;
     let ann = confirmed(&without, "ann", "ann@example.org").await;
     choose(&without, &ann, "rooms", 404).await;
     assert_eq!(without.get("/v1/me/email").by(&ann).send().await.json().get("digest"), None);

@@ -55,7 +55,7 @@ async fn filters_choose_the_rooms_and_leave_the_totals_alone() {
     let to_all = json!({ "kind": "message", "body": { "text": "Now", "mentions": { "room": true } } });
     server.post(&format!("/v1/rooms/{cafe}/entries")).by(&ann).json(to_all).send().await.expect(201);
     let (club, foreign) = (create(&server, &ann, "Club").await, create(&server, &ann, "Cellar").await);
-    server.operations.rooms.command(club, ann.id, actors::rooms::RoomCommand::Invite(bob.id)).await.unwrap();
+    server.actors.rooms.command(club, ann.id, actors::rooms::RoomCommand::Invite(bob.id)).await.unwrap();
     for (query, expected) in [
         ("archived=false", &[club, cafe, direct][..]),
         ("archived=true", &[]),

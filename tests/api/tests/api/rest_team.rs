@@ -111,7 +111,7 @@ async fn a_group_has_a_free_name_and_only_people_of_the_team() {
 
     for number in 1..200 {
         let (name, description, members) = (format!("group{number}"), String::new(), [].into());
-        server.operations.records().create(&UserGroup { name, description, members }).await.unwrap();
+        server.store.records().create(&UserGroup { name, description, members }).await.unwrap();
     }
     set_group(&server, &boss, "one-more", &[]).await.refused("too_many");
     set_group(&server, &boss, "design", &[]).await.expect(200);

@@ -94,12 +94,7 @@ impl<'a> Writer<'a> {
     }
 
     async fn checkpoint(&self, room: RoomId) -> Option<UnfinishedMessage> {
-        self.server
-            .operations
-            .records()
-            .get(UnfinishedMessage::key_of(room, self.streamed_id()))
-            .await
-            .unwrap()
+        self.server.store.records().get(UnfinishedMessage::key_of(room, self.streamed_id())).await.unwrap()
     }
 
     async fn stop(&self, by: &SignedInUser, room: RoomId) -> TestResponse {

@@ -51,7 +51,7 @@ pub fn integrations(
         counters: Arc::clone(&counters),
         retries: RetryPolicy { first_pause: pause, longest_pause: pause, most_failures: MOST_FAILURES },
     };
-    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds(parts));
+    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds::new(parts));
     let previews = fetches_previews.then(|| {
         let settings = OutboundSettings {
             allowed,

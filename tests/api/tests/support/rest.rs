@@ -121,7 +121,6 @@ pub fn lenient() -> (AuthSettings, RestSettings) {
         secure_cookies: true,
         push_key: Some("a public key".into()),
         has_fcm: true,
-        digest_interval: 24 * 60 * 60_000,
         per_address: many,
         per_stranger: many,
         per_user: many,
@@ -228,7 +227,7 @@ impl Default for Surroundings {
         let files =
             FileSettings { file_bytes: 3_000_000, user_bytes: Some(5_000_000), ..FileSettings::default() };
         Self {
-            policy: Policy::default(),
+            policy: Policy { digest_interval: 24 * 60 * 60_000, ..Policy::default() },
             providers: Vec::new(),
             sends_mail: true,
             index: Arc::new(EmptyIndex),

@@ -2,10 +2,12 @@
 //!
 //! Profiles and public rooms are open to everybody who is signed in, apart from restricted users. No answer depends on any other room than the user's own.
 
-use std::collections::{BTreeSet, HashSet};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+};
 
 use actors::rooms::direct_room;
-use operations::SignedIn;
 use protocol::{
     RoomId, UserId,
     entry::{Durability, HistoryAccess},
@@ -15,9 +17,12 @@ use search::{
     query::{Name, Term},
     words::words,
 };
-use store::traits::{members::UserRoom, paging::Pager};
+use store::{
+    Store,
+    traits::{members::UserRoom, paging::Pager},
+};
 
-use crate::{context::RestContext, problem::Problem};
+use crate::{error::Error, people::People, principal::SignedIn};
 
 /// Rooms or people per query of the store.
 const PAGE: usize = 1_000;
@@ -29,23 +34,29 @@ const MAX_PAGES: usize = 10;
 const MAX_PEOPLE: usize = 1_000;
 
 /// The rooms of a search.
-pub(super) struct Coverage {
+pub struct Coverage {
     /// Whether the query has all rooms that the user has asked for.
-    pub(super) has_all_rooms: bool,
+    pub has_all_rooms: bool,
     /// The user's own searchable rooms, in the query or not.
-    pub(super) joined: BTreeSet<RoomId>,
+    pub joined: BTreeSet<RoomId>,
 }
 
-impl RestContext {
+/// Finds the people and rooms that a search names.
+pub struct SearchNames {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) people: Arc<People>,
+}
+
+impl SearchNames {
     /// Adds to a query the authors and rooms that it names, and the words that are no part of a name. If it names no room, it gets
     /// the user's rooms, and `with_public` all public ones. The finder leaves out what the user may not read of these.
-    pub(super) async fn resolve_names(
+    pub async fn resolve(
         &self,
         caller: SignedIn,
         names: &[Name],
         with_public: bool,
         query: &mut IndexQuery,
-    ) -> Result<Coverage, Problem> {
+    ) -> Result<Coverage, Error> {
         let joined = self.searchable_rooms(caller.user).await?;
         let (mut rooms, mut not_in) = (BTreeSet::<RoomId>::new(), BTreeSet::<RoomId>::new());
         for name in names {
@@ -78,7 +89,7 @@ impl RestContext {
         rooms.retain(|room| !not_in.contains(room));
         has_all_rooms &= rooms.len() <= MAX_ROOMS;
         let rooms: BTreeSet<RoomId> = rooms.into_iter().take(MAX_ROOMS).collect();
-        // Known without asking. The finder looks up the rest.
+        // Known without asking. The finder looks up the self.
         let limited = joined.iter().filter(|mine| {
             mine.room.history == HistoryAccess::SinceJoined && rooms.contains(&mine.room.room)
         });
@@ -88,7 +99,7 @@ impl RestContext {
     }
 
     /// The public rooms that store their messages, and whether these are all.
-    async fn searchable_public_rooms(&self) -> Result<(Vec<RoomId>, bool), Problem> {
+    async fn searchable_public_rooms(&self) -> Result<(Vec<RoomId>, bool), Error> {
         let (mut rooms, mut pager) = (Vec::new(), Pager::default());
         while pager.has_more() && pager.pages() < MAX_PAGES {
             let page = pager.advance(self.store.search_rooms("", pager.cursor(), PAGE).await?);
@@ -99,7 +110,7 @@ impl RestContext {
         Ok((rooms, !pager.has_more()))
     }
 
-    async fn searchable_rooms(&self, user: UserId) -> Result<Vec<UserRoom>, Problem> {
+    async fn searchable_rooms(&self, user: UserId) -> Result<Vec<UserRoom>, Error> {
         let is_searchable =
             |mine: &UserRoom| mine.member.is_joined() && mine.room.durability == Durability::Durable;
         let (mut rooms, mut pager) = (Vec::new(), Pager::default());
@@ -116,7 +127,7 @@ impl RestContext {
         caller: SignedIn,
         name: &Name,
         joined: &[UserRoom],
-    ) -> Result<(usize, Vec<RoomId>), Problem> {
+    ) -> Result<(usize, Vec<RoomId>), Error> {
         if let Ok(room) = name.text.parse::<RoomId>() {
             return Ok((0, vec![room]));
         }
@@ -135,11 +146,11 @@ impl RestContext {
             false => self.public_rooms_with(name.text.trim_start_matches('#')).await?,
         };
         longest_match(&readings, &public)
-            .ok_or_else(|| Problem::field("q", format!("in: there is no room {}", name.text)))
+            .ok_or_else(|| Error::field("q", format!("in: there is no room {}", name.text)))
     }
 
     /// The public rooms whose name may have this text, with their keys.
-    async fn public_rooms_with(&self, text: &str) -> Result<Vec<(RoomId, String)>, Problem> {
+    async fn public_rooms_with(&self, text: &str) -> Result<Vec<(RoomId, String)>, Error> {
         let mut found = Vec::new();
         for text in spellings(text) {
             let mut pager = Pager::default();
@@ -149,7 +160,7 @@ impl RestContext {
             }
             if pager.has_more() {
                 let most = MAX_PAGES * PAGE;
-                return Err(Problem::field(
+                return Err(Error::field(
                     "q",
                     format!("in: more than {most} rooms have such a name: use the room's id"),
                 ));
@@ -160,7 +171,7 @@ impl RestContext {
 
     /// The people that a name means, and how many further words it has: `me`, an id, `@` and a user name; else the most words
     /// that some display name has. A single word is a user name if there is one.
-    async fn people_named(&self, caller: SignedIn, name: &Name) -> Result<(usize, Vec<UserId>), Problem> {
+    async fn people_named(&self, caller: SignedIn, name: &Name) -> Result<(usize, Vec<UserId>), Error> {
         if name.text.eq_ignore_ascii_case("me") {
             return Ok((0, vec![caller.user]));
         }
@@ -172,28 +183,25 @@ impl RestContext {
             .user_by_name(name.text.trim_start_matches('@'))
             .await?
             .filter(|account| !account.is_erased());
-        let account = self
-            .accounts
-            .known_among(caller, Vec::from_iter(account.map(|account| account.user)))
-            .await?
-            .pop();
+        let account =
+            self.people.known_among(caller, Vec::from_iter(account.map(|account| account.user))).await?.pop();
         for (taken, reading) in name.readings() {
             let people = match &account {
                 Some(account) if taken == 0 => vec![*account],
                 Some(_) if name.text.starts_with('@') => continue,
                 Some(_) | None => {
-                    self.accounts.known_among(caller, self.people_called(&reading).await?).await?
+                    self.people.known_among(caller, self.people_called(&reading).await?).await?
                 }
             };
             if !people.is_empty() {
                 return Ok((taken, people));
             }
         }
-        Err(Problem::field("q", format!("there is no user {}", name.text)))
+        Err(Error::field("q", format!("there is no user {}", name.text)))
     }
 
     /// All whose display name has these words side by side, or whose user name is this without its accents.
-    async fn people_called(&self, text: &str) -> Result<Vec<UserId>, Problem> {
+    async fn people_called(&self, text: &str) -> Result<Vec<UserId>, Error> {
         // Display names are listed from each word on.
         let text = text.trim_start_matches(|c: char| !c.is_alphanumeric());
         let Some(term) = Term::of(text, false) else { return Ok(Vec::new()) };
@@ -216,8 +224,8 @@ impl RestContext {
     }
 }
 
-fn too_common() -> Problem {
-    Problem::field("q", "too many people have this name: use a user name, such as from:@ada")
+fn too_common() -> Error {
+    Error::field("q", "too many people have this name: use a user name, such as from:@ada")
 }
 
 /// A text with straight apostrophes, and with those that phones write.

@@ -3,13 +3,12 @@
 use std::collections::{BTreeSet, HashMap};
 
 use protocol::{RoomId, UserId};
-use store::{
-    Store, StoreError,
-    traits::{
-        accounts::{AccountKind, UserRecord},
-        audit::AuditRecord,
-    },
+use store::traits::{
+    accounts::{AccountKind, UserRecord},
+    audit::AuditRecord,
 };
+
+use crate::{error::Error, inspection::Inspection};
 
 /// Users or rooms that are read at once.
 const PAGE: usize = 200;
@@ -22,33 +21,6 @@ pub struct Names {
 }
 
 impl Names {
-    /// Looks ids up. Those that belong to no user or room are left out.
-    pub async fn of(
-        store: &dyn Store,
-        users: BTreeSet<UserId>,
-        rooms: BTreeSet<RoomId>,
-    ) -> Result<Self, StoreError> {
-        let mut names = Self::default();
-        let (users, rooms) = (Vec::from_iter(users), Vec::from_iter(rooms));
-        for page in users.chunks(PAGE) {
-            names.users.extend(store.users(page).await?.into_iter().map(|user| (user.user, name_of(user))));
-        }
-        for page in rooms.chunks(PAGE) {
-            names.rooms.extend(store.rooms(page).await?.into_iter().map(|room| (room.room, room.name)));
-        }
-        Ok(names)
-    }
-
-    /// The names that these records of the activity log mention.
-    pub async fn in_records(store: &dyn Store, records: &[AuditRecord]) -> Result<Self, StoreError> {
-        let (mut users, mut rooms) = (BTreeSet::new(), BTreeSet::new());
-        for record in records {
-            users.extend(record.actor.into_iter().chain(ids_in(record).filter_map(|id| id.parse().ok())));
-            rooms.extend(ids_in(record).filter_map(|id| id.parse::<RoomId>().ok()));
-        }
-        Self::of(store, users, rooms).await
-    }
-
     /// The name of the first user in the subject or the details of a record.
     pub fn user_in(&self, record: &AuditRecord) -> Option<&str> {
         ids_in(record).find_map(|id| self.user(id.parse().ok()?))
@@ -85,4 +57,31 @@ pub fn ids_in(act: &AuditRecord) -> impl Iterator<Item = &str> {
 /// The bot of a webhook or command has a random user name, so it is called by its display name.
 fn name_of(account: UserRecord) -> String {
     if account.kind == AccountKind::RoomBot { account.display_name } else { account.shown_name() }
+}
+
+impl Inspection {
+    /// Looks ids up. Those that belong to no user or room are left out.
+    pub async fn names(&self, users: BTreeSet<UserId>, rooms: BTreeSet<RoomId>) -> Result<Names, Error> {
+        let mut names = Names::default();
+        let (users, rooms) = (Vec::from_iter(users), Vec::from_iter(rooms));
+        for page in users.chunks(PAGE) {
+            names
+                .users
+                .extend(self.store.users(page).await?.into_iter().map(|user| (user.user, name_of(user))));
+        }
+        for page in rooms.chunks(PAGE) {
+            names.rooms.extend(self.store.rooms(page).await?.into_iter().map(|room| (room.room, room.name)));
+        }
+        Ok(names)
+    }
+
+    /// The names that these records of the activity log mention.
+    pub async fn names_in(&self, records: &[AuditRecord]) -> Result<Names, Error> {
+        let (mut users, mut rooms) = (BTreeSet::new(), BTreeSet::new());
+        for record in records {
+            users.extend(record.actor.into_iter().chain(ids_in(record).filter_map(|id| id.parse().ok())));
+            rooms.extend(ids_in(record).filter_map(|id| id.parse::<RoomId>().ok()));
+        }
+        self.names(users, rooms).await
+    }
 }

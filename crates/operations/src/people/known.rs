@@ -7,19 +7,13 @@ use protocol::{ErrorCode, RoomId, UserId};
 use store::{
     rules::programs::backends::BackendId,
     traits::{
-        accounts::{AccountKind, UserRecord},
+        accounts::UserRecord,
         members::MemberState,
         paging::{first_joined_rooms, joined_rooms},
     },
 };
 
-use super::Accounts;
-use crate::{
-    audit::Action,
-    directory::refuse_backend_user,
-    error::Error,
-    principal::{Principal, SignedIn},
-};
+use crate::{error::Error, people::People, principal::SignedIn};
 
 /// Rooms of the caller that are read at first. They usually decide.
 const OWN_ROOMS: usize = 1_000;
@@ -35,25 +29,7 @@ struct OwnRooms {
     are_all: bool,
 }
 
-impl Accounts {
-    /// Makes an account a guest, or an ordinary one again. A guest stays in their rooms, and loses their links and the tokens of their bots.
-    ///
-    /// # Errors
-    /// `conflict` for an administrator, and for the user of a backend.
-    pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
-        self.server_rights.require_administrator(by).await?;
-        self.directory.person(user).await?;
-        refuse_backend_user(user)?;
-        if is_guest && self.server_rights.permissions(user).await?.administration.is_some() {
-            return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
-        }
-        self.account_states
-            .change_kind(user, if is_guest { AccountKind::Guest } else { AccountKind::Member })
-            .await?;
-        let action = if is_guest { Action::AccountRestricted } else { Action::AccountUnrestricted };
-        self.audit.try_record(by.action(action, user)).await
-    }
-
+impl People {
     /// Refuses a restricted user a room that they are not in, as if it did not exist. Those who are invited or banned pass.
     pub async fn require_own_room(
         &self,

@@ -1,20 +1,21 @@
 //! Shows what the program of a command has answered: to the room as an entry, or to the user alone in the run's record.
 
 use actors::session::Refusal;
-use axum::body::Bytes;
 use cards::{
-    PayloadError, People,
-    slack::{CommandAnswer, CommandResponse, parse_command_answer},
+    Person,
+    slack::{CommandAnswer, CommandResponse},
 };
-use http::HeaderMap;
-use operations::credentials::refusals::store_failed;
-use protocol::{Body, Kind, Seq, cards::AnsweredCommand};
+use protocol::{Body, ErrorCode, Kind, Seq, cards::AnsweredCommand};
 use store::{rules::programs::integrations::CommandRun, traits::documents::Record};
 
-use crate::{context::RestContext, senders::header_text};
+use crate::{bots::Bots, credentials::refusals::store_failed};
+
+/// The codes with which a room refuses a bot whatever it has sent.
+const REFUSES_BOT: [ErrorCode; 4] =
+    [ErrorCode::RateLimited, ErrorCode::NotAMember, ErrorCode::Banned, ErrorCode::Muted];
 
 /// What a program wants.
-pub(super) struct ProgramResponse {
+pub struct ProgramResponse {
     /// Whether the newest answer is deleted or replaced.
     removes_newest: bool,
     answer: Option<(Placement, Body)>,
@@ -32,12 +33,32 @@ enum Placement {
 }
 
 impl ProgramResponse {
+    /// Decides where an answer goes. Also returns the people whom it mentions, and who have not been looked up.
+    pub fn new(
+        run: &CommandRun,
+        CommandResponse { deletes, answer }: CommandResponse,
+    ) -> (Self, Vec<Person>) {
+        let Some(CommandAnswer { mut post, in_channel, is_ephemeral, replaces }) = answer else {
+            return (Self { removes_newest: deletes, answer: None }, Vec::new());
+        };
+        let placement = match run.posted.filter(|_| replaces && !is_ephemeral) {
+            Some(seq) => Placement::Edit(seq),
+            None if in_channel => Placement::Message,
+            None => Placement::Private,
+        };
+        if placement != Placement::Private {
+            post.message.command = Some(AnsweredCommand { name: run.name.clone(), user: run.user });
+            post.in_thread = run.thread.is_some();
+        }
+        (Self { removes_newest: deletes || replaces, answer: Some((placement, post.body())) }, post.wanted)
+    }
+
     /// Whether it is only an acknowledgement.
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         !self.removes_newest && self.answer.is_none()
     }
 
-    pub(super) fn into_private(self) -> Self {
+    fn into_private(self) -> Self {
         Self { answer: self.answer.map(|(_, body)| (Placement::Private, body)), ..self }
     }
 
@@ -56,37 +77,24 @@ impl ProgramResponse {
     }
 }
 
-impl RestContext {
-    pub(super) async fn read_response(
+impl Bots {
+    /// Carries out the response to the request that has called the program.
+    pub async fn apply_first_response(
         &self,
         run: &CommandRun,
-        headers: HeaderMap,
-        payload: Bytes,
-    ) -> Result<Result<ProgramResponse, PayloadError>, Refusal> {
-        let command = AnsweredCommand { name: run.name.clone(), user: run.user };
-        let (posted, in_thread) = (run.posted, run.thread.is_some());
-        let convert = move |payload: &[u8], people: &People| {
-            let CommandResponse { deletes, answer } =
-                parse_command_answer(header_text(&headers, "content-type"), payload, people)?;
-            let Some(CommandAnswer { mut post, in_channel, is_ephemeral, replaces }) = answer else {
-                return Ok((ProgramResponse { removes_newest: deletes, answer: None }, Vec::new()));
-            };
-            let placement = match posted.filter(|_| replaces && !is_ephemeral) {
-                Some(seq) => Placement::Edit(seq),
-                None if in_channel => Placement::Message,
-                None => Placement::Private,
-            };
-            if placement != Placement::Private {
-                (post.message.command, post.in_thread) = (Some(command), in_thread);
+        response: ProgramResponse,
+    ) -> Result<(), Refusal> {
+        match self.apply_response(run, &response, false).await {
+            // The program can't repeat this answer, so its user gets it if the room takes none now.
+            Err(refusal) if REFUSES_BOT.contains(&refusal.code) => {
+                self.apply_response(run, &response.into_private(), false).await.map(drop)
             }
-            let answer = Some((placement, post.body()));
-            Ok((ProgramResponse { removes_newest: deletes || replaces, answer }, post.wanted))
-        };
-        self.convert_with_people(run.room, payload, convert).await
+            applied => applied.map(drop),
+        }
     }
 
     /// Carries out a response, whose answer uses up one of the run's if it `is_later` and is not refused. `false` if none is left.
-    pub(super) async fn apply_response(
+    pub async fn apply_response(
         &self,
         run: &CommandRun,
         response: &ProgramResponse,
@@ -126,7 +134,7 @@ impl RestContext {
         let count = |stored: Option<CommandRun>| {
             stored.and_then(|run| Some(CommandRun { answers_left: left(run.answers_left)?, ..run }))
         };
-        Ok(self.records().change(run.key(), count).await.map_err(store_failed)?.is_some())
+        Ok(self.store.records().change(run.key(), count).await.map_err(store_failed)?.is_some())
     }
 
     /// Updates the run's answers. `added` is the first entry that the response has added.
@@ -154,6 +162,6 @@ impl RestContext {
             };
             Some(run)
         };
-        Ok(self.records().change(run.key(), note).await.map_err(store_failed)?.is_some())
+        Ok(self.store.records().change(run.key(), note).await.map_err(store_failed)?.is_some())
     }
 }

@@ -1,7 +1,6 @@
 //! Invitations and new direct rooms: limits for who sends them, and for who gets them from strangers.
 
 use actors::rooms::direct_room;
-use operations::directory::refuse_backend_user;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
     rules::{
@@ -11,7 +10,7 @@ use store::{
     traits::members::MemberState,
 };
 
-use crate::{context::RestContext, problem::Problem};
+use crate::{directory::refuse_backend_user, error::Error, people::People};
 
 /// How somebody is brought into a group conversation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,15 +21,10 @@ pub(crate) enum Admission {
     ByInvitation,
 }
 
-impl RestContext {
+impl People {
     /// Call this before anything puts a room among those of `user`; the room need not exist yet. Refuses if `by` has sent too much,
     /// or is a stranger and `user` has got too much. Only somebody who knows `by` and never was in the room need not be asked.
-    pub(crate) async fn approach(
-        &self,
-        by: UserId,
-        room: RoomId,
-        user: UserId,
-    ) -> Result<Admission, Problem> {
+    pub(crate) async fn approach(&self, by: UserId, room: RoomId, user: UserId) -> Result<Admission, Error> {
         refuse_backend_user(user)?;
         let member = self.store.member(room, user).await?;
         if member.is_some_and(|member| !matches!(member.state, MemberState::Left | MemberState::Kicked)) {
@@ -38,7 +32,7 @@ impl RestContext {
             return Ok(Admission::ByInvitation);
         }
         let holder = self.quotas.quota_holder(by).await?;
-        self.rates.invitations.take(&holder)?;
+        self.invitations.take(&holder)?;
         if know_each_other(&*self.store, by, user).await? {
             return Ok(if member.is_none() { Admission::Direct } else { Admission::ByInvitation });
         }
@@ -50,7 +44,7 @@ impl RestContext {
         Ok(Admission::ByInvitation)
     }
 
-    async fn count_request(&self, from: UserId, room: RoomId, to: UserId, after: Seq) -> Result<(), Problem> {
+    async fn count_request(&self, from: UserId, room: RoomId, to: UserId, after: Seq) -> Result<(), Error> {
         let request = Request { from, room, after, at: self.clock.now() };
         let reason = match self.stranger_limits.request(to, request).await? {
             RequestOutcome::Allowed => return Ok(()),
@@ -61,6 +55,6 @@ impl RestContext {
                 "this user has too many unanswered invitations and conversations from people whom they don't know"
             }
         };
-        Err(Problem::new(ErrorCode::TooMany, reason))
+        Err(Error::new(ErrorCode::TooMany, reason))
     }
 }
