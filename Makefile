@@ -1,4 +1,4 @@
-# `make help` lists the main targets, and CONTRIBUTING.md the others.
+# `make help` lists the main targets, and docs/internals/tests.md the others.
 #
 # Missing tools are installed from Debian's archive if the user may do that (root, or sudo without a password), and named
 # otherwise. Rust must be installed with rustup, and Node.js, Python and Go in the versions of scripts/language.
@@ -36,7 +36,7 @@ help:
 	@echo '  make docs           builds the manual as a site in target/site, and updates its generated references'
 	@echo '  make bench          runs the benchmarks and writes their tables and charts into the manual'
 	@echo '  make clean          removes everything that was built'
-	@echo 'CONTRIBUTING.md lists the parts of each level, which also run alone.'
+	@echo 'docs/internals/tests.md lists the parts of each level, which also run alone.'
 
 # === Running and building ===
 

@@ -1,5 +1,5 @@
-//! What users and operators can do, apart from sending and reading messages. Each operation exists once, as a method that is told who is
-//! acting, checks their rights, and writes the activity log. This crate knows nothing of HTTP.
+//! What users and operators can do outside a WebSocket session. Each operation exists once, as a method that is told who is acting,
+//! applies the rules, and writes the activity log. This crate knows nothing of HTTP.
 //!
 //! The operations are divided into *subjects*, such as [`accounts`] or [`drafts`]. A subject is a module with one type, which holds only what it
 //! uses. [`Operations::new`] creates them from the lowest to the highest. Each can hold only those before it, so their calls run one way.

@@ -1,7 +1,7 @@
-//! Links in mails, for one use. The store has only the hash of their secret.
+//! The links that let somebody in: [`invitations`], `resets` of passwords, and the links in mails. The store has only hashes of their secrets.
 //!
-//! A link belongs to the address and the password that the account had when it was made: once either has changed, the link
-//! is invalid. So a new password also ends all links that somebody else has asked for.
+//! A link in a mail works once. It belongs to the address and the password that the account had when it was made, and is invalid once
+//! either has changed. So a new password also ends all links that somebody else has asked for.
 
 pub mod invitations;
 mod link_tokens;

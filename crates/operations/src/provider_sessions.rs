@@ -1,5 +1,5 @@
-//! Which devices of a linked account depend on which session at a provider. All of a user's are in one document, with what the
-//! providers have granted.
+//! What identity providers have confirmed of a linked account: its sessions there, the devices that depend on each, and the rights that
+//! they have granted. One document has all of this for a user.
 
 mod availability;
 pub(crate) mod observations;

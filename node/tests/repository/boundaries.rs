@@ -48,6 +48,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rookery-cards",
             "rookery-operator-files",
             "rookery-identity",
+            "rookery-integrations",
             "rookery-encryption",
             "rookery-store",
             "rookery-files",
@@ -150,7 +151,7 @@ const SOLE_OWNERS: &[(&str, &[&str])] = &[
     ("getrandom", &["rookery", "rookery-client", "rookery-encryption"]),
     ("openmls*", &["rookery-encryption"]),
     ("config", &["rookery"]),
-    // `credentials` decodes what operators supply, `cards` what arrives by HTTP, and `archive` the files and names in archives.
+    // `operator_files` decodes what operators supply, `cards` what arrives by HTTP, and `archive` the files and names in archives.
     ("encoding_rs*", &["rookery-operator-files", "rookery-cards", "rookery-archive"]),
 ];
 

@@ -19,7 +19,6 @@ use rookery_store::{
     },
 };
 
-use super::updates::Silent;
 use crate::support::account;
 
 pub(super) async fn the_users_of_backends_are_listed_and_counted(store: Arc<dyn Store>) {
@@ -67,8 +66,8 @@ pub(super) async fn a_copied_document_keeps_its_remaining_time(store: Arc<dyn St
             (DocumentKey { kind: "feed_page", parent: id % 3, id }, if id == 0 { DAY } else { 30 * DAY });
         source.replace_document(key, None, "{}", Some(Lifetime { from: 0, until })).await.unwrap();
     }
-    copy(source, &*store, 29 * DAY, &mut Silent).await.unwrap();
-    copy(&*store, &back, 29 * DAY, &mut Silent).await.unwrap();
+    copy(source, &*store, 29 * DAY, &mut ()).await.unwrap();
+    copy(&*store, &back, 29 * DAY, &mut ()).await.unwrap();
     let documents = back.all_documents(None, 0).await.unwrap().items;
     assert_eq!(documents.len(), 101, "all but the expired one");
     assert!(
@@ -78,5 +77,5 @@ pub(super) async fn a_copied_document_keeps_its_remaining_time(store: Arc<dyn St
 }
 
 pub(super) async fn a_store_is_not_copied_onto_itself(store: Arc<dyn Store>) {
-    assert!(matches!(copy(&*store, &*store, 0, &mut Silent).await, Err(StoreError::Invalid(_))));
+    assert!(matches!(copy(&*store, &*store, 0, &mut ()).await, Err(StoreError::Invalid(_))));
 }

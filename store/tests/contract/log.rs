@@ -16,7 +16,7 @@ use rookery_store::{
 use rookery_test_support::Random;
 
 use crate::{
-    contract::{check::all_rows, faults::Faulty, updates::Silent},
+    contract::{check::all_rows, faults::Faulty},
     support::{ROOM, TAB, batch, committed, message, owner_of, record},
 };
 
@@ -192,7 +192,7 @@ pub(crate) async fn marks_that_expire_are_found_but_neither_listed_nor_copied(st
     let lasting = [0, 1, 4, 5].map(|index| marks[index]);
     assert_eq!(store.writer_marks(ROOM, None, 3).await.unwrap(), lasting[..3]);
     let target = MemoryStore::new();
-    copy(&*store, &target, 0, &mut Silent).await.unwrap();
+    copy(&*store, &target, 0, &mut ()).await.unwrap();
     for mark in marks {
         let next = Vec::from_iter(lasting.into_iter().find(|next| next.writer > mark.writer));
         assert_eq!(store.writer_marks(ROOM, Some(mark.writer), 1).await.unwrap(), next);

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
-use protocol::RoomId;
 use rookery_store::{
     RoomLog, Store, StoreError, Updates,
     drivers::{
@@ -14,10 +12,7 @@ use rookery_store::{
         },
     },
     records::request_writers::request_writer,
-    rules::recovery::{
-        copy::{Progress, copy},
-        restores,
-    },
+    rules::recovery::{copy::copy, restores},
     traits::{
         log::WriterMark,
         members::DerivedUpdates,
@@ -35,19 +30,12 @@ use crate::support::{
 
 const PREVIOUS_VERSION: u32 = SCHEMA_VERSION - 1;
 
-pub(super) struct Silent;
-
-#[async_trait]
-impl Progress for Silent {
-    async fn room(&mut self, _: RoomId, _: u64) {}
-}
-
 pub(super) async fn copied_and_restored_data_gets_the_conversions_that_it_lacks(store: Arc<dyn Store>) {
     let converted =
         async || [store.is_converted(BotList).await.unwrap(), store.is_converted(ErasedNames).await.unwrap()];
     store.set_converted(BotList, true).await.unwrap();
     assert_eq!(converted().await, [true, false]);
-    copy(&MemoryStore::new(), &*store, 0, &mut Silent).await.unwrap();
+    copy(&MemoryStore::new(), &*store, 0, &mut ()).await.unwrap();
     assert_eq!(converted().await, [false, false]);
     store.set_converted(ErasedNames, true).await.unwrap();
     restores::expire_sessions(&*store, 0).await.unwrap();
@@ -129,10 +117,7 @@ pub(super) async fn only_finalisation_raises_the_schema_version() {
         assert_eq!(store.acquire_lease(1, None).await, Ok(true));
     }
     assert_eq!(other.change_update(|_| UpdateDecision::Wait).await, Ok(UpdateOutcome::Pending(held)));
-    assert!(matches!(
-        copy(&MemoryStore::new(), &other, 0, &mut Silent).await,
-        Err(StoreError::NotFinalised(_))
-    ));
+    assert!(matches!(copy(&MemoryStore::new(), &other, 0, &mut ()).await, Err(StoreError::NotFinalised(_))));
 
     assert_eq!(one.change_update(|_| UpdateDecision::Finalise).await, Ok(UpdateOutcome::FinalisedNow));
     assert_eq!(other.change_update(hold).await, Ok(UpdateOutcome::FinalisedBefore), "it is too late to hold");

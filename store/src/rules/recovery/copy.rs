@@ -64,6 +64,11 @@ pub trait Progress: Send {
     async fn room(&mut self, room: RoomId, entries: u64);
 }
 
+#[async_trait]
+impl Progress for () {
+    async fn room(&mut self, _: RoomId, _: u64) {}
+}
+
 /// Copies everything except connection tickets and unfinished uploads.
 ///
 /// # Errors

@@ -73,6 +73,7 @@ mod rest_threads;
 mod rest_timeline;
 mod rest_unread;
 mod rest_waiting;
+mod restore;
 mod sign_in;
 mod socket_authorisation;
 mod socket_authors;

@@ -19,7 +19,12 @@ async fn set_group(server: &RestServer, by: &SignedInUser, name: &str, members: 
     server.administer(by, &format!("PUT user-groups/{name}"), json!({ "members": members })).await
 }
 
-async fn add_emoji(server: &RestServer, by: &SignedInUser, name: &str, picture: &[u8]) -> TestResponse {
+pub(crate) async fn add_emoji(
+    server: &RestServer,
+    by: &SignedInUser,
+    name: &str,
+    picture: &[u8],
+) -> TestResponse {
     server.post(&format!("/v1/admin/emoji/{name}")).by(by).raw(picture.to_vec()).send().await
 }
 

@@ -209,8 +209,17 @@ pub async fn server_without_mail() -> RestServer {
     start(Arc::new(MemoryStore::new()), auth, rest, surroundings).await
 }
 
+/// A server on another store, which goes on with the clock and the random numbers of an earlier one.
+pub async fn server_after(earlier: &RestServer, store: Arc<dyn Store>) -> RestServer {
+    let (auth, rest) = lenient();
+    let (clock, random) = (earlier.clock.clone(), earlier.random.clone());
+    start(store, auth, rest, Surroundings { clock, random, ..Surroundings::default() }).await
+}
+
 /// What a server works with besides its store.
 struct Surroundings {
+    clock: Arc<FakeClock>,
+    random: Arc<FakeRandom>,
     policy: Policy,
     providers: Vec<Provider>,
     sends_mail: bool,
@@ -229,6 +238,8 @@ impl Default for Surroundings {
         Self {
             policy: Policy { digest_interval: 24 * 60 * 60_000, ..Policy::default() },
             providers: Vec::new(),
+            clock: Arc::default(),
+            random: Arc::default(),
             sends_mail: true,
             index: Arc::new(EmptyIndex),
             peers: None,
@@ -243,12 +254,22 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { policy, providers, sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
+    surroundings: Surroundings,
 ) -> RestServer {
+    let Surroundings {
+        clock,
+        random,
+        policy,
+        providers,
+        sends_mail,
+        index,
+        peers,
+        scanner,
+        files,
+        fetches_previews,
+    } = surroundings;
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
-    let clock = Arc::<FakeClock>::default();
-    let random = Arc::<FakeRandom>::default();
     let environment = Environment {
         clock: Arc::clone(&clock) as _,
         random: Arc::clone(&random) as _,

@@ -1,4 +1,4 @@
-//! `restore` with changes that began after the backup, or were partly undone. The installation test has the plain cases.
+//! The commands `restore` and `expire-sessions`. The API tests have the rules of a restore, and the installation test the plain cases.
 
 use std::{fs, time::UNIX_EPOCH};
 
@@ -13,7 +13,6 @@ use crate::support::{
     programs::{ask_until_done, ask_with, create_bot, create_key, say},
     sign_in::add_totp,
     until,
-    uploads::{self, GIF},
 };
 
 fn id(user: &Rest) -> String {
@@ -58,36 +57,6 @@ fn restore(server: &mut Server) -> (Vec<String>, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hand_over_is_repeated_and_leaves_no_difference() {
-    let mut server = Server::start(&[]);
-    let (ada, leaver) = (server.user("ada").await, server.administrator("leaver").await);
-    server.user("gus").await;
-    server.admin(&["make-guest", "gus"], "");
-    let room = private_room(&server, &leaver, "plans", &["gus"]).await;
-    let (token, token_path) = create_bot(&leaver, "helper").await;
-    let (bot, _) = token_path.split_once("/tokens").unwrap();
-    done(&leaver, &format!("PUT {}", room.replace("/v1", bot)), Value::Null).await;
-    server.admin(&["backup", "backup.db"], "");
-
-    server.admin(&["appoint", "ada"], "");
-    server.admin(&["hand-over", "leaver", "ada", "--keep-secrets"], "");
-    done(&ada, &format!("POST {room}/members/{}/kick", id(&leaver)), Value::Null).await;
-    server.admin(&["disable", "leaver"], "");
-    assert_eq!(restore(&mut server), (Vec::new(), String::new()));
-
-    let sign_in = async |name| server.rest().sign_in(name, PASSWORD).await;
-    let (ada, gus) = (sign_in("ada").await.unwrap(), sign_in("gus").await.unwrap());
-    assert!(sign_in("leaver").await.is_err());
-    assert!(done(&ada, "GET /v1/admin/users", Value::Null).await.to_string().contains("leaver"));
-    let read = format!("GET {room}/entries?after=0");
-    assert!(ask_with(&server, &token, &read, &json!({})).await.1.to_string().contains("Early secret"));
-    for (user, is_owner) in [(&gus, false), (&ada, true)] {
-        ask(user, &format!("DELETE {room}"), Value::Null).await;
-        assert_eq!(ask(&gus, &read, Value::Null).await.body.to_string().contains("Early secret"), !is_owner);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_successor_is_reported_and_no_guest_takes_their_place() {
     let mut server = Server::start(&[]);
     let leaver = server.administrator("leaver").await;
@@ -104,6 +73,8 @@ async fn a_lost_successor_is_reported_and_no_guest_takes_their_place() {
         done(&heir, &format!("POST {room}/members/{}/kick", id(&leaver)), Value::Null).await;
     }
     server.admin(&["disable", "leaver"], "");
+    let rehearsal = server.output(&["admin", "restore", "backup.db", "--in-place", "--dry-run"], "");
+    assert!(String::from_utf8(rehearsal.stderr).unwrap().contains("nothing was changed"));
     let (differences, errors) = restore(&mut server);
 
     let expected = [
@@ -122,82 +93,6 @@ async fn a_lost_successor_is_reported_and_no_guest_takes_their_place() {
     let gus = server.rest().sign_in("gus", PASSWORD).await.unwrap();
     ask(&gus, &format!("DELETE {guests}"), Value::Null).await;
     assert_eq!(done(&gus, &format!("GET {guests}"), Value::Null).await["name"], "guests");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_lost_successor_has_received_can_be_handed_over_again() {
-    let mut server = Server::start(&[]);
-    let (leaver, max) = (server.user("leaver").await, server.user("max").await);
-    let room = private_room(&server, &leaver, "plans", &["max"]).await;
-    create_bot(&leaver, "helper").await;
-    done(&leaver, &format!("POST {room}/hooks"), json!({ "name": "Alerts" })).await;
-    server.admin(&["backup", "backup.db"], "");
-
-    server.user("heir").await;
-    server.admin(&["hand-over", "leaver", "heir"], "");
-    server.admin(&["disable", "leaver"], "");
-    let (differences, _) = restore(&mut server);
-    assert!(differences.contains(&"member plans max member owner".to_owned()), "{differences:?}");
-    let handed_over = server.admin(&["hand-over", "leaver", &id(&max)], "").pop().unwrap();
-    assert_eq!([&handed_over["bots"], &handed_over["webhooks"]], [1, 1]);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn closed_reports_and_withdrawn_profiles_are_not_shown_again() {
-    let mut server = Server::start(&[]);
-    let (ada, pest) = (server.administrator("ada").await, server.user("pest").await);
-    let room = pest.create_room("plans").await.unwrap();
-    done(&ada, &format!("POST /v1/rooms/{room}/join"), Value::Null).await;
-    let insult = json!({ "kind": "message", "body": { "text": "An insult" } });
-    let entries = format!("/v1/rooms/{room}/entries");
-    let sent: Value = pest.fetch(HttpMethod::POST, &entries, Some(insult)).await.unwrap();
-    let entry = format!("{entries}/{}", sent["seq"]);
-    done(&ada, &format!("POST {entry}/report"), json!({})).await;
-    let call_oneself = async |name: &str| {
-        pest.fetch::<Value>(HttpMethod::PATCH, "/v1/me", Some(json!({ "display_name": name }))).await.unwrap()
-    };
-    call_oneself("Another insult").await;
-    let shown = async |ada: &Rest| {
-        let reports = done(ada, "GET /v1/reports", Value::Null).await;
-        format!("{reports} {}", done(ada, &format!("GET /v1/users/{}", id(&pest)), Value::Null).await)
-            .matches("insult")
-            .count()
-    };
-    assert!(shown(&ada).await >= 2);
-    server.admin(&["backup", "backup.db"], "");
-
-    call_oneself("Pest").await;
-    done(&ada, &format!("DELETE {}", entry.replace("rooms", "reports").replace("/entries", "")), Value::Null)
-        .await;
-    assert_eq!(restore(&mut server), (Vec::new(), String::new()));
-    assert_eq!(shown(&server.rest().sign_in("ada", PASSWORD).await.unwrap()).await, 0);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_who_is_added_again_reads_no_more_history_than_before() {
-    let mut server = Server::start(&[]);
-    let (ann, eve) = (server.user("ann").await, server.user("eve").await);
-    let opened = private_room(&server, &ann, "opened", &[]).await;
-    let closed_again = private_room(&server, &ann, "closed", &[]).await;
-    server.admin(&["backup", "backup.db"], "");
-
-    let set_visibility = async |room: &str, visibility: &str| {
-        ann.fetch::<Value>(HttpMethod::PATCH, room, Some(json!({ "visibility": visibility }))).await.unwrap()
-    };
-    for room in [&opened, &closed_again] {
-        set_visibility(room, "public").await;
-        done(&eve, &format!("POST {room}/join"), Value::Null).await;
-    }
-    set_visibility(&closed_again, "private").await;
-    let (differences, errors) = restore(&mut server);
-
-    assert_eq!(differences, ["member closed eve member null", "reads_from closed null 4 1"], "{errors}");
-    let eve = server.rest().sign_in("eve", PASSWORD).await.unwrap();
-    assert!(done(&eve, "GET /v1/rooms", Value::Null).await.to_string().contains("opened"));
-    for room in [opened, closed_again] {
-        let entries = ask(&eve, &format!("GET {room}/entries?after=0"), Value::Null).await;
-        assert!(!entries.body.to_string().contains("Early secret"));
-    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -344,33 +239,6 @@ async fn a_leaked_root_of_api_keys_does_not_come_back() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deletion_of_what_is_gone_anyway_leaves_no_difference() {
-    let mut server = Server::start(&[]);
-    let (ada, bob) = (server.user("ada").await, server.user("bob").await);
-    let room = private_room(&server, &ada, "plans", &["bob"]).await;
-    let send = async |by: &Rest, kind: &str, target: &Value| {
-        let body = if kind == "deletion" { json!({}) } else { json!({ "text": "Withdrawn" }) };
-        let entry = json!({ "kind": kind, "target": target, "body": body });
-        done(by, &format!("POST {room}/entries"), entry).await["seq"].take()
-    };
-    let (erased, edited) =
-        (send(&bob, "message", &Value::Null).await, send(&ada, "message", &Value::Null).await);
-    let edit = send(&ada, "edit", &edited).await;
-    server.admin(&["erase-user", "bob", "--yes"], "");
-    server.admin(&["backup", "backup.db"], "");
-
-    for target in [&erased, &edit, &edited] {
-        send(&ada, "deletion", target).await;
-    }
-    let rehearsal = server.admin(&["restore", "backup.db", "--in-place", "--dry-run"], "");
-    assert_eq!(rehearsal.last().unwrap()["repeated"]["deleted_messages"], 1, "only the edited message");
-    assert_eq!(restore(&mut server), (Vec::new(), String::new()));
-    let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
-    let entries = done(&ada, &format!("GET {room}/entries?after=0"), Value::Null).await.to_string();
-    assert!(entries.contains("Early secret") && !entries.contains("Withdrawn"), "{entries}");
-}
-
 #[tokio::test]
 async fn neither_an_erased_user_of_a_lost_import_nor_an_ended_streamed_message_comes_back() {
     let mut server = Server::start(&[]);
@@ -396,65 +264,4 @@ async fn neither_an_erased_user_of_a_lost_import_nor_an_ended_streamed_message_c
     assert_eq!(unfinished, [Ok(1), Ok(0)]);
     server.run();
     assert_eq!(server.import(&["own.jsonl"])["messages"], 1);
-}
-
-#[tokio::test]
-async fn a_mute_a_pause_and_a_removed_job_title_are_repeated() {
-    let mut server = Server::start(&[]);
-    let ada = server.user("ada").await;
-    let room = private_room(&server, &ada, "plans", &[]).await;
-    done(&ada, "PATCH /v1/me", json!({ "title": "Intern" })).await;
-    server.admin(&["backup", "backup.db"], "");
-    let tomorrow = UNIX_EPOCH.elapsed().unwrap().as_secs() * 1_000 + 86_400_000;
-    done(&ada, &format!("PUT {room}/notifications"), json!({ "level": "nothing" })).await;
-    done(&ada, "PATCH /v1/me/notifications", json!({ "paused_until": tomorrow })).await;
-    done(&ada, "PATCH /v1/me", json!({ "title": "" })).await;
-    restore(&mut server);
-
-    let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
-    let settings = done(&ada, "GET /v1/me/notifications", Value::Null).await;
-    assert_eq!(
-        json!([settings["rooms"][0]["level"], settings["paused_until"]]),
-        json!(["nothing", tomorrow])
-    );
-    assert!(done(&ada, "GET /v1/me", Value::Null).await["title"].is_null());
-}
-
-#[tokio::test]
-async fn changes_of_drafts_groups_and_emoji_are_repeated() {
-    let mut server = Server::start(&[]);
-    let ada = server.user("ada").await;
-    server.admin(&["appoint", "ada"], "");
-    let (sent, unsent) =
-        (private_room(&server, &ada, "sent", &[]).await, private_room(&server, &ada, "unsent", &[]).await);
-    let draft = done(&ada, &format!("PUT {sent}/draft"), json!({ "body": { "text": "Sent" } })).await;
-    done(&ada, "PUT /v1/admin/user-groups/old", json!({ "members": [id(&ada)] })).await;
-    let token = format!("Bearer {}", ada.session().access_token);
-    let add_emoji = async |name: &str| {
-        let path = format!("/v1/admin/emoji/{name}");
-        let emoji = uploads::ask(&server, ("POST", &path), &[("authorization", &token)], GIF).await.json();
-        format!("/v1/emoji-pictures/{}", emoji["picture"].as_str().unwrap())
-    };
-    let deleted = add_emoji("rude").await;
-    server.admin(&["backup", "backup.db"], "");
-    let (added, newcomer) = (add_emoji("rook").await, server.user("bob").await);
-    done(&ada, "DELETE /v1/admin/emoji/rude", Value::Null).await;
-    done(&ada, "DELETE /v1/admin/user-groups/old", Value::Null).await;
-    done(&ada, "PUT /v1/admin/user-groups/new", json!({ "members": [id(&ada), id(&newcomer)] })).await;
-    done(&ada, &format!("DELETE {sent}/draft?base={}", draft["version"].as_str().unwrap()), Value::Null)
-        .await;
-    done(&ada, &format!("PUT {unsent}/draft"), json!({ "body": { "text": "Unsent" } })).await;
-    let before = done(&ada, "GET /v1/me/drafts", Value::Null).await;
-    restore(&mut server);
-
-    let ada = server.rest().sign_in("ada", PASSWORD).await.unwrap();
-    let after = done(&ada, "GET /v1/me/drafts", Value::Null).await;
-    assert_eq!(after["items"], before["items"]);
-    assert_ne!(after["incarnation"], before["incarnation"]);
-    let groups = done(&ada, "GET /v1/user-groups", Value::Null).await;
-    assert_eq!(groups["items"], json!([{ "name": "new", "description": "", "members": [id(&ada)] }]));
-    assert_eq!(done(&ada, "GET /v1/emoji", Value::Null).await["items"][0]["name"], "rook");
-    for (picture, status) in [(deleted, 404), (added, 200)] {
-        assert_eq!(uploads::ask(&server, ("GET", &picture), &[], &[]).await.status, status);
-    }
 }
