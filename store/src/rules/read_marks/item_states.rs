@@ -1,5 +1,5 @@
 //! The inbox items whose state does not follow from a read mark: those that a mark has passed although they were never shown, and
-//! those that the user has ticked off before the mark has reached them. Reading a room in order stores nothing here.
+//! those that the user has ticked off. Reading a room in order stores nothing here.
 
 use protocol::{Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,8 @@ use crate::{
 
 /// How long an inbox keeps an entry, and the state of an item: 30 days.
 pub const KEPT_FOR: Millis = 30 * 24 * 60 * 60 * 1_000;
-/// Most states of one user in one room. Beyond it, the oldest items follow the read mark again.
+/// Most states of one user in one room. Beyond it, the oldest items follow the read mark again, first those for which that changes
+/// nothing.
 pub const MAX_STATES: usize = 500;
 
 /// The states of one user's items in one room. Its JSON is a stored format.
@@ -32,6 +33,9 @@ pub(crate) struct ItemState {
     pub(crate) is_unread: bool,
     /// When the state was set.
     pub(crate) at: Millis,
+    /// Whether it is ticked off, and its read mark has passed it too. It is stored only so that a late request can't keep the item new.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_passed: bool,
 }
 
 impl Record for ItemStates {
@@ -76,12 +80,24 @@ impl ItemStates {
     }
 
     pub(crate) fn set(&mut self, seq: Seq, is_unread: bool, at: Millis) {
-        let state = ItemState { seq, is_unread, at };
+        let state = ItemState { seq, is_unread, at, is_passed: false };
         match self.place_of(seq) {
             Ok(place) if self.items[place].is_unread == is_unread => {}
             Ok(place) => self.items[place] = state,
             Err(place) => self.items.insert(place, state),
         }
+    }
+
+    /// The items whose states may differ from what their read marks say.
+    pub(crate) fn deviating(&self) -> impl Iterator<Item = Seq> {
+        self.items.iter().filter(|item| !item.is_passed).map(|item| item.seq)
+    }
+
+    /// Keeps at most [`MAX_STATES`].
+    pub(crate) fn trim(&mut self) {
+        let excess = self.items.len().saturating_sub(MAX_STATES);
+        let removed = self.items.extract_if(.., |item| item.is_passed).take(excess).count();
+        self.items.drain(..excess - removed);
     }
 
     fn place_of(&self, seq: Seq) -> Result<usize, usize> {

@@ -270,6 +270,25 @@ async fn skipped_mentions_and_replies_stay_new_until_the_room_is_marked_as_read(
 }
 
 #[tokio::test]
+async fn a_late_request_to_keep_an_item_does_not_undo_its_tick() {
+    let scene = Scene::new().await;
+    let [finished, early, late] =
+        [scene.mention(&scene.ann).await, scene.mention(&scene.ann).await, scene.mention(&scene.ann).await];
+    let keep = |upto| json!({ "keep": { "after": scene.question, "upto": upto } });
+    scene.change(json!({ "done": [early] })).await;
+    assert_eq!(scene.change(keep(finished)).await, json!([[finished, true], [early, false]]));
+    scene.read(late).await;
+    scene.change(json!({ "done": [late], "done_upto": finished })).await;
+
+    assert_eq!(scene.change(keep(late)).await, json!([]));
+    assert_eq!(
+        states_in(&scene.page(&scene.ann, "").await),
+        json!([[late, false], [early, false], [finished, false]])
+    );
+    assert_eq!(scene.change(json!({ "unread": [early] })).await, json!([[early, true]]));
+}
+
+#[tokio::test]
 async fn a_slow_change_keeps_the_states_of_entries_that_have_arrived_meanwhile() {
     let (store, (auth, settings)) = (Arc::new(MemoryStore::new()), lenient());
     let scene = Scene::on(server_on(store.clone(), auth, settings).await).await;

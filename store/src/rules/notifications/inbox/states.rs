@@ -50,7 +50,7 @@ impl Skipped {
 /// A change of a user's items in one room. Its parts apply in this order.
 #[derive(Debug, Clone, Default)]
 pub struct Change {
-    /// The items up to this entry that were kept new follow their read marks again.
+    /// The items up to this entry that were kept new are ticked off, unless their read marks have yet to pass them.
     pub done_upto: Option<Seq>,
     /// The mentions and replies among these entries stay new, unless they are ticked off.
     pub keep: Option<Skipped>,
@@ -62,8 +62,11 @@ pub struct Change {
 
 impl Change {
     /// `kept`: the items among the skipped entries.
-    fn apply(&self, states: &mut ItemStates, kept: &[Seq], now: Millis) {
-        states.items.retain(|item| !item.is_unread || Some(item.seq) > self.done_upto);
+    fn apply(&self, states: &mut ItemStates, kept: &[Seq], is_after_mark: impl Fn(Seq) -> bool, now: Millis) {
+        let finished = states.items.extract_if(.., |item| item.is_unread && Some(item.seq) <= self.done_upto);
+        for seq in Vec::from_iter(finished.map(|item| item.seq).filter(|seq| !is_after_mark(*seq))) {
+            states.set(seq, false, now);
+        }
         for seq in kept {
             states.set(*seq, states.is_unread(*seq).unwrap_or(true), now);
         }
@@ -101,9 +104,9 @@ pub async fn change(
         Some(skipped) => candidates(readable, user, skipped, now).await?,
         None => Vec::new(),
     };
-    let stored = states.items.iter().map(|item| item.seq);
+
     let named = change.done.iter().chain(&change.unread).chain(&candidates).copied();
-    let examined: BTreeSet<Seq> = stored.chain(named).collect();
+    let examined: BTreeSet<Seq> = states.deviating().chain(named).collect();
     let (items, blocked) =
         items_and_blocks(readable, user, &Vec::from_iter(examined.iter().copied())).await?;
     let item = |seq: Seq| items.iter().find(|item| item.entry.entry.seq == seq);
@@ -118,13 +121,13 @@ pub async fn change(
     let apply = |stored: Option<ItemStates>| {
         let old = stored.unwrap_or(ItemStates::none(user, room)).without_expired(now);
         states = old.clone();
-        change.apply(&mut states, &kept, now);
-        // A state goes when its item is gone, or is done by its read mark, too.
-        states.items.retain(|state| {
-            !examined.contains(&state.seq)
-                || item(state.seq).is_some_and(|item| state.is_unread || item.is_after_mark)
-        });
-        states.items.drain(..states.items.len().saturating_sub(MAX_STATES));
+        let is_after_mark = |seq| item(seq).is_some_and(|item| item.is_after_mark);
+        change.apply(&mut states, &kept, is_after_mark, now);
+        states.items.retain(|state| !examined.contains(&state.seq) || item(state.seq).is_some());
+        for state in states.items.iter_mut().filter(|state| examined.contains(&state.seq)) {
+            state.is_passed = !state.is_unread && !is_after_mark(state.seq);
+        }
+        states.trim();
         (states != old).then(|| states.clone())
     };
     let is_changed = Records::new(store).change(ItemStates::none(user, room).key(), apply).await?.is_some();
@@ -148,7 +151,7 @@ pub async fn page(
         if place == PAGE_ROOMS || items.len() >= PAGE_ITEMS {
             return Ok(StatesPage { items, next: Some(states.room) });
         }
-        let seqs = Vec::from_iter(states.items.iter().map(|item| item.seq));
+        let seqs = Vec::from_iter(states.deviating());
         if !seqs.is_empty()
             && let Some(readable) = Readable::if_any(store, user, ReadAs::Member, states.room).await?
         {
