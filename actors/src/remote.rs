@@ -28,6 +28,7 @@ pub(crate) mod forwarder;
 pub(crate) mod losses;
 pub(crate) mod proxy;
 pub(crate) mod receipts;
+mod relayed;
 mod retries;
 pub(crate) mod rpc;
 pub(crate) mod servers;
@@ -48,6 +49,7 @@ use self::{
     forwarder::Forwarder,
     losses::Losses,
     receipts::ReceiptSampler,
+    relayed::Relayed,
     retries::Retries,
     rpc::PendingCalls,
     servers::ServerExchange,
@@ -92,6 +94,7 @@ pub(crate) struct RemoteNodes {
     pub(crate) losses: Losses,
     pub(crate) silence: Silence,
     outgoing: Mutex<Outgoing>,
+    relayed: Relayed,
 }
 
 impl RemoteNodes {
@@ -110,6 +113,7 @@ impl RemoteNodes {
             servers: ServerExchange::default(),
             feeds: FeedExchange::default(),
             losses: Losses::default(),
+            relayed: Relayed::default(),
             silence: Silence::default(),
             outgoing: Mutex::default(),
         })

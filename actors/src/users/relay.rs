@@ -28,14 +28,16 @@ impl Users {
         }
     }
 
-    /// Announces a message to the other nodes of a user.
+    /// Announces a message to the other nodes of a user. If their home fails, it may arrive twice.
     pub(super) fn send_to_nodes_of(&self, user: UserId, message: &PeerMessage<'_>) {
         match self.settled_home(user) {
             _ if self.remote.peers().is_none() => {}
             Location::Local => self.map.relay(user, message.encode().into(), None),
             Location::Remote(home) => {
-                let message = PeerMessage::ForUser { user: RawId(user), message: &message.encode() };
-                self.remote.announce_to(home, &message.encode().into());
+                let message = message.encode();
+                let for_user = PeerMessage::ForUser { user: RawId(user), message: &message };
+                self.remote.announce_to(home, &for_user.encode().into());
+                self.remote.note_relayed(home, message.into());
             }
             Location::Unknown => self.remote.announce(message),
         }

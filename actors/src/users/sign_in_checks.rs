@@ -114,7 +114,7 @@ impl Users {
         // The users of backends have no stored sign-ins.
         Ok(BackendId::of_user(user).is_some()
             || store
-                .sign_in(session.device)
+                .committed_sign_in(session.device)
                 .await?
                 .is_some_and(|one| one.expires_at > self.environment.clock.now()))
     }

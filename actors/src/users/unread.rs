@@ -308,6 +308,7 @@ impl UnreadActor {
         for loss in self.remote.losses.take_due(now) {
             self.sources.owners.summaries.outdate(loss);
             self.remote.feeds.cluster_changed(true);
+            self.remote.repeat_relayed(loss);
             state.repair(loss, now);
             if let Loss::Of(failed, _) = loss {
                 self.remote.report_failed_substitute(failed);

@@ -1,5 +1,6 @@
 //! Whatever happens to rooms, links and nodes, sessions are shown what the store would count.
 
+use protocol::server::DraftChanged;
 use rookery_test_support::Random;
 use store::{Members, RoomLog, rules::removal::retention::RetentionPolicy, traits::log::BUCKET_ROWS};
 
@@ -210,4 +211,25 @@ async fn what_retention_has_removed_is_not_unread() {
     for _ in 0..2 {
         assert_eq!(cluster.first_counts(2).await[&room(0)].0, left);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn changes_that_a_failed_home_has_not_passed_on_reach_the_users_devices() {
+    let mut cluster = Cluster::with_rooms(1).await;
+    cluster.place(&[peer(3)]);
+    cluster.place(&[peer(3)]); // so that no home has just moved
+    let bob = cluster.device(1, BOB).await;
+    cluster.at(2).users.preferences_changed(BOB);
+    sleep(SETTLE).await;
+    cluster.net.cut(peer(1), peer(3), Cut::Loses);
+    let draft = DraftChanged { room: room(0), thread: None, version: None };
+    cluster.at(2).users.draft_changed(BOB, &draft);
+    cluster.at(2).users.preferences_changed(BOB);
+    sleep(Duration::from_secs(1)).await;
+    let heard = || (bob.sees.drafts.lock().unwrap().len(), bob.sees.changes.lock().unwrap().len());
+    assert_eq!(heard(), (0, 1));
+
+    cluster.crash(3);
+    sleep(SETTLE).await;
+    assert_eq!(heard(), (1, 2), "the earlier change is not repeated");
 }
