@@ -2,7 +2,7 @@
 
 pub mod names;
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashSet, ops::RangeInclusive, sync::Arc};
 
 use files::ContentKey;
 use protocol::{Entry, ErrorCode, Kind, RoomId, Seq, entry::RoomChange};
@@ -19,7 +19,6 @@ use store::{
 };
 
 use crate::{
-    Progress,
     audit::{Action, Audit},
     error::Error,
     file_service::key_of,
@@ -131,22 +130,20 @@ impl Inspection {
         Ok(self.store.heads(rooms).await?)
     }
 
-    /// Passes a room's whole log to the operator, each entry as its sender sees it.
-    pub async fn export_room(&self, room: RoomId, output: &dyn Progress<Entry>) -> Result<(), Error> {
+    /// Records that the operator exports a room. Returns the sequence numbers of its log.
+    pub async fn begin_export(&self, room: RoomId) -> Result<RangeInclusive<Seq>, Error> {
         let head = self.store.heads(&[room]).await?.first().copied().unwrap_or(0);
         if head == 0 && self.store.room(room).await?.is_none() {
             return Err(Error::new(ErrorCode::NotFound, format!("there is no room {room}")));
         }
         self.audit.try_record(Principal::Operator.action(Action::RoomExported, room)).await?;
-        let mut after = self.store.retention_state(room).await?.first() - 1;
-        while after < head {
-            let rows = self.store.rows_after(room, after, head, PAGE).await?;
-            after = rows.last().map_or(head, |last| last.seq);
-            for row in &rows {
-                output.report(to_entry(row, Some(row.from))).await;
-            }
-        }
-        Ok(())
+        Ok(self.store.retention_state(room).await?.first()..=head)
+    }
+
+    /// The first of these entries, each as its sender sees it.
+    pub async fn entries(&self, room: RoomId, seqs: &RangeInclusive<Seq>) -> Result<Vec<Entry>, Error> {
+        let rows = self.store.rows_after(room, seqs.start() - 1, *seqs.end(), PAGE).await?;
+        Ok(rows.iter().map(|row| to_entry(row, Some(row.from))).collect())
     }
 
     /// The bytes that files use, from the table of files itself, and the files whose bytes are not among `stored`.

@@ -1,5 +1,5 @@
-//! What users and operators can do outside a WebSocket session. Each operation exists once, as a method that is told who is acting,
-//! applies the rules, and writes the activity log. This crate knows nothing of HTTP.
+//! What users and operators can do outside a WebSocket session. Each operation exists once, as a method that applies the rules and writes
+//! the activity log. One that is not told who is acting relies on the permission of its route. This crate knows nothing of HTTP.
 //!
 //! The operations are divided into *subjects*, such as [`accounts`] or [`drafts`]. A subject is a module with one type, which holds only what it
 //! uses. [`Operations::new`] creates them from the lowest to the highest. Each can hold only those before it, so their calls run one way.

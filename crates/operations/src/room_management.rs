@@ -1,4 +1,4 @@
-//! What users do with a room. The room's actor checks each of these requests.
+//! What users do with a room. The room's actor has the last word on each change.
 //!
 //! `creation` and `groups` create rooms, `members` changes memberships, `invites` manages invitation links, and `archive` makes a room
 //! read-only. `by_administrators` and `all_invites` are for the administrators of the server.

@@ -89,7 +89,7 @@ impl SearchNames {
         rooms.retain(|room| !not_in.contains(room));
         has_all_rooms &= rooms.len() <= MAX_ROOMS;
         let rooms: BTreeSet<RoomId> = rooms.into_iter().take(MAX_ROOMS).collect();
-        // Known without asking. The finder looks up the self.
+        // Known without asking. The finder looks up the rest.
         let limited = joined.iter().filter(|mine| {
             mine.room.history == HistoryAccess::SinceJoined && rooms.contains(&mine.room.room)
         });

@@ -179,9 +179,7 @@ impl AdminService {
                 Ok(self.backends.remove_staff(Operator, &backend, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListRooms => self.list_rooms(output).await,
-            AdminRequest::ExportRoom { room } => {
-                Ok(self.inspection.export_room(room, &Printed(output)).await?)
-            }
+            AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,
             AdminRequest::SetRetention { room, max_age_days, max_entries, default } => {
                 let policy = (!default).then(|| settings::retention(max_age_days, max_entries));
@@ -303,6 +301,19 @@ impl AdminService {
                     "archived": room.archived,
                 });
                 send_item(output, line).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn export(&self, room: RoomId, output: &OutputSender) -> Result<()> {
+        let mut seqs = self.inspection.begin_export(room).await?;
+        while !seqs.is_empty() {
+            let entries = self.inspection.entries(room, &seqs).await?;
+            let Some(last) = entries.last() else { break };
+            seqs = last.seq + 1..=*seqs.end();
+            for entry in &entries {
+                send_item(output, json!(entry)).await?;
             }
         }
         Ok(())

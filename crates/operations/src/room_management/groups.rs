@@ -20,7 +20,7 @@ use crate::{error::Error, people::strangers::Admission, room_management::RoomMan
 
 /// Fewest other people: one is written to in a direct room.
 const FEWEST_OTHERS: usize = 2;
-/// Conversations of the same people whose members have changed since. After that many, the last one is used.
+/// Conversations of the same people whose members have changed since. After that many, a new one is refused.
 const CHANGED: u8 = 16;
 /// Unanswered invitations to a group. More than it has places, because nobody can withdraw them.
 const MOST_INVITED: usize = 2 * GROUP_MEMBERS;

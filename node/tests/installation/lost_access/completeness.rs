@@ -1,4 +1,4 @@
-//! A new state or kind of account, a new issued thing or a new kind of document does not compile until it has its place in the table.
+//! A new state or kind of account, a new issued thing or a new kind of document fails this test until it has its place in the table.
 
 use protocol::UserId;
 use store::{

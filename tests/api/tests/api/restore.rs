@@ -168,7 +168,7 @@ async fn a_member_who_is_added_again_reads_no_more_history_than_before() {
     server.change_room(&ann, closed_again, json!({ "visibility": "private" })).await;
     let (server, differences) = restore(&server, backup).await;
 
-    assert_eq!(differences[..2], ["member closed eve member null", "reads_from closed null 4 1"]);
+    assert_eq!(differences, ["member closed eve member null", "reads_from closed null 4 1"]);
     let eve = server.sign_in("eve").await;
     assert_eq!(server.room_names(&eve).await, ["opened"]);
     for room in [opened, closed_again] {
