@@ -4,12 +4,14 @@
 //!
 //! * `protocol`: states and transitions, with a deliberate bug in each [`Variant`];
 //! * `owner` and `store`: the effects of the transitions;
-//! * `explore`: breadth-first search up to a bound, then seeded random walks beyond it.
+//! * `explore`: breadth-first search up to a bound, then seeded random walks beyond it;
+//! * `quorum_reads`: a separate model of readers who use no Paxos.
 //!
 //! The protocol must pass, and each variant with a bug must be caught. Otherwise the check proves nothing.
 
 mod explore;
 mod protocol;
+mod quorum_reads;
 
 use self::{
     explore::{breadth_first, walks},

@@ -1,6 +1,7 @@
 //! Responses that Cassandra never gives. [`rules`] tests what ScyllaDB refuses, and [`settings`] how the store deals with its versions
-//! and grants. The test here forges an overloaded coordinator and an unknown error.
+//! and grants. [`quorum_reads`] counts the requests of a reader. The test here forges an overloaded coordinator and an unknown error.
 
+mod quorum_reads;
 mod rules;
 mod settings;
 

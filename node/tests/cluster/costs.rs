@@ -220,7 +220,7 @@ async fn the_actions_of_a_web_client_take_few_requests() {
                 .await;
             assert!(page.entries.len() >= 3);
         };
-        meter.assert(action, (requests, 1), page).await;
+        meter.assert(action, (requests, 0), page).await;
     }
     assert_eq!(meter.database.refusals(), [""; 0]);
 }

@@ -10,7 +10,7 @@ mod row_ranges;
 
 use protocol::{Incarnation, RoomId, Seq};
 
-pub(crate) use self::operations::newest_bucket_near;
+pub(crate) use self::operations::readable_end_near;
 pub use self::operations::{AppendPermit, ReadTask, RoomLog, newest_bucket};
 pub use crate::records::{
     counts::LogCounts,
@@ -57,6 +57,25 @@ pub struct BucketHeader {
 impl BucketHeader {
     /// Whether the bucket is full. `bucket` is its number.
     pub const fn is_full(&self, bucket: u64) -> bool {
+        self.end().is_full(bucket)
+    }
+
+    /// The part that readers need.
+    pub const fn end(&self) -> BucketEnd {
+        BucketEnd { last_seq: self.last_seq, marks_upto: self.marks_upto, member_seq: self.member_seq }
+    }
+}
+
+/// Where a bucket ends. The fields are those of its [`BucketHeader`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BucketEnd {
+    pub(crate) last_seq: Seq,
+    pub(crate) marks_upto: Seq,
+    pub(crate) member_seq: Seq,
+}
+
+impl BucketEnd {
+    const fn is_full(self, bucket: u64) -> bool {
         self.last_seq >= (bucket + 1) * BUCKET_ROWS
     }
 }

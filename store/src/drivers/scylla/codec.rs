@@ -16,7 +16,7 @@ use crate::{
     StoreError,
     traits::{
         enum_names::NamedEnum,
-        log::{Append, BucketHeader, MessageCounts, Row},
+        log::{Append, BucketEnd, BucketHeader, MessageCounts, Row},
         members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
     },
 };
@@ -70,6 +70,30 @@ pub(super) type LogColumns = (
     Option<u64>,
     Option<Seq>,
 );
+
+/// A log row as columns, and the [`BucketEnd`] of its bucket.
+pub(super) type EndColumns = (
+    Seq,
+    u64,
+    WriterId,
+    u64,
+    UserId,
+    Millis,
+    String,
+    Option<Seq>,
+    Option<String>,
+    i64,
+    Option<u64>,
+    Option<u64>,
+    Seq,
+    Seq,
+    Seq,
+);
+
+/// The sequence number of such a row, and that end.
+pub(super) fn bucket_end(&(seq, .., last_seq, marks_upto, member_seq): &EndColumns) -> (Seq, BucketEnd) {
+    (seq, BucketEnd { last_seq, marks_upto, member_seq })
+}
 
 /// Converts log rows and verifies their checksums. Also returns the static column; 0 without rows.
 pub(super) fn log_rows(room: RoomId, found: Vec<LogColumns>) -> Result<(Vec<Row>, Seq), StoreError> {

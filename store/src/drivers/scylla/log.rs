@@ -9,7 +9,7 @@ use scylla::statement::prepared::PreparedStatement;
 
 use super::{
     Core, FAN_OUT, ScyllaStore, batch_values,
-    codec::{AppendValues, header, int, limit, log_rows, position},
+    codec::{AppendValues, EndColumns, bucket_end, header, int, limit, log_rows, position},
     lists_by_bucket, read_each,
     shared_reads::RowRange,
 };
@@ -19,12 +19,15 @@ use crate::{
     rules::read_marks::unread::{NEWEST_ROWS, counts_from_each},
     traits::{
         log::{
-            Append, AppendPermit, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS,
-            RetentionState, Row, WriterMark, bucket_of, check_erasure,
+            Append, AppendPermit, Appended, BUCKET_ROWS, BucketEnd, BucketHeader, CasOutcome, LogCounts,
+            RECENT_ROWS, RetentionState, Row, WriterMark, bucket_of, check_erasure,
         },
         members::DerivedUpdates,
     },
 };
+
+/// The newest rows that are read with the end of a bucket. In a quiet room, they include all above `marks_upto`.
+const CHECKED_ROWS: usize = 8;
 
 impl Core {
     async fn header(
@@ -34,6 +37,26 @@ impl Core {
         bucket: u64,
     ) -> Result<Option<BucketHeader>, StoreError> {
         self.first(query, (room.to_bytes(), int(bucket))).await?.map_or(Ok(None), header)
+    }
+
+    /// The end of a bucket by quorum reads; `None` unless they also find all rows that may belong to an append in progress.
+    ///
+    /// Such an append may be on one replica only, so a later quorum could lack its rows. Reading them copies them to a quorum. The rows up to
+    /// `marks_upto` belong to appends that were answered. `store/tests/model/quorum_reads.rs` checks this.
+    async fn complete_end(&self, room: RoomId, bucket: u64) -> Result<Option<BucketEnd>, StoreError> {
+        let values = (room.to_bytes(), int(bucket), limit(CHECKED_ROWS));
+        let newest: Vec<EndColumns> = self.rows(&self.statements.log_readable_end, values).await?;
+        let Some((_, end)) = newest.first().map(bucket_end) else { return Ok(None) };
+        let answered = end.marks_upto.max(bucket * BUCKET_ROWS);
+        let expected = (answered + 1..=end.last_seq).rev();
+        let found = newest.iter().zip(expected).take_while(|(row, seq)| bucket_end(row).0 == *seq).count();
+        let upto = end.last_seq - found as u64;
+        if upto <= answered {
+            return Ok(Some(end));
+        }
+        let missing = (upto - answered) as usize;
+        let (older, _) = self.rows_of_bucket(room, bucket, answered, upto, missing).await?;
+        Ok((older.len() == missing).then_some(end))
     }
 
     /// The result of a write whose condition was not met, with the current header.
@@ -230,6 +253,16 @@ impl RoomLog for ScyllaStore {
 
     async fn committed_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
         self.core.header(&self.core.statements.log_header_quorum, room, bucket).await
+    }
+
+    async fn readable_end(&self, room: RoomId, bucket: u64) -> Result<Option<BucketEnd>, StoreError> {
+        match self.core.complete_end(room, bucket).await {
+            // Other reads may have copied only a part of a row. The serial read completes its append.
+            Ok(None) | Err(StoreError::Corrupt(_)) => {
+                Ok(self.bucket_header(room, bucket).await?.map(|header| header.end()))
+            }
+            found => found,
+        }
     }
 
     async fn create_bucket(

@@ -136,6 +136,10 @@ statements! {
     log_end: Read =
         "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, dev_upto
          FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
+    // With all columns of the rows, because a read repairs only what it selects.
+    log_readable_end: Read =
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq, dev_upto, member_seq
+         FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
     head: Read = "SELECT bucket, oldest, emptied, expired FROM {ks}.room_head WHERE room = ?";
     put_head: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET bucket = ? WHERE room = ?";
     put_oldest: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET oldest = ? WHERE room = ?";

@@ -6,7 +6,7 @@ use protocol::{Entry, RoomId, Seq, entry::Mask};
 
 use crate::{
     Store, StoreError,
-    traits::log::{BucketHeader, Row, bucket_of},
+    traits::log::{BucketEnd, Row, bucket_of},
 };
 
 /// Rows per query.
@@ -24,8 +24,8 @@ pub(crate) struct LogEnd {
 }
 
 impl LogEnd {
-    pub(crate) const fn of(header: &BucketHeader) -> Self {
-        Self { deletions_upto: header.marks_upto, head: header.last_seq }
+    pub(crate) const fn of(end: BucketEnd) -> Self {
+        Self { deletions_upto: end.marks_upto, head: end.last_seq }
     }
 
     pub(crate) async fn read(store: &dyn Store, room: RoomId, head: Seq) -> Result<Self, StoreError> {

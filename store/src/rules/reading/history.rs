@@ -12,7 +12,7 @@ use crate::{
         readable::{Readable, restricted},
         reader::{ReadAs, ReadError, to_entry},
     },
-    traits::log::{DURABLE_INCARNATION, Row, newest_bucket_near},
+    traits::log::{DURABLE_INCARNATION, Row, readable_end_near},
 };
 
 /// A history page for `user`, as sent over WebSocket and REST. `limit` is restricted to `1 ..= PAGE_ENTRIES`. Without
@@ -29,11 +29,11 @@ pub async fn page(
     limit: usize,
 ) -> Result<Page, ReadError> {
     let (hint, kept) = store.log_bounds(room).await?;
-    let (_, header) = newest_bucket_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
-    let readable = Readable::at(store, user, read_as, room, &header).await?;
+    let end = readable_end_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
+    let readable = Readable::at(store, user, read_as, room, end).await?;
     let range = ReadableRange { room, lowest: readable.first().max(kept.first()), head: readable.head() };
     let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
-    let deleted = deleted_in_page(store, room, &rows, LogEnd::of(&header)).await?;
+    let deleted = deleted_in_page(store, room, &rows, LogEnd::of(end)).await?;
     let shown =
         |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), readable.first());
     Ok(Page {

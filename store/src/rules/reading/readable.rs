@@ -16,7 +16,7 @@ use crate::{
         reader::{ReadAs, ReadError, lowest_readable, to_entry},
     },
     traits::{
-        log::{BucketHeader, RetentionState, Row, newest_bucket, newest_bucket_near},
+        log::{BucketEnd, BucketHeader, RetentionState, Row, newest_bucket, readable_end_near},
         log_index::{self, EditRecord},
     },
 };
@@ -46,25 +46,25 @@ impl<'a> Readable<'a> {
         room: RoomId,
     ) -> Result<Self, ReadError> {
         let (hint, kept) = store.log_bounds(room).await?;
-        let (_, header) = newest_bucket_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
-        Ok(Self { kept: Some(kept), ..Self::at(store, user, read_as, room, &header).await? })
+        let end = readable_end_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
+        Ok(Self { kept: Some(kept), ..Self::at(store, user, read_as, room, end).await? })
     }
 
-    /// As [`Self::of`], if the header of the newest bucket was just read.
+    /// As [`Self::of`], if the end of the log was just read.
     pub(crate) async fn at(
         store: &'a dyn Store,
         user: UserId,
         read_as: ReadAs,
         room: RoomId,
-        header: &BucketHeader,
+        end: BucketEnd,
     ) -> Result<Self, ReadError> {
-        let first = lowest_readable(store, user, read_as, room, header.member_seq).await?;
-        Ok(Self { store, user: Some(user), room, first: first.max(1), kept: None, end: LogEnd::of(header) })
+        let first = lowest_readable(store, user, read_as, room, end.member_seq).await?;
+        Ok(Self { store, user: Some(user), room, first: first.max(1), kept: None, end: LogEnd::of(end) })
     }
 
     /// The whole log, for a caller who applies the rights of each reader later.
     pub(crate) fn whole(store: &'a dyn Store, room: RoomId, header: &BucketHeader) -> Self {
-        Self { store, user: None, room, first: 1, kept: None, end: LogEnd::of(header) }
+        Self { store, user: None, room, first: 1, kept: None, end: LogEnd::of(header.end()) }
     }
 
     /// The whole log, for a caller who has checked the reader's rights in another way. `None` if the room has none.

@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use protocol::{Body, Millis, RoomId, Seq, WriterId, limits::MAX_COUNTER};
 
 use super::{
-    Append, Appended, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS, RetentionState, Row, WriterMark,
-    row_ranges,
+    Append, Appended, BucketEnd, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS, RetentionState, Row,
+    WriterMark, row_ranges,
 };
 use crate::{StoreError, records::derived::DerivedUpdates};
 
@@ -68,9 +68,15 @@ pub trait RoomLog: Send + Sync {
     }
 
     /// The header of a bucket, with the effect of every conditional write that was answered before this call. Cheaper
-    /// than [`Self::bucket_header`], but may show a write that is still in progress.
+    /// than [`Self::bucket_header`], but may show a write that is still in progress, whose rows can't be read yet.
     async fn committed_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
         self.bucket_header(room, bucket).await
+    }
+
+    /// The end of a bucket after every append that was answered before this call. All rows up to it can be read. Cheaper than
+    /// [`Self::bucket_header`], but an append without an answer may take effect later, so no write may depend on its absence.
+    async fn readable_end(&self, room: RoomId, bucket: u64) -> Result<Option<BucketEnd>, StoreError> {
+        Ok(self.bucket_header(room, bucket).await?.map(|header| header.end()))
     }
 
     /// Creates a bucket if it does not exist.
@@ -234,31 +240,39 @@ pub trait RoomLog: Send + Sync {
 /// The newest bucket of a room with its header, found with a few linearizable reads; `None` if the room has no log. The
 /// header's `last_seq` is the room's head.
 ///
-/// Buckets are created in order, each one when the one before is full, and never deleted. So a bucket that is not full
-/// is the newest, and a binary search corrects an outdated hint.
-///
 /// # Errors
 /// When the store fails.
 pub async fn newest_bucket(
     log: &dyn RoomLog,
     room: RoomId,
 ) -> Result<Option<(u64, BucketHeader)>, StoreError> {
-    newest_bucket_near(log, room, log.bucket_hint(room).await?).await
+    find_newest(log.bucket_hint(room).await?, |bucket| log.bucket_header(room, bucket), |header| header.end())
+        .await
 }
 
-/// As [`newest_bucket`], if the hint is known.
-pub(crate) async fn newest_bucket_near(
+/// The [readable end](RoomLog::readable_end) of a log. `hint` is that of [`RoomLog::bucket_hint`].
+pub(crate) async fn readable_end_near(
     log: &dyn RoomLog,
     room: RoomId,
     hint: u64,
-) -> Result<Option<(u64, BucketHeader)>, StoreError> {
+) -> Result<Option<BucketEnd>, StoreError> {
+    Ok(find_newest(hint, |bucket| log.readable_end(room, bucket), |end| end).await?.map(|(_, end)| end))
+}
+
+/// Buckets are created in order, each one when the one before is full, and never deleted. So a bucket that is not full
+/// is the newest, and a binary search corrects an outdated hint.
+async fn find_newest<T: Copy, Read: Future<Output = Result<Option<T>, StoreError>>>(
+    hint: u64,
+    read: impl Fn(u64) -> Read,
+    end_of: fn(T) -> BucketEnd,
+) -> Result<Option<(u64, T)>, StoreError> {
     let mut probe = hint;
     let mut stride = 1;
-    let mut full: Option<(u64, BucketHeader)> = None;
+    let mut full: Option<(u64, T)> = None;
     let mut absent: Option<u64> = None;
     loop {
-        match log.bucket_header(room, probe).await? {
-            Some(header) if !header.is_full(probe) => return Ok(Some((probe, header))),
+        match read(probe).await? {
+            Some(header) if !end_of(header).is_full(probe) => return Ok(Some((probe, header))),
             Some(header) => full = Some((probe, header)),
             None => absent = Some(probe),
         }
