@@ -323,7 +323,6 @@ test("a room loses and gets a member, gets an owner and a retention, and is arch
 
 test("the activity log is filtered by room, person and day", async () => {
   await page.getByRole("link", { name: "Show activity" }).click();
-  await press("Show more");
   for (const text of ["Ada archived plans.", "Ada added themselves to plans.", "Ada made Bob the owner of plans.", "Bob created plans."])
     await sees(text);
   expect(await page.getByText("sent a test mail").count()).toBe(0);

@@ -16,8 +16,10 @@
   import { sentenceOf, spanOf } from "./sentences.js";
 
   const texts = inLanguage(actionTexts);
+  /** With a filter, a page of the server may have a single entry. */
+  const LEAST_SHOWN = 20;
   // Entries have no ids.
-  const list = new Paged<ActivityEntry>((entry) => JSON.stringify(entry));
+  const list = new Paged<ActivityEntry>((entry) => JSON.stringify(entry), LEAST_SHOWN);
   const { person, room } = $derived(admin.activity);
   let day = $state("");
   let choosing = $state<"person" | "room" | null>(null);
