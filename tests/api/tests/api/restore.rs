@@ -71,7 +71,7 @@ async fn a_hand_over_is_repeated_and_leaves_no_difference() {
     let operations = &server.operations;
     operations.accounts.set_guest(Operator, gus.id, true).await.unwrap();
     let room = private_room(&server, &leaver, "plans", &[gus.id]).await;
-    let bot = server.create_bot(&leaver, "helper", json!({})).await;
+    let bot = server.create_bot(&leaver, "helper", json!({ "scopes": ["read"] })).await;
     server.add_bot(&leaver, &bot, room).await;
     let backup = back_up(&server).await;
 
@@ -106,7 +106,7 @@ async fn what_a_lost_successor_has_received_can_be_handed_over_again() {
     let server = server().await;
     let (leaver, max) = (server.sign_up("leaver").await, server.sign_up("max").await);
     let room = private_room(&server, &leaver, "plans", &[max.id]).await;
-    server.create_bot(&leaver, "helper", json!({})).await;
+    server.create_bot(&leaver, "helper", json!({ "scopes": ["read"] })).await;
     server.create_hook(&leaver, room).await;
     let backup = back_up(&server).await;
 
