@@ -148,8 +148,7 @@ fn is_changed(path: &FieldPath, sent: &Value, present: &Value) -> bool {
     let [sent, present] =
         [sent, present].map(|resource| path.iter().fold(resource, |inner, name| &inner[name]));
     let name = path.last().map_or("", String::as_str);
-    let advances =
-        (sent.is_number() || present.is_number()) && !SETTABLE.contains(name)
+    let advances = (sent.is_number() || present.is_number()) && !SETTABLE.contains(name)
         || name.starts_with("last")
         || ACTIVITY.contains(&name);
     sent != present && !advances

@@ -16,6 +16,7 @@ foreign! {
     "scheduled" User Permanent,
     "drafts" UserAndRoom Permanent,
     "profile_details" User Permanent,
+    "preview_setting" Room Permanent,
     "archive_lock" Room Permanent,
     "own_archival" Room Permanent,
     "key_box" User Permanent,

@@ -17,7 +17,7 @@
 
   const texts = inLanguage(actionTexts);
   /** With a filter, a page of the server may have a single entry. */
-  const LEAST_SHOWN = 20;
+  const LEAST_SHOWN = 50;
   // Entries have no ids.
   const list = new Paged<ActivityEntry>((entry) => JSON.stringify(entry), LEAST_SHOWN);
   const { person, room } = $derived(admin.activity);

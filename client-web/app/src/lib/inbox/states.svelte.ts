@@ -36,8 +36,8 @@ class InboxStates {
   /** The items that the server has reported on this page, with their messages. */
   items = $state.raw<readonly InboxState[]>([]);
   /**
-   * The items that this page has shown or knows to be ticked off. The server forgets that when the read mark has passed them, so each
-   * `keep` names them again.
+   * The items that this page has shown or knows to be ticked off. The server does not know what was only shown, so each `keep`
+   * names them.
    */
   readonly #done = new Map<string, ItemState>();
   #isLoaded = false;
