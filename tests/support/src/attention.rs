@@ -320,6 +320,10 @@ impl<'a> Check<'a> {
         let deadline = connected_at.max(self.times.calm_from).max(self.times.quiet_from) + CURRENT_WITHIN;
         if shown.head.is_none() {
             self.check_first_count(at, room);
+            // The device may have just moved to another server.
+            if at <= connected_at + FIRST_COUNTS_WITHIN {
+                return;
+            }
         }
         let is_current =
             (shown.head, shown.counts.0) == (Some(log.head()), unread) && shown.changed_at <= deadline;
