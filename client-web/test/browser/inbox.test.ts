@@ -246,6 +246,8 @@ describe("an item has a state of its own", () => {
 
   test("marking everything as read can be undone", async () => {
     const gutter = await post("the gutter, too", [adaId]);
+    // A count can arrive a moment before its message, which would then stay unread.
+    await ada.page.getByRole("link", { name: /^Shed/ }).getByText("the gutter, too").waitFor({ state: "attached" });
     await counts(2);
     await ada.page.keyboard.press("Shift+Escape");
     await counts(0);
