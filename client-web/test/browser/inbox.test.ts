@@ -288,7 +288,8 @@ describe("an item has a state of its own", () => {
     await reply("bring gloves", [adaId]);
     await counts(2);
     // The first mention alone gives that count, and the client may need its socket to load the second.
-    await isNew("bring gloves");
+    const later = row("bring gloves").getByRole("button", { name: /^New:.*mentioned you/ });
+    await later.waitFor();
     // The page of replies arrives before the room is open, which must not lead to the first unread reply.
     const openRoom = await ada.page.evaluateHandle(() => {
       const [{ send }, held] = [WebSocket.prototype, [] as (() => void)[]];
@@ -300,9 +301,7 @@ describe("an item has a state of its own", () => {
         for (const release of held) release();
       };
     });
-    await row("bring gloves")
-      .getByRole("button", { name: /^New:.*mentioned you/ })
-      .click();
+    await later.click();
     await ada.page.getByRole("complementary", { name: "Thread" }).getByText("bring gloves").waitFor();
     await openRoom.evaluate((release) => release());
     await stored(["rent a van", true], ["the roof leaks", true]);
