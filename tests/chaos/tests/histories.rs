@@ -366,17 +366,6 @@ fn a_deleted_message_may_count_for_a_while() {
 }
 
 #[test]
-fn a_device_that_connects_just_before_the_end_has_time_for_its_first_counts() {
-    let reconnect = |sample: &mut Sample, list_after: u64| {
-        let At(at, _) = sample.carol[7];
-        sample.carol[7..].iter_mut().for_each(|At(at, _)| *at += list_after);
-        sample.carol.insert(7, At(at, ClientEvent::Attention(Event::Connected)));
-    };
-    assert_eq!(broken(|sample| reconnect(sample, SECOND)), BTreeSet::new());
-    assert!(broken(|sample| reconnect(sample, 12 * SECOND)).contains("unread-counts"));
-}
-
-#[test]
 fn a_promise_that_the_run_can_not_check_is_neither_broken_nor_exercised() {
     let mut sample = Sample::sound();
     sample.carols(1, Event::Count { room: 1, head: 2, unread: 0, mentions: 0 });

@@ -17,7 +17,7 @@ use self::log::text_start;
 /// Everything is current so long after the last fault and the last change, in microseconds.
 pub const CURRENT_WITHIN: u64 = 15_000_000;
 /// The most time without a fault that may pass between a connection's `welcome` and its first counts, in microseconds.
-const FIRST_COUNTS_WITHIN: u64 = 10_000_000;
+pub const FIRST_COUNTS_WITHIN: u64 = 10_000_000;
 /// The newest kept mentions of a room that have to be listed. The server keeps 500 states, ticks included.
 const LISTED_MENTIONS: usize = 300;
 
@@ -320,10 +320,6 @@ impl<'a> Check<'a> {
         let deadline = connected_at.max(self.times.calm_from).max(self.times.quiet_from) + CURRENT_WITHIN;
         if shown.head.is_none() {
             self.check_first_count(at, room);
-            // The device may have just moved to another server.
-            if at <= connected_at + FIRST_COUNTS_WITHIN {
-                return;
-            }
         }
         let is_current =
             (shown.head, shown.counts.0) == (Some(log.head()), unread) && shown.changed_at <= deadline;

@@ -2,7 +2,7 @@
 //! now and then, and reconnects. Their read marks skip messages, so they have the mentions among these kept new, and tick some off.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -14,7 +14,10 @@ use client::{
     rest::HttpMethod,
 };
 use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::Read};
-use rookery_test_support::{Random, attention::Event};
+use rookery_test_support::{
+    Random,
+    attention::{Event, FIRST_COUNTS_WITHIN},
+};
 use serde_json::{Value, json};
 use tokio::{
     sync::watch,
@@ -36,6 +39,9 @@ const LEFT_NEW: usize = 20;
 /// The newest entry of each room that a device was told of.
 type Heads = Arc<Mutex<BTreeMap<RoomId, Seq>>>;
 
+/// The rooms whose counts a device has got on its present connection; `None` without a connection.
+type Counted = Option<BTreeSet<RoomId>>;
+
 /// A user who watches.
 pub(super) struct Watcher {
     pub(super) account: Account,
@@ -48,6 +54,7 @@ pub(super) struct Watcher {
 struct Device {
     client: Client,
     recorder: Recorder,
+    counted: watch::Receiver<Counted>,
     _relay: Option<RoutedRelay>,
 }
 
@@ -67,10 +74,13 @@ impl Watcher {
         let (heads, mut devices) = (Heads::default(), Vec::new());
         for recorder in recorders {
             let (settings, relay, connected) = account.device(access, random).await?;
-            let observer = observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&heads));
+            let (counts, counted) = watch::channel(None);
+            let observer =
+                observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&heads), counts);
             devices.push(Device {
                 client: Client::start_observed(settings, began, observer),
                 recorder,
+                counted,
                 _relay: relay,
             });
         }
@@ -120,6 +130,16 @@ impl Watcher {
         }
     }
 
+    /// A device may have just moved to another server. If its counts don't come in time, the checker reports that.
+    async fn await_first_counts(&self, room: RoomId) {
+        for device in &self.devices {
+            let mut counted = device.counted.clone();
+            let has_counts =
+                counted.wait_for(|rooms| rooms.as_ref().is_none_or(|rooms| rooms.contains(&room)));
+            let _ = timeout(Duration::from_micros(FIRST_COUNTS_WITHIN), has_counts).await;
+        }
+    }
+
     /// Reads the list of rooms and the inbox, when everything has to be current.
     pub(super) async fn look_at_lists(&self) -> Result<()> {
         let get = async |path: &str| self.account.call(HttpMethod::GET, path, None).await?.parse::<Value>();
@@ -132,6 +152,7 @@ impl Watcher {
             let [head, mark, unread, mentions] =
                 ["head", "read_seq", "unread", "mentions"].map(|name| listed[name].as_u64().unwrap_or(0));
             let room = self.rooms.index(id);
+            self.await_first_counts(id).await;
             self.record(&Event::Listed {
                 room,
                 head,
@@ -161,11 +182,15 @@ fn observer(
     recorder: Recorder,
     connected_to: impl Fn() -> String + Send + Sync + 'static,
     heads: Heads,
+    counts: watch::Sender<Counted>,
 ) -> Observer {
     let observer = Observer::new(move |observed| match observed {
         Observed::Received(frame) => {
             match frame {
-                ServerFrame::Welcome(_) => recorder.record(ClientEvent::Connected { server: connected_to() }),
+                ServerFrame::Welcome(_) => {
+                    counts.send_replace(Some(BTreeSet::new()));
+                    recorder.record(ClientEvent::Connected { server: connected_to() });
+                }
                 ServerFrame::Heads(told) => {
                     heads
                         .lock()
@@ -179,8 +204,17 @@ fn observer(
             }
             let events = Event::in_frame(frame, |room| Some(rooms.index(room)));
             events.into_iter().for_each(|event| recorder.record(ClientEvent::Attention(event)));
+            // After the counts are in the history.
+            if let ServerFrame::Heads(told) = frame {
+                counts.send_modify(|rooms| {
+                    rooms.get_or_insert_default().extend(told.rooms.iter().map(|it| it.room))
+                });
+            }
         }
-        Observed::Lost => recorder.record(ClientEvent::Attention(Event::Lost)),
+        Observed::Lost => {
+            recorder.record(ClientEvent::Attention(Event::Lost));
+            counts.send_replace(None);
+        }
         Observed::Sent(_) | Observed::Seen(..) => {}
     });
     observer.with_previews()
