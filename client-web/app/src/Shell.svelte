@@ -1,10 +1,8 @@
 <script lang="ts" module>
-  import { keepItemsOnSend } from "./lib/inbox/sends.js";
   import { inboxStates } from "./lib/inbox/states.svelte.js";
 
-  // Before the shell is shown, because messages of the last visit are sent as soon as there is a connection.
+  // Before the shell is shown, so that its first counts have the states of the last visit.
   inboxStates.begin();
-  keepItemsOnSend();
 
   /** From here, so that the components that both use stay in one file. Browsers repeat a failed import only after a reload. */
   export const loadEncryption = () =>
@@ -22,6 +20,8 @@
 <script lang="ts">
   import { onMount, tick } from "svelte";
   import { on } from "svelte/events";
+  import BlockDialog from "./blocks/BlockDialog.svelte";
+  import { blocked } from "./blocks/blocked.svelte.js";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
   import DirectoryDialog from "./dialogs/DirectoryDialog.svelte";
   import KeysDialog from "./dialogs/KeysDialog.svelte";
@@ -288,6 +288,7 @@
 
 {#if viewer.current}{#await import("./files/Viewer.svelte") then { default: Viewer }}<Viewer item={viewer.current} />{/await}{/if}
 {#if chat.card}{#key chat.card}<ProfileCard user={chat.card.user} anchor={chat.card.anchor} onclose={() => (chat.card = null)} />{/key}{/if}
+{#if blocked.asked}<BlockDialog user={blocked.asked} onclose={() => (blocked.asked = null)} />{/if}
 {#if dialog === "find"}<Palette {commands} onclose={close} />{/if}
 {#if dialog === "browse"}<BrowseDialog onclose={close} oncreate={() => (dialog = "new")} />{/if}
 {#if dialog === "new"}<NewRoomDialog onclose={close} />{/if}

@@ -1,5 +1,14 @@
 /** The states of inbox items on their way to the server. The application's state is real, and the test takes the server's part. */
-import { Refusal, withMentions, type Entry, type InboxChange, type InboxState, type ListedRoom, type OwnProfile } from "@rookery/sdk";
+import {
+  Refusal,
+  withMentions,
+  type Entry,
+  type InboxChange,
+  type InboxState,
+  type ListedRoom,
+  type OwnProfile,
+  type PageOfLog,
+} from "@rookery/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
 import released from "../../test/fixtures/storage-0.4.0.json";
 import type { Item } from "../src/inbox/items.js";
@@ -7,9 +16,12 @@ import { Marking } from "../src/inbox/marking.svelte.js";
 import { chat } from "../src/lib/chat.svelte.js";
 import { stateOf } from "../src/lib/inbox/overrides.js";
 import { inboxStates } from "../src/lib/inbox/states.svelte.js";
+import { closeConversation } from "../src/lib/rooms/closed.svelte.js";
 import { markRoomRead, markSectionRead } from "../src/lib/rooms/unread.js";
+import { preferences } from "../src/lib/settings/preferences.svelte.js";
 import { settings } from "../src/lib/settings/settings.svelte.js";
 import { account } from "../src/lib/storage/account.js";
+import { beginQueue } from "../src/lib/storage/queue.svelte.js";
 import { NOTHING_SHOWN } from "../src/lib/timeline/past.js";
 
 vi.hoisted(() => {
@@ -60,6 +72,8 @@ beforeEach(async () => {
   vi.spyOn(rookery.rest, "changePreferences").mockImplementation(async (values) => ({ values }) as never);
   change.mockResolvedValue({ items: [] });
   await announce();
+  await vi.advanceTimersByTimeAsync(10_000);
+  chat.rooms = [yard];
 });
 
 test("a tick counts at once, and is sent again after a lost response", async () => {
@@ -74,8 +88,65 @@ test("a tick counts at once, and is sent again after a lost response", async () 
   expect(markRead).not.toHaveBeenCalled();
 });
 
+test.each(["before", "after"])("a tick counts once if the new count arrives %s its confirmation", async (when) => {
+  let respond!: (response: { items: InboxState[] }) => void;
+  change.mockReturnValue(new Promise((resolve) => (respond = resolve)));
+  const steps = [() => (chat.rooms = [{ ...yard, unread: 1, mentions: 1 }]), () => respond({ items: [listed(12, false)] })];
+  tick(12);
+  for (const step of [() => {}, ...(when === "before" ? steps : steps.reverse()), () => vi.advanceTimersByTimeAsync(10_000)]) {
+    await step();
+    await settle();
+    expect(chat.badge).toBe(1);
+  }
+});
+
+test("the SDK learns which items are done, because it counts an open room by itself", async () => {
+  const setDoneItems = vi.spyOn(rookery, "setDoneItems");
+  await announce(listed(3, true), listed(12, false));
+  await announce();
+  expect(setDoneItems.mock.calls).toEqual([
+    ["yard", [12]],
+    ["yard", []],
+  ]);
+});
+
+test("closing an unread conversation ticks its messages off if a read mark would cause a receipt, and that can be undone", async () => {
+  vi.spyOn(settings, "mark").mockImplementation(() => {});
+  const direct: ListedRoom = { ...yard, visibility: "direct", head: 514, read_seq: 510, mentions: 0, last: plain(514) };
+  chat.rooms = [direct];
+  const entries = [plain(511), { ...plain(512), from: "ada" }, { ...plain(513), kind: "reaction" }, plain(514)];
+  vi.spyOn(rookery.rest, "entries").mockResolvedValue({ entries } as PageOfLog);
+  Object.defineProperty(rookery, "me", { value: "ada" });
+  vi.spyOn(preferences, "change").mockImplementation(() => {});
+  preferences.values = { "read-receipts": true };
+  await closeConversation(direct);
+  expect(chat.badge).toBe(0);
+  await settle();
+  expect([requests(), chat.room("yard")!.read_seq, markRead.mock.calls]).toEqual([[{ done_upto: 514 }, { done: [511, 514] }], 510, []]);
+  change.mockClear();
+  chat.undo!();
+  await settle();
+  expect(requests().slice(0, 2)).toEqual([{ unread: [511, 514] }, { done_upto: 514 }]);
+});
+
+test("opening a reminder that is only a note leaves the other reminders new", async () => {
+  chat.rooms = [yard, { ...yard, id: "notes", peer: { id: "ada" } } as ListedRoom];
+  const rows = [615, 616].map((seq): Item => ({
+    key: `reminder ${seq}`,
+    kind: "reminder",
+    room: yard,
+    isNew: true,
+    reminder: { id: String(seq), notice: { room: "yard", seq }, room: "notes", note: "Call", at: 1 },
+  }));
+  new Marking().open(rows[0]!, rows);
+  await settle();
+  expect(requests()).toEqual([{ done: [615], unread: [616] }]);
+});
+
 test("the changes that 0.4.0 could not send reach the server", async () => {
   account.set("unsent.inbox-states", released.application["unsent.inbox-states"]);
+  account.leave(true);
+  account.enter("ada", false);
   await announce();
   expect(requests()).toEqual([{ done: [12] }, { keep: { after: 13, upto: 20 } }]);
   expect(account.names("unsent.")).toEqual([]);
@@ -96,7 +167,8 @@ test("a kept item stops counting when it is deleted", async () => {
 });
 
 test("refused changes are dropped, and only the user's own tick is reported", async () => {
-  const tellError = vi.spyOn(chat, "tellError");
+  const tellError = vi.fn();
+  beginQueue(rookery, tellError);
   change.mockRejectedValue(new Refusal("not_a_member", "", 403));
   inboxStates.see("yard", [mention(19)], () => true);
   tick(12);

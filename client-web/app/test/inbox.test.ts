@@ -91,7 +91,8 @@ test("a reaction that is ticked off leaves the others new", () => {
 });
 
 test("when the mention that ends a thread is ticked off, the thread appears only if other replies are unread", () => {
-  const sources = { listed: [mention(inThread(5))], overrides: states([inThread(5), false]) };
+  const tick = { room: "yard", states: [stateOf("yard", inThread(5), "ada", false)] };
+  const sources = { listed: [mention(inThread(5))], overrides: new Overrides([], [tick]) };
   expect(shown("all", { ...sources, threads: [thread(5, 4)] })).toEqual(["mention yard 5"]);
   expect(shown("all", { ...sources, threads: [{ ...thread(5, 3), unread: 2 }] })).toEqual(["thread yard 1*", "mention yard 5"]);
 });

@@ -453,3 +453,8 @@ describe("unfinished messages", () => {
     expect(lines.unfinished([growing])).toEqual([]);
   });
 });
+
+test("nobody is shown that a user was blocked or unblocked", () => {
+  const changes = ["blocked", "unblocked"].map((change, at) => entry(at + 1, ada, "", { kind: "membership", body: { user: bob, change } }));
+  expect(types(build(changes, { me: bob, direct: true }))).toEqual([]);
+});

@@ -132,6 +132,7 @@ beforeEach(async () => {
   announcingLists.clear();
   chat.status = "online";
   chat.overrides = undefined;
+  rookery.people.blocked.set([]);
   vi.clearAllMocks();
   feed = new InboxFeed(rookery, () => {});
   return feed.follow();
@@ -205,7 +206,7 @@ const TABLE: [
   ["a reply", "Yard", { ...MENTION, target: HERS }, "@N mentions", "each", "reply", "Bob in Yard: Hi"],
   ["a reply without a mention", "Yard", { ...PLAIN, target: HERS }, "N unread", "not", "", ""],
   ["a reply in a followed thread", "Yard", replyTo(HERS), IN_THREAD, "thread", "thread", "New reply in a thread in Yard"],
-  ["a mention in a thread", "Yard", replyTo(HIS, MENTION), IN_THREAD, "thread", "mention", "Bob in Yard: Hi"],
+  ["a mention in a thread", "Yard", replyTo(HIS, MENTION), IN_THREAD, "each", "mention", "Bob in Yard: Hi"],
   ["another message", "Yard", PLAIN, "N unread", "not", "", ""],
   ["a reply in another thread", "Yard", replyTo(ANOTHER), "", "not", "", ""],
   ["a mention in a muted room", "Muted", MENTION, "No notifications @N mentions", "not", "mention", ""],
@@ -220,7 +221,7 @@ describe.each(TABLE)("%s", (_, room, message, row, counts, inbox, words) => {
     return {
       row: row.replace(/\bN\b/, String(times)),
       inboxCount: total,
-      threadsCount: Number(counts === "thread"),
+      threadsCount: Number(row === IN_THREAD),
       phone: total,
       inbox: repeated(inbox, inbox === "room" || inbox === "thread" ? 1 : times),
       spoken: repeated(words, times),
@@ -296,7 +297,7 @@ test.each([
   ["Yard", replyTo(HERS, MENTION)],
 ])("a mention in %s that is ticked off counts nowhere, and notifies nobody", async (room, message) => {
   arrive(room, message);
-  chat.overrides = new Overrides([stateOf(room, log.at(-1)!, "ada", false)]);
+  chat.overrides = new Overrides([], [{ room, states: [stateOf(room, log.at(-1)!, "ada", false)] }]);
   expect(await places(room)).toMatchObject({ row: "", inboxCount: 0, threadsCount: 0, phone: 0, inbox: [], notified: [] });
 });
 
@@ -332,6 +333,51 @@ test("the user's scheduled reply neither reads its thread nor is news", async ()
   expect(chat.badge).toBe(1);
   expect(await places("Yard")).toMatchObject({ threadsCount: 1, spoken: [], sounds: 0 });
   expect(chat.threads.find("Yard", HERS)).toMatchObject({ unread: 1, read_seq: HERS });
+});
+
+test.each([
+  ["two mentions", [MENTION, MENTION], ["mention", "mention"]],
+  ["a mention and a later reply", [MENTION, PLAIN], ["mention", "thread"]],
+  ["a reply and a later mention", [PLAIN, MENTION], ["mention"]],
+])("the total is the number of new rows for %s in a thread", async (_, replies, inbox) => {
+  for (const reply of replies) arrive("Yard", replyTo(HERS, reply));
+  expect(await places("Yard")).toMatchObject({ inbox, inboxCount: inbox.length, threadsCount: 1 });
+});
+
+test("the total has the mentions in a thread that were written without a connection, at the cost of one request", async () => {
+  const replies = [1, 2].map(
+    (): Entry => (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: "reply", ...replyTo(HERS, MENTION) }),
+  );
+  threads = [{ room: "Yard", root: log[HERS - 1]!, last: replies[1]!, replies: 2, unread: 2, read_seq: HERS }];
+  const inbox = vi.fn(async () => ({ items: replies.map((entry) => ({ kind: "mention", room: "Yard", entry, unread: true })) }));
+  Object.assign(rookery.rest, { inbox });
+  for (let connects = 0; connects < 2; connects++) {
+    emit("state", { state: "ready" });
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+  expect([chat.badge, inbox.mock.calls.length]).toEqual([2, 1]);
+});
+
+test("the user's own reply leaves an earlier reply unread until the server says otherwise", async () => {
+  arrive("Yard", replyTo(HERS));
+  await vi.advanceTimersByTimeAsync(10_000);
+  const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "ada", kind: "reply", ...replyTo(HERS) });
+  threads = threads.map((thread) => ({ ...thread, last }));
+  rookery.timelines["emit"]("entries", { room: "Yard", entries: [last], live: true });
+  expect(await places("Yard")).toMatchObject({ inboxCount: 1, threadsCount: 1 });
+  emit("threads", [{ room: "Yard", root: HERS, read: last.seq }]);
+  expect(chat.badge).toBe(0);
+});
+
+test.each([
+  [1, ["Yard"]],
+  [0, []],
+])("a reply that is announced without its position notifies if its thread then has %i unread", async (unread, notified) => {
+  const last: Entry = (log[log.length] = { seq: log.length + 1, at: Date.now(), from: "bob", kind: "reply", ...replyTo(HERS) });
+  threads = [{ room: "Yard", root: log[HERS - 1]!, last, replies: 1, unread, read_seq: HERS }];
+  emit("threads", [{ room: "Yard", root: HERS }]);
+  await vi.advanceTimersByTimeAsync(500);
+  expect(await places("Yard")).toMatchObject({ inboxCount: unread, notified });
 });
 
 test("of all events at once, each is counted, five are spoken, and then the number of the others", async () => {
@@ -376,14 +422,14 @@ test("without a search, the inbox has the unread mentions of everybody, and know
     PLAIN,
   );
   Object.assign(rookery.rest, {
-    blocks: async () => ({ items: [{ id: "eve" }] }),
     inbox: async () => ({ items: [] }),
     searchMessages: () => Promise.reject(new Error("unsupported")),
     timeline: async (_: string, { after }: { after: number }) => ({ items: log.slice(after), newer: null }),
   });
+  rookery.people.blocked.set(["eve"]);
   const opened = new InboxFeed(rookery, () => {});
   await opened.load();
-  expect([opened.items.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([
+  expect([opened.present.map(({ entry }) => entry.body?.["text"]), opened.lacksRoomMentions, opened.failure]).toEqual([
     ["Closed on Friday"],
     true,
     null,

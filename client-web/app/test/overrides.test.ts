@@ -1,6 +1,6 @@
 import { inThread, withMentions, type Entry, type FollowedThread } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { isItem, itemsIn, Overrides, requestOf, stateOf } from "../src/lib/inbox/overrides.js";
+import { isItem, itemsIn, Overrides, requestOf, stateOf, type ItemState } from "../src/lib/inbox/overrides.js";
 
 const said = (seq: number, more: Partial<Entry> = {}): Entry => ({
   seq,
@@ -17,7 +17,7 @@ const isNew = (entry: Entry) => stateOf("yard", entry, "ada", true);
 const isDone = (entry: Entry) => stateOf("yard", entry, "ada", false);
 const YARD = { id: "yard", read_seq: 10 };
 
-test("counts gain the new items before the read mark, and lose the done ones after it", () => {
+test("counts gain the new items before the read mark", () => {
   const overrides = new Overrides([
     isNew(mention(4)),
     isNew(said(5)),
@@ -28,12 +28,29 @@ test("counts gain the new items before the read mark, and lose the done ones aft
     isNew(reply(7)),
     isDone(reply(15)),
   ]);
-  expect(overrides.mentions(YARD, 2)).toBe(2);
-  expect(overrides.unread(YARD, 5)).toBe(5);
+  expect(overrides.mentions(YARD, 1)).toBe(2);
+  expect(overrides.unread(YARD, 3)).toBe(5);
   expect(overrides.mentions({ ...YARD, read_seq: 20 }, 0), "after the mark has moved").toBe(2);
-  expect(overrides.unread(YARD, 10, 4), "the count of `Mark unread` has message 5 already").toBe(9);
+  expect(overrides.unread(YARD, 8, 4), "the count of `Mark unread` has message 5 already").toBe(9);
   expect(overrides.mentions(YARD, 0), "a count that is too low hides no new item").toBe(1);
   expect(overrides.unread({ id: "shed", read_seq: 0 }, 3)).toBe(3);
+});
+
+const COUNTED = { ...YARD, head: 20, unread: 5, mentions: 2 };
+
+test("counts follow only the ticks that the server has not confirmed, and their undoing", () => {
+  const confirmed = [isDone(mention(13)), isDone(said(14))];
+  const countsWith = (...states: ItemState[]) => new Overrides(confirmed, [{ room: "yard", states }]).counts(COUNTED);
+  expect(countsWith()).toEqual({ unread: 5, mentions: 2 });
+  expect(countsWith(isDone(mention(6)), isDone(mention(12)), isDone(mention(13)), isDone(reply(15)))).toEqual({ unread: 4, mentions: 1 });
+  expect(countsWith(isNew(mention(13)))).toEqual({ unread: 6, mentions: 3 });
+});
+
+test("a span that is ticked off leaves only later messages unread, until that is undone", () => {
+  const [tick, undo] = [false, true].map((unread) => ({ room: "yard", span: { after: 10, upto: 19, unread } }));
+  const overrides = new Overrides([], [tick!]);
+  expect([overrides.counts(COUNTED), overrides.isNew("yard", mention(12))]).toEqual([{ unread: 1, mentions: 1 }, false]);
+  expect(new Overrides([], [tick!, undo!]).counts(COUNTED)).toEqual({ unread: 5, mentions: 2 });
 });
 
 test("a thread counts once, for unread replies that are not done or for new items", () => {
@@ -46,7 +63,8 @@ test("a thread counts once, for unread replies that are not done or for new item
     isNew(reply(9, 2)),
     isNew(reply(11, 7, true)),
   ]);
-  expect(overrides.withoutDone(thread).unread).toBe(1);
+  expect(overrides.withTicks(thread).unread, "the server has left out what is confirmed").toBe(2);
+  expect(new Overrides([], [{ room: "yard", states: [isDone(reply(4)), isDone(reply(6))] }]).withTicks(thread).unread).toBe(1);
   expect(overrides.withKeptThreads([thread])).toEqual([
     { room: "yard", seq: 1 },
     { room: "yard", seq: 2 },

@@ -104,7 +104,6 @@ const VIEWS: Record<string, () => Promise<() => string>> = {
       render(InboxRow, { props: { item: { key: "", kind: "thread", room, seq: 1, isNew: false, entry: last, target: root } } }).body;
   },
   async inbox() {
-    vi.spyOn(rest, "blocks").mockResolvedValue({ items: [] });
     vi.spyOn(rest, "searchMessages").mockResolvedValue({ items: [], complete: true });
     vi.spyOn(rest, "inbox").mockResolvedValue({ items: stored!.map((entry) => ({ kind: "mention", room: room.id, entry, unread: true })) });
     const feed = new InboxFeed(rookery, () => {});
@@ -184,6 +183,7 @@ describe.each(Object.entries(VIEWS))("%s", (_, open) => {
       },
     ],
     ["an erasure", () => rookery.people.learn([{ ...author, display_name: "(erased)", disabled: true }])],
+    ["a block of its author", () => rookery.people.blocked.set([author.id])],
     ["a removal from the room", () => ((stored = null), rookery["emit"]("rooms", []))],
   ])("has no text after %s", async (_, change) => {
     change();

@@ -10,7 +10,7 @@
  * - `files/`: uploads and downloads.
  * - `connection/` and `auth/`: stay connected and signed in.
  * - `rest/`: the REST API and its types.
- * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing. `filter` lets `blocks/` hide users.
+ * - `rooms/`, `people` and `authors`: the list of rooms; profiles, presence and typing. `blocklist` says whom to hide.
  * - `runtime/`: what the SDK needs from a browser or from Node (`platform`), events and deadlines.
  * - `client` and `rookery` put the parts together.
  * - `bot`, `backend/`, `blocks/`, `encryption/`, `native/`, `react/`, `receipts/`, `signin/` and `streamed/` are the other entries, such as `@rookery/sdk/bot`.

@@ -1,9 +1,9 @@
 /** Profiles, presence and typing of other users. */
 import { Authors } from "./authors.js";
+import { BlockList } from "./blocklist.js";
 import type { Connection } from "./connection/connection.js";
 import { defined } from "./runtime/defined.js";
 import { Emitter } from "./runtime/emitter.js";
-import type { UserFilter } from "./filter.js";
 import type { Platform } from "./runtime/platform.js";
 import { Refreshes } from "./rooms/refreshes.js";
 import type { Profile } from "./rest/resources.js";
@@ -29,8 +29,6 @@ export interface PeopleEvents {
   typing: { room: Id; users: Id[] };
   /** More users are watched than the server allows. */
   too_many: { limit: number };
-  /** For the client's own parts: `filter` hides other users, or only has other results for rooms. */
-  filter: "users" | "rooms";
 }
 
 /** Lists of members omit whether a bot belongs to a user or to a room, and own data, so such a profile still has to be requested. */
@@ -39,8 +37,7 @@ const isIncomplete = ({ bot, owner, room_bot, system, external, status }: Profil
 
 /** See the top of this file. */
 export class People extends Emitter<PeopleEvents> {
-  /** For the client's own parts. `blocksOf` sets it. */
-  declare filter?: UserFilter;
+  readonly blocked: BlockList;
   #profiles = new Map<Id, Profile>();
   /** When each profile was requested, or part of another answer. */
   #askedAt = new Map<Id, number>();
@@ -66,6 +63,10 @@ export class People extends Emitter<PeopleEvents> {
     super();
     this.#refreshes = new Refreshes(platform, connection);
     this.#authors = new Authors(platform.clock, connection);
+    this.blocked = new BlockList(connection);
+    this.blocked.on("changed", () => {
+      for (const { room, user } of this.#typing.values()) if (this.blocked.has(user)) this.#stopped(room, user);
+    });
     connection.on("ready", () => this.#watchAll());
     // Without a connection, presence is unknown.
     connection.on("down", () => this.#forgetLive());
@@ -153,20 +154,16 @@ export class People extends Emitter<PeopleEvents> {
     );
   }
 
-  /** Called by `filter`. */
-  filterChanged(what: PeopleEvents["filter"]): void {
-    for (const { room, user } of this.#typing.values()) if (this.filter?.hides(user)) this.#stopped(room, user);
-    this.emit("filter", what);
-  }
-
-  /** Forgets all profiles: what they show depends on who has asked. */
+  /** Forgets the blocks and all profiles: what they show depends on who has asked. */
   clear(): void {
     this.#profiles.clear();
     this.#askedAt.clear();
     this.#failed.clear();
+    this.blocked.clear();
   }
 
   heard(frame: ServerFrame): void {
+    this.blocked.heard(frame);
     this.#authors.heard(frame);
     if (frame.type === "presence") {
       for (const one of frame.users) if (!isEqual(this.#presence.get(one.user), one)) this.#presence.set(one.user, one);
@@ -254,7 +251,7 @@ export class People extends Emitter<PeopleEvents> {
   }
 
   #typed(room: Id, user: Id): void {
-    if (this.filter?.hides(user)) return;
+    if (this.blocked.has(user)) return;
     const key = `${room} ${user}`;
     this.platform.clock.clearTimeout(this.#typing.get(key)?.timer);
     const timer = this.platform.clock.setTimeout(() => this.#stopped(room, user), TYPING_MS);

@@ -22,7 +22,7 @@ import type { TimelinePage, TimelineQuery } from "./messages/pages.js";
 import type { DataOf } from "./protocol/owndata.js";
 import { People } from "./people.js";
 import type { GroupResolver } from "./sending/names.js";
-import { Outgoing } from "./sending/outgoing.js";
+import { Outgoing, type LastSeen } from "./sending/outgoing.js";
 import type { Draft } from "./sending/pending.js";
 import type { PendingMessage } from "./sending/pendinglist.js";
 import { PlainRooms } from "./sending/plainrooms.js";
@@ -82,6 +82,8 @@ export interface RookeryOptions {
   keys?: string | KeyStorage;
   /** Expands the names from `withGroupNames` before a message is sent. Without this option, those names mention nobody. */
   resolveGroups?: GroupResolver;
+  /** The default of a message's `seen`, for an application that shows less than the whole timeline. See `send`. */
+  lastSeen?: LastSeen;
   /** Replaces parts of the environment, such as storage or `socket`. */
   platform?: Partial<Platform>;
 }
@@ -182,6 +184,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       plainRooms: this.#plainRooms,
       encryption: this.#encryption,
       resolveGroups: options.resolveGroups,
+      lastSeen: options.lastSeen,
       onacked: (pending, seq) => this.#rooms.acked(pending, seq),
     });
     this.#lifecycle = new Lifecycle(this.#platform, this, {
@@ -406,10 +409,14 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.timelines.older(room);
   }
 
-  /** Queues a message: it is sent as soon as possible, and stored once. Returns its `local` id in `pending`. */
-  send(room: Id, body: Body | string, options?: { kind?: Kind; target?: Seq; traceparent?: string }): string;
+  /**
+   * Queues a message: it is sent as soon as possible, and stored once. Returns its `local` id in `pending`. The message marks the room or
+   * thread as read unless another user has written after the entry `seen`. By default, that is the end of an open room's timeline at the
+   * time of this call, and the read mark of any other room.
+   */
+  send(room: Id, body: Body | string, options?: { kind?: Kind; target?: Seq; seen?: Seq; traceparent?: string }): string;
   /** The same with own data. With a `target`, it is a reply. */
-  send(room: Id, text: string, options: { data?: DataOf<"message"> | undefined; target?: Seq; traceparent?: string }): string;
+  send(room: Id, text: string, options: { data?: DataOf<"message"> | undefined; target?: Seq; seen?: Seq; traceparent?: string }): string;
   send(room: Id, body: Body | string, { data, ...options }: Partial<Draft> & { data?: unknown } = {}): string {
     return this.#enqueue(room, typeof body === "string" ? defined({ text: body, data }) : body, options);
   }
@@ -479,6 +486,14 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   /** Marks everything up to `seq` as read. While disconnected, the server is informed later. */
   markRead(room: Id, seq: Seq): void {
     this.#rooms.markRead(room, seq);
+  }
+
+  /**
+   * Names all inbox items of a room that the server has as done. The server's counts leave them out. The client counts an open room by
+   * itself, and needs this to do the same.
+   */
+  setDoneItems(room: Id, seqs: readonly Seq[]): void {
+    this.#rooms.setDone(room, seqs);
   }
 
   /** Tells the room that the user is typing. Call it for every key; the frames are limited. */

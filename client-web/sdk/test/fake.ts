@@ -180,6 +180,8 @@ export class FakeServer {
   heartbeat = 25_000;
   limits = { ...DEFAULT_LIMITS };
   answersAuthors = true;
+  /** The users in the frame `blocks` after `welcome`. The empty list stands in for the first counts; with null, the test sends these. */
+  blocks: string[] | null = [];
   rates = RATES;
   /** The oldest entry that can be read. */
   first = 1;
@@ -324,6 +326,7 @@ export class FakeServer {
       limits: this.limits,
       rates: this.rates,
     });
+    if (this.blocks) socket.tell({ type: "blocks", users: this.blocks });
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
       if (open) this.#open(socket, room, after, incarnation);
     }

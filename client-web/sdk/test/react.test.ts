@@ -220,6 +220,7 @@ test("`useReceipts` follows the read marks of the others", async () => {
 
 test("`hideBlocked` never renders a blocked user's message, and `useBlocks` ends the block", async () => {
   let items = [{ id: id("bob"), name: "bob", display_name: "Bob", colour: "#000000" }];
+  shop.server.blocks = [id("bob")];
   shop.intercept = (path) => {
     if (path.endsWith(`/blocks/${id("bob")}`)) items = [];
     return /\/(blocks|preferences)/.test(path) ? new Response(JSON.stringify({ items })) : undefined;

@@ -118,6 +118,50 @@ test.each<[string, () => unknown, number[]]>([
   expect(alice.room(room.id)).toMatchObject({ read_seq: 4, unread: 0 });
 });
 
+test("a message replaces no mark if another user has written after the last entry that its author had seen", async () => {
+  expect(await writeAndRead(() => alice.send(room.id, "d", { seen: 2 }))).toEqual([4]);
+});
+
+test("a message names the end of the timeline at the time when it was written, also after a reload", async () => {
+  world.server.kill();
+  await pass();
+  alice.send(room.id, "on my way");
+  await pass();
+  alice.close();
+  world.server.say(room, "d");
+  world.server.up = true;
+  await world.tab();
+  await world.clock.until(() => room.head === 5, "the message");
+  expect(world.server.of("send")).toMatchObject([{ seen: 3 }]);
+});
+
+test("a message to a room that is not open names the read mark, and a reaction names nothing", async () => {
+  await read(2);
+  alice.closeRoom(room.id);
+  alice.send(room.id, "d");
+  alice.react(room.id, 1, "👍");
+  await world.clock.until(() => room.head === 5, "the entries");
+  expect(world.server.of("send").map(({ seen }) => seen)).toEqual([2, undefined]);
+});
+
+test("a failed message that is sent again has seen no more than before", async () => {
+  world.server.decide = () => ({ code: "muted" });
+  const local = alice.send(room.id, "d");
+  await world.clock.until(() => alice.pending(room.id)[0]?.state === "failed", "the refusal");
+  world.server.say(room, "e");
+  await pass();
+  alice.retry(local);
+  await pass();
+  expect(world.server.of("send").map(({ seen }) => seen)).toEqual([3, 3]);
+});
+
+test("an open room's count leaves out the items that are done", async () => {
+  alice.setDoneItems(room.id, [3]);
+  expect(alice.room(room.id)?.unread).toBe(2);
+  await read(1);
+  expect(alice.room(room.id)?.unread).toBe(1);
+});
+
 test("a message in an ephemeral room replaces no mark", async () => {
   room.durability = "ephemeral";
   await alice.loadRooms();

@@ -183,7 +183,7 @@ describe("an item has a state of its own", () => {
     await row("the cake").getByRole("button", { name: "Mark as read" }).click();
     await counts(2);
     await stored(["thanks for the cake", false]);
-    expect((await otherDevice.rest.room(shed)).unread).toBe(83);
+    expect(await otherDevice.rest.room(shed), "no read mark has moved").toMatchObject({ unread: 82, mentions: 2 });
     await row("the cake").getByRole("button", { name: "Make new again" }).click();
     await counts(3);
 
@@ -231,16 +231,24 @@ describe("an item has a state of its own", () => {
     await counts(0);
   });
 
-  test("a message that was written offline leaves the mention new that it lands after", async () => {
+  test("a message that was written offline reads nothing that has arrived meanwhile", async () => {
     await ada.offline(true);
     await ada.page.getByRole("textbox", { name: /^Message to/ }).fill("From the tunnel");
     await ada.page.keyboard.press("Enter");
-    await post("the roof leaks", [adaId]);
+    const roof = await post("the roof leaks", [adaId]);
     await chatter();
     await ada.page.getByRole("link", { name: /^Elsewhere/ }).click();
     await ada.offline(false);
+    await until(async () => textOf((await otherDevice.rest.room(shed)).last!) === "From the tunnel", "the message");
+    expect(await otherDevice.rest.room(shed)).toMatchObject({ unread: 41, mentions: 1, read_seq: roof - 1 });
+    await ada.page.getByRole("link", { name: /^Shed.*1 mention/ }).waitFor();
+    await counts(1);
+
+    // The next tests need an item that is kept.
+    const { head } = await otherDevice.rest.room(shed);
+    await otherDevice.rest.changeInbox(shed, { keep: { after: roof - 1, upto: head! } });
+    await otherDevice.rest.markRead(shed, head!);
     await stored(["the roof leaks", true]);
-    await isRead();
     await counts(1);
   });
 
@@ -286,8 +294,7 @@ describe("an item has a state of its own", () => {
     await reply("rent a van", [adaId]);
     await Promise.all(Array.from({ length: 40 }, (_, at) => reply(`Box ${at}`)));
     await reply("bring gloves", [adaId]);
-    await counts(2);
-    // The first mention alone gives that count, and the client may need its socket to load the second.
+    await counts(3);
     const later = row("bring gloves").getByRole("button", { name: /^New:.*mentioned you/ });
     await later.waitFor();
     // The page of replies arrives before the room is open, which must not lead to the first unread reply.

@@ -179,7 +179,8 @@ test("after an offline start, a conversation that is not on the device does not 
   await grace.offline(true);
   await page.reload();
   await item(grace, /call me/).click();
-  await page.getByText("The messages are not loaded.").waitFor();
+  await page.getByText("Some messages are not loaded.").waitFor();
+  await grace.hears("Yes, call me");
   expect(await page.getByText(/beginning of/).count()).toBe(0);
   await grace.offline(false);
   await grace.hears("Do you have a minute?");

@@ -92,7 +92,7 @@ async function connect(chat: Backend, user: string, options: RookeryOptions = {}
   return client;
 }
 
-test("with `blocksOf`, all devices leave out a blocked user until the block ends, and other clients stay as they are", async () => {
+test("all devices leave out a blocked user until the block ends, also those without `blocksOf`", async () => {
   const { chat, buyer: plain, room } = await market("blocking");
   const [phone, laptop, seller] = [await connect(chat, "buyer"), await connect(chat, "buyer"), await connect(chat, "seller")];
   const texts = (client: Rookery) => client.messages(room).map(({ text }) => text);
@@ -112,8 +112,10 @@ test("with `blocksOf`, all devices leave out a blocked user until the block ends
     client.people.on("typing", ({ users }) => seen.push(...users));
     streamsOf(client).on("unfinished", ({ unfinished }) => seen.push(...unfinished.map(textOf)));
   }
+  let hasTyped = false;
+  phone.connection.on("frame", ({ type }) => (hasTyped ||= type === "typing"));
   seller.typing(room);
-  await until(() => plain.people.typing(room).length, "the typing");
+  await until(() => hasTyped, "the typing");
   await seller.rest.post(room, { kind: "reaction", target: question, body: { emoji: "🤡" } });
   await chat.send(
     "item",
@@ -125,16 +127,16 @@ test("with `blocksOf`, all devices leave out a blocked user until the block ends
   await chat.send("item", "Shipped");
   const last = await chat.send("item", "Last insult", { from: "seller" });
   await until(() => [plain, phone, laptop].every((client) => client.room(room)!.head === last), "the last message");
-  for (const client of [phone, laptop, await connect(chat, "buyer")])
+  for (const client of [plain, phone, laptop, await connect(chat, "buyer")])
     await expect.poll(() => listed(client), { timeout: 10_000 }).toEqual(["Shipped", 1, 1]);
   expect(new Set(seen.filter((one) => one !== "Why?" && one !== 0))).toEqual(new Set(["Shipped", 1]));
   expect(phone.messages(room)).toMatchObject([{ text: "Why?", reactions: [] }, { text: "Shipped" }]);
   expect((await laptop.readMessages(room)).messages).toMatchObject([{ text: "Why?", reactions: [] }, { text: "Shipped" }]);
   expect(phone.rooms).toBe(phone.rooms);
-  await expect.poll(() => listed(plain), { timeout: 10_000 }).toEqual(["Last insult", 3, 3]);
+  expect(texts(plain)).toEqual(["Why?", "Shipped"]);
 
   await blocksOf(laptop).unblock(seller.me);
-  expect(listed(laptop)).toEqual(["Last insult", 3, 3]);
+  for (const client of [plain, phone, laptop]) await expect.poll(() => listed(client), { timeout: 10_000 }).toEqual(["Last insult", 3, 3]);
   await until(() => texts(phone).length === 5, "the hidden messages");
 });
 

@@ -115,18 +115,18 @@ test("a read mark that is set without a network survives a restart, and reaches 
   await until(() => storedText(third).includes('"reads":{}'), "the record without the mark");
 });
 
-test("a blocked user stays hidden after a restart without a network", async () => {
+test.each([true, false])("a blocked user stays hidden after a restart without a network (`hideBlocked`: %s)", async (hideBlocked) => {
   const { name, seller, token, app, rookery: first, room } = await chatting();
   await backend.send(name, "Order placed");
   await first.rest.block(first.messages(room)[0]!.from.id);
   first.close();
   app.kill();
   const second = new NativeApp(app.stored);
-  const online = launch(second, { token, hideBlocked: true });
+  const online = launch(second, { token, hideBlocked });
   await online.openExternal(name);
   await backend.send(name, "Insult", { from: seller });
   await until(() => storedText(second).includes("Insult"), "the stored entry");
-  const offline = launch(await restart(second), { token, hideBlocked: true });
+  const offline = launch(await restart(second), { token, hideBlocked });
   await offline.openExternal(name);
   expect([texts(offline, room), offline.roomTotals.unread, offline.room(room)?.last?.body]).toEqual([
     ["Order placed"],

@@ -2,13 +2,12 @@
   import type { ListedRoom } from "@rookery/sdk";
   import type { MessageVersion } from "@rookery/sdk/encryption";
   import { onMount, untrack } from "svelte";
-  import AlsoBlock from "../embed/AlsoBlock.svelte";
-  import { blocked } from "../embed/blocked.svelte.js";
+  import AlsoBlock from "../blocks/AlsoBlock.svelte";
+  import { blocked } from "../blocks/blocked.svelte.js";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation } from "../lib/rooms/conversations.js";
   import { gistOfLine } from "../lib/messages/gist.js";
-  import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
   import Dialog from "../parts/Dialog.svelte";
@@ -31,7 +30,7 @@
     if (versions) await (await chat.rookery.encryption()).report(room.id, line.seq, versions, why.trim());
     else await chat.rookery.rest.report(room.id, line.seq, why.trim());
     // Last, because it hides the message, and this dialog with it.
-    if (isEmbedded && alsoBlocks) await blocked.add(line.from);
+    if (alsoBlocks) await blocked.add(line.from);
     chat.tell(t.wasReported);
   });
 </script>
@@ -45,7 +44,7 @@
       <input class="input" {id} bind:value={why} maxlength="256" autocomplete="off" autofocus dir="auto" />
       <small>{isConversation(room) ? t.reportToServer : t.reportToRoom}{room.durability === "ephemeral" ? ` ${t.reportIsKept}` : ""}</small>
     </div>
-    {#if isEmbedded}<AlsoBlock {room} user={line.from} bind:checked={alsoBlocks} />{/if}
+    <AlsoBlock {room} user={line.from} bind:checked={alsoBlocks} />
     {#if versions}{@render chat.encryption?.revealed(versions)}{:else if loading.busy}<p class="soft" role="status">{t.moment}</p>{/if}
     <Failure error={loading.failure ?? attempt.failure} />
     <div class="line end">

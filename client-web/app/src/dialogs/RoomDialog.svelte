@@ -1,12 +1,14 @@
 <script lang="ts">
-  import { Refusal, type ListedRoom } from "@rookery/sdk";
+  import { Refusal, type ListedRoom, type Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { blocked } from "../blocks/blocked.svelte.js";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { onlyModerates } from "../lib/rooms/permissions.js";
   import { closeConversation } from "../lib/rooms/closed.svelte.js";
   import { isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
   import { archivedNote } from "../lib/rooms/archived.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -58,10 +60,11 @@
     archive: { text: words.askArchive, act: words.archive, run: archive },
     delete: { text: roomTexts.askDeleteRoom, act: t.delete, run: remove },
   });
-  const block = () =>
+  const peer = $derived(direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id) ? room.peer : null);
+  const block = ({ id, display_name }: Profile) =>
     attempt.run(async () => {
-      await rest.block(room.peer!.id);
-      chat.tell(roomTexts.isBlocked(room.peer!.display_name));
+      await blocked.add(id);
+      chat.tell(roomTexts.isBlocked(display_name));
     });
 </script>
 
@@ -121,8 +124,11 @@
     </div>
   {:else}
     <div class="line actions">
-      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>
-          {roomTexts.block(room.peer?.display_name ?? "")}
+      {#if peer && isBlocked(peer.id)}<button class="button" type="button" onclick={() => attempt.run(() => blocked.remove(peer.id))}>
+          {t.unblock}
+        </button>
+      {:else if peer}<button class="button danger" type="button" onclick={() => block(peer)}>
+          {roomTexts.block(peer.display_name)}
         </button>{/if}
       {#if direct}<button class="button" type="button" onclick={() => attempt.run(() => closeConversation(room))}>
           <Icon name="close" size={18} />{listTexts.closeConversation}

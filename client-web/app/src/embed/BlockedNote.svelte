@@ -3,8 +3,8 @@
   import { untrack } from "svelte";
   import { isolated } from "../lib/markup/direction.js";
   import { blockTexts } from "../texts/blocks.js";
-  import { blocked } from "./blocked.svelte.js";
-  import BlockedRow from "./BlockedRow.svelte";
+  import { blocked } from "../blocks/blocked.svelte.js";
+  import BlockedRow from "../blocks/BlockedRow.svelte";
   import { parties } from "./parties.js";
 
   /** Says whose messages a room hides. */

@@ -8,7 +8,7 @@
   import Icon from "../parts/Icon.svelte";
   import { blockTexts } from "../texts/blocks.js";
   import { words } from "../texts/embed.js";
-  import { blocked } from "./blocked.svelte.js";
+  import { blocked } from "../blocks/blocked.svelte.js";
   import { mutes } from "./mutes.svelte.js";
   import { parties } from "./parties.js";
   import Party from "./Party.svelte";

@@ -6,7 +6,7 @@
 </script>
 
 <script lang="ts">
-  import { isImported, isMessage, type ListedRoom } from "@rookery/sdk";
+  import { isImported, isMessage, type Entry, type ListedRoom } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import Viewer from "../files/Viewer.svelte";
   import { dropZone } from "../lib/files/drop.js";
@@ -21,7 +21,6 @@
   import Composer from "../room/Composer.svelte";
   import MessageList from "../room/MessageList.svelte";
   import { words } from "../texts/embed.js";
-  import { blocked } from "./blocked.svelte.js";
   import BlockedNote from "./BlockedNote.svelte";
   import type { Owner } from "./contract.js";
   import { messageDetail, roomDetail } from "./details.js";
@@ -46,17 +45,23 @@
 
   onMount(() => {
     let newest = room.head;
-    const stop = chat.rookery.timelines.on("entries", (heard) => {
-      for (const entry of heard.room === id ? heard.entries : []) {
+    let isMounted = true;
+    const { blocked } = chat.rookery.people;
+    const report = (entries: readonly Entry[]) => {
+      for (const entry of entries) {
         if (entry.seq <= newest || entry.masked || isImported(entry)) continue;
         newest = entry.seq;
-        if (blocked.ids.has(entry.from)) continue;
+        if (blocked.has(entry.from)) continue;
         if (isMessage(entry)) owner.emit("rookery-message", { ...messageDetail(opened, entry), muted: mutes.has(id) });
         else if (entry.kind === "edit") owner.emit("rookery-edit", messageDetail(opened, { ...entry, seq: entry.target! }));
       }
+    };
+    const stop = chat.rookery.timelines.on("entries", (heard) => {
+      if (heard.room === id) blocked.whenCurrent(() => isMounted && report(heard.entries));
     });
     chat.rookery.open(id);
     return () => {
+      isMounted = false;
       stop();
       viewer.close();
       chat.rookery.closeRoom(id);

@@ -9,10 +9,10 @@
   import Popover from "../parts/Popover.svelte";
   import { blockTexts } from "../texts/blocks.js";
   import { words } from "../texts/embed.js";
-  import BlockDialog from "./BlockDialog.svelte";
-  import { blocked } from "./blocked.svelte.js";
-  import BlockedRow from "./BlockedRow.svelte";
-  import BlockItem from "./BlockItem.svelte";
+  import BlockDialog from "../blocks/BlockDialog.svelte";
+  import { blocked } from "../blocks/blocked.svelte.js";
+  import BlockedRow from "../blocks/BlockedRow.svelte";
+  import BlockItem from "../blocks/BlockItem.svelte";
   import { mutes } from "./mutes.svelte.js";
   import { parties } from "./parties.js";
 

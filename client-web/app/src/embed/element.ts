@@ -4,7 +4,7 @@
  * In reading order: this file (attributes and life cycle) · `clients` (loads a copy of the rest for each element) · `client` (its entry) ·
  * `session` (signs in) · `Chat`, `Conversation` and `Room` (what is shown) · `Inbox`, `listing` and `parties` (the list of conversations) ·
  * `page` and `palette` (the page's language and colours) · `pagetexts` and `rendering` (its own texts and messages) · `events` and `details` ·
- * `calls` and `writing` (the page sends and prefills) · `blocked`, `mutes` and `RoomMenu` (what the user wants to be spared).
+ * `calls` and `writing` (the page sends and prefills) · `../blocks/`, `mutes` and `RoomMenu` (what the user wants to be spared).
  */
 import type { TokenSource } from "@rookery/sdk";
 import { Calls } from "./calls.js";

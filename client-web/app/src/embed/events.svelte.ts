@@ -1,7 +1,7 @@
 /** Turns changes of the state into events of the element. */
 import { untrack } from "svelte";
 import { chat } from "../lib/chat.svelte.js";
-import { blocked } from "./blocked.svelte.js";
+import { isBlocked } from "../lib/state/people.svelte.js";
 import type { ChatEvents, Owner } from "./contract.js";
 import { userDetail } from "./details.js";
 
@@ -20,7 +20,7 @@ export function emitUsers(owner: Owner): void {
   $effect(() => {
     if (!chat.started || !chat.me) return;
     // Profiles without `status` are from lists that omit the data.
-    const others = [...chat.profiles.values()].filter(({ id, system, status }) => !system && status !== undefined && !blocked.ids.has(id));
+    const others = [...chat.profiles.values()].filter(({ id, system, status }) => !system && status !== undefined && !isBlocked(id));
     for (const detail of [chat.me, ...others].map(({ id }) => userDetail(id))) {
       const content = JSON.stringify(detail);
       if (emitted.get(detail.id) !== content) untrack(() => owner.emit("rookery-user", detail));

@@ -7,7 +7,7 @@ import { host } from "../lib/page/host.js";
 import { server } from "../lib/page/place.js";
 import { previews } from "../lib/files/previews.svelte.js";
 import { viewer } from "../lib/files/viewer.svelte.js";
-import { blocked } from "./blocked.svelte.js";
+import { blocked } from "../blocks/blocked.svelte.js";
 import type { Owner, Problem } from "./contract.js";
 import { problemOf } from "./problems.js";
 
@@ -27,7 +27,7 @@ class Session {
   constructor() {
     previews.begin(rookery);
     viewer.begin();
-    blocked.begin(rookery);
+    blocked.preload();
     followVisibility(awayWhenHidden(rookery));
     rookery.on("session", (session) => {
       this.#signedIn(session);

@@ -4,7 +4,6 @@
   import { later } from "../later/later.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { inboxStates } from "../lib/inbox/states.svelte.js";
-  import { isOnlyNote } from "../lib/rooms/conversations.js";
   import { loadForUser, needRooms } from "../lib/rooms/older.svelte.js";
   import { shortcutKey } from "../lib/input/keys.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -21,7 +20,7 @@
   import { InboxFeed } from "./feed.svelte.js";
   import InboxRow from "./InboxRow.svelte";
   import { FILTERS, itemsOf, type Filter, type Item, type Sources } from "./items.js";
-  import { canFinish, Marking } from "./marking.svelte.js";
+  import { canFinish, Marking, opensNotice } from "./marking.svelte.js";
   import { InboxOrder } from "./order.js";
   import { remindersOf } from "./reminders.js";
   import { RepeatedNotices } from "./repeated.js";
@@ -137,8 +136,7 @@
   }
 
   function hrefOf({ kind, room, seq, entry, target, reminder }: Item): string {
-    if (reminder && isOnlyNote(reminder.target, chat.room(reminder.room), chat.me?.id))
-      return roomHref(reminder.notice.room, reminder.notice.seq);
+    if (reminder && opensNotice(reminder)) return roomHref(reminder.notice.room, reminder.notice.seq);
     if (reminder) return roomHref(reminder.room, reminder.target);
     const message = kind === "reaction" ? target : entry;
     const root = message && threadOf(message);
@@ -174,7 +172,7 @@
 
 <svelte:document bind:visibilityState={visibility} />
 
-<ListView bind:this={list} {title} {items} {hrefOf} onopen={(item) => marking.open(item)} {onkey}>
+<ListView bind:this={list} {title} {items} {hrefOf} onopen={(item) => marking.open(item, items)} {onkey}>
   {#snippet tools()}
     {#if !only}
       <div class="filters" role="group" aria-label={words.filtersLabel} bind:this={filters}>

@@ -14,7 +14,7 @@ import {
 import type { FeedItem } from "../lib/inbox/feeditem.js";
 import { isItem } from "../lib/inbox/overrides.js";
 import { messages } from "../lib/state/messages.js";
-import { isErased } from "../lib/state/people.svelte.js";
+import { isBlocked, isErased } from "../lib/state/people.svelte.js";
 import { isRoomMention, readRoomMentions, searchRoomMentions } from "./roommentions.js";
 
 /** Pages that one call requests while all of them are empty. */
@@ -38,8 +38,6 @@ export class InboxFeed {
   lacksRoomMentions = $state(false);
   #next = $state<Cursor>();
   #nextHits = $state<Cursor>();
-  /** The server's inbox leaves these users out, but the other sources don't. */
-  #blocked = new Set<Id>();
   /** From the last call of `include`. */
   #included: FeedItem[] = [];
   /** Loads run one at a time, because they share the cursors. */
@@ -51,12 +49,15 @@ export class InboxFeed {
     private readonly needThread: (room: Id, root: Seq) => void,
   ) {}
 
-  /** The items with their messages as they are now, without those that are gone. */
+  /** The items with their messages as they are now, without those that are gone or hidden. */
   get present(): FeedItem[] {
     return this.items.flatMap((item) => {
       const entry = item.kind === "reaction" ? item.entry : messages.now(item.room, item.entry);
       const target = item.target && messages.now(item.room, item.target);
-      const isGone = !entry || entry.masked || isErased(entry.from) || (item.kind === "reaction" && (target === null || target?.masked));
+      const isGone =
+        !entry ||
+        entry.masked ||
+        (item.kind === "reaction" && (isErased(entry.from) || isBlocked(entry.from) || target === null || target?.masked));
       return isGone ? [] : { kind: item.kind, room: item.room, entry, ...(target && { target }) };
     });
   }
@@ -70,7 +71,6 @@ export class InboxFeed {
     return this.#run(async (add) => {
       const outdated = new Set(this.items);
       this.#next = this.#nextHits = undefined;
-      this.#blocked = new Set((await this.rookery.rest.blocks()).items.map(({ id }) => id));
       const page = await this.#nextPage();
       const unread = await this.#unreadRoomMentions(page);
       this.items = this.items.filter((item) => !outdated.has(item));
@@ -140,7 +140,10 @@ export class InboxFeed {
       ({ id, durability, mentions, read_seq }) =>
         durability === "durable" &&
         mentions >
-          known.filter(({ room, entry }) => room === id && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry)).length,
+          known.filter(
+            ({ room, entry }) =>
+              room === id && !isBlocked(entry.from) && entry.seq > read_seq && !isOnlyInThread(entry) && isMentioned(me, entry),
+          ).length,
     );
     return (
       await Promise.all(lacking.slice(0, MOST_READ_ROOMS).map((room) => readRoomMentions(this.rookery, room).catch(() => [])))
@@ -189,7 +192,7 @@ export class InboxFeed {
   }
 
   #put(items: readonly FeedItem[]): void {
-    const all = [...this.items, ...items].filter(({ entry }) => !this.#blocked.has(entry.from));
+    const all = [...this.items, ...items];
     this.items = [...new Map(all.map((item) => [keyOf(item), item])).values()].sort((a, b) => b.entry.at - a.entry.at);
   }
 }

@@ -12,6 +12,8 @@ import {
 } from "@rookery/sdk";
 import type { FeedItem } from "../lib/inbox/feeditem.js";
 import type { Overrides } from "../lib/inbox/overrides.js";
+import { isCovered, isNewItem } from "../lib/inbox/threadnews.js";
+import { isThreadWanted } from "../lib/notifications/attention.js";
 import type { Reminder } from "./reminders.js";
 
 export const FILTERS = ["all", "mention", "reply", "thread", "reaction", "invitation"] as const;
@@ -66,7 +68,8 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
   const kept = filter === "thread" ? sources.overrides.keptInThreads : [];
   const threads = inRooms(sources.threads, (thread, room) => {
     const { read_seq, root } = thread;
-    const { unread } = sources.overrides.withoutDone(thread);
+    const counted = sources.overrides.withTicks(thread);
+    const unread = filter === "thread" || isThreadWanted(counted, room, sources.me) ? counted.unread : 0;
     return ofThread(
       { ...thread, unread: unread + kept.filter((one) => one.room === room.id && one.root === root.seq && one.seq <= read_seq).length },
       room,
@@ -99,25 +102,21 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
 }
 
 function countsOnlyMentions(room: ListedRoom, { overrides, countFor }: Sources): boolean {
-  const mentions = overrides.mentions(room, room.mentions);
+  const mentions = overrides.mentions(room, overrides.counts(room).mentions);
   return mentions > 0 && countFor(room) === mentions;
 }
 
-/** Whether the row of a thread's last reply stands for the thread. Once that is done, unread replies without a row need the thread's own. */
 function isListed({ room, seq, entry, count = 0 }: Item, listed: readonly Item[]): boolean {
   const replies = listed.filter((one) => one.room === room && threadOf(one.entry!) === seq);
-  const last = replies.find((one) => one.seq === entry!.seq);
-  return !!last && (last.isNew || count <= replies.filter(({ isNew }) => isNew).length);
+  return isCovered(entry!.seq, count, replies);
 }
 
 function ofListed({ kind, entry, target }: FeedItem, room: ListedRoom, { threads, reactionsSeen, opened, overrides }: Sources): Item {
   // A new mention turns out to be a reply when its target is loaded.
   const item = { key: `${kind === "reply" ? "mention" : kind} ${room.id} ${entry.seq}`, kind, room, entry, target };
   if (kind === "reaction") return { ...item, seq: entry.target, isNew: entry.at > reactionsSeen && !opened.has(item.key) };
-  // A thread that the user has stopped following has nothing new.
   const thread = threads.find((one) => one.room === room.id && one.root.seq === threadOf(entry));
-  const read = isOnlyInThread(entry) ? (thread?.read_seq ?? Infinity) : room.read_seq;
-  return { ...item, seq: entry.seq, isNew: overrides.isNew(room.id, entry) ?? entry.seq > read };
+  return { ...item, seq: entry.seq, isNew: isNewItem(entry, room, thread, overrides) };
 }
 
 function ofReminder(reminder: Reminder, room: ListedRoom, { overrides }: Sources): Item {

@@ -2,10 +2,11 @@
 import type { Seq } from "@rookery/sdk";
 import { SvelteSet } from "svelte/reactivity";
 import { later } from "../later/later.svelte.js";
-import { whyNotChanged, whyNotCreated } from "../later/wording.js";
+import { whyNotCreated } from "../later/wording.js";
 import { chat } from "../lib/chat.svelte.js";
 import { keyOf, stateOf, type ItemState } from "../lib/inbox/overrides.js";
 import { inboxStates } from "../lib/inbox/states.svelte.js";
+import { isOnlyNote } from "../lib/rooms/conversations.js";
 import { undoOfReading } from "../lib/rooms/unread.js";
 import { settings } from "../lib/settings/settings.svelte.js";
 import { NOTHING_SHOWN } from "../lib/timeline/past.js";
@@ -19,6 +20,9 @@ function stateFor({ kind, room, entry, reminder }: Item, unread: boolean): ItemS
   return kind === "mention" || kind === "reply" ? [stateOf(room.id, entry!, chat.me?.id ?? "", unread)] : [];
 }
 
+/** A reminder that is only a note has no message to open. */
+export const opensNotice = ({ room, target }: Reminder): boolean => isOnlyNote(target, chat.room(room), chat.me?.id);
+
 /** A due reminder can be finished also after it was opened. */
 export const canFinish = ({ kind, isNew, reminder }: Item): boolean => !!reminder?.id || (isNew && kind !== "invitation");
 
@@ -30,10 +34,16 @@ export class Marking {
   /** The read marks that the rows of rooms and threads had while they were new. */
   readonly #marks = new Map<string, Seq>();
 
-  /** Any other message is done when it comes on the screen, but a reminder opens another message than its notice. */
-  open(item: Item): void {
+  /**
+   * Any other message is done when it comes on the screen, but a reminder opens another message than its notice. If it is only a note, it
+   * opens the room of the notices, whose read mark then passes the other reminders in `rows`.
+   */
+  open(item: Item, rows: readonly Item[]): void {
+    const { key, room, reminder, isNew } = item;
     this.#remember(item);
-    if (item.reminder && item.isNew) inboxStates.set(item.room.id, stateFor(item, false));
+    if (!reminder) return;
+    const others = opensNotice(reminder) ? rows.filter((row) => row.reminder && row.isNew && row.key !== key) : [];
+    inboxStates.set(room.id, [...others.flatMap((row) => stateFor(row, true)), ...(isNew ? stateFor(item, false) : [])]);
   }
 
   /** `rows`: the list that contains the item. */
@@ -45,7 +55,7 @@ export class Marking {
     else if (isNew) inboxStates.set(room.id, stateFor(item, false), true);
     if (!reminder) return;
     this.finishedReminders = [...this.finishedReminders, reminder];
-    if (reminder.id) later.finish({ ...reminder, id: reminder.id }).catch((error: unknown) => chat.tell(whyNotChanged(error)));
+    if (reminder.id) later.finish({ ...reminder, id: reminder.id });
   }
 
   canRenew({ key, kind, isNew, entry }: Item): boolean {
@@ -99,8 +109,8 @@ export class Marking {
     const keys = new Set(staying.map(keyOf));
     const done = inboxStates.overrides.in(room.id).filter((state) => state.unread && isHere(state) && !keys.has(keyOf(state)));
     inboxStates.set(room.id, [...staying, ...done.map((state) => ({ ...state, unread: false }))]);
-    if (kind === "thread") return void chat.threads.markRead(room.id, seq!, entry!.seq).catch(chat.tellError);
+    if (kind === "thread") return chat.threads.markRead(room.id, seq!, entry!.seq);
     settings.mark(room.id, undefined);
-    chat.rookery.markRead(room.id, room.head);
+    chat.markRead(room.id, room.head);
   }
 }

@@ -20,7 +20,6 @@
   import RemindMenu from "./RemindMenu.svelte";
   import { rowsOf, type Row } from "./rows.js";
   import SavedRow from "./SavedRow.svelte";
-  import { whyNotChanged } from "./wording.js";
 
   /** The users of a backend can only save messages. */
   const maySchedule = $derived(!chat.me?.external);
@@ -51,7 +50,7 @@
   const canFinish = ({ item }: Row): boolean => !item || (item.type === "reminder" && item.state === "due");
 
   function finish({ room, seq, item }: Row) {
-    if (item) return void later.finish(item).catch((error: unknown) => chat.tell(whyNotChanged(error)));
+    if (item) return later.finish(item);
     settings.setSaved(room, seq!, false);
     chat.tell(words.isDone, () => settings.setSaved(room, seq!, true));
   }

@@ -1,11 +1,10 @@
 <script lang="ts">
   import { scheduledNoticeOf, type Entry } from "@rookery/sdk";
-  import { chat } from "../lib/chat.svelte.js";
   import { roomHref, viewHref } from "../lib/navigation/route.svelte.js";
   import { words } from "../texts/later.js";
   import { later } from "./later.svelte.js";
   import Quoted from "./Quoted.svelte";
-  import { whyNotChanged, whyNotSent } from "./wording.js";
+  import { whyNotSent } from "./wording.js";
 
   /** What follows the server's notice of a reminder or of an unsent message. `stop`: the `tabindex` of the links. */
   let { entry, stop }: { entry: Entry; stop: number } = $props();
@@ -18,12 +17,7 @@
   {#if notice.type === "not_sent"}<p>{whyNotSent(notice.code)}</p>{/if}
   {#if seq}<Quoted room={notice.room} {seq} />{/if}
   <p class="line">
-    {#if due}<button
-        class="button small"
-        type="button"
-        tabindex={stop}
-        onclick={() => later.finish(due).catch((error: unknown) => chat.tell(whyNotChanged(error)))}
-      >
+    {#if due}<button class="button small" type="button" tabindex={stop} onclick={() => later.finish(due)}>
         {words.done}
       </button>{/if}
     {#if seq}<a class="button small" href={roomHref(notice.room, seq)} tabindex={stop}>{words.openMessage}</a>{/if}

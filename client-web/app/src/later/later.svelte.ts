@@ -5,6 +5,7 @@ import { chat } from "../lib/chat.svelte.js";
 import { preferences } from "../lib/settings/preferences.svelte.js";
 import { settings } from "../lib/settings/settings.svelte.js";
 import { kept } from "../lib/state/kept.svelte.js";
+import { Lane } from "../lib/storage/queue.svelte.js";
 import { Creator } from "./creator.js";
 
 /** A preference that is set while the user has items. Without it, a page does not ask for the list until the user opens it. */
@@ -22,13 +23,16 @@ class Later {
   failure = $state.raw<unknown>(null);
   readonly #requests = chat.rookery.rest.scheduled;
   readonly #creator = new Creator(this.#requests);
+  /** The ids of the due reminders that are ticked off. The refusal of one that is gone already needs no notice. */
+  readonly #finished = new Lane<Id>("reminders", { send: ([id]) => this.#deleteFinished(id) });
+  readonly #items = $derived(kept.scheduled?.filter(({ id }) => !this.#finished.changes.includes(id)) ?? null);
   #isLoading = false;
   /** The list may have changed since the running request began. */
   #isOutdated = false;
 
   /** By time. Until they are loaded, those of the last visit, or null. */
   get items(): ScheduledItem[] | null {
-    return kept.scheduled;
+    return this.#items;
   }
 
   get hasItems(): boolean {
@@ -91,9 +95,15 @@ class Later {
   }
 
   /** Marks a due reminder as done. Its message is no longer saved either, because both were one row. */
-  async finish({ id, room, target }: Pick<ScheduledItem, "id" | "room"> & { target?: Seq | undefined }): Promise<void> {
-    await this.delete(id);
+  finish({ id, room, target }: Pick<ScheduledItem, "id" | "room"> & { target?: Seq | undefined }): void {
+    this.#finished.add([id], () => id);
     if (target) settings.setSaved(room, target, false);
+  }
+
+  async #deleteFinished(id: Id): Promise<void> {
+    await this.delete(id);
+    // The list that is being loaded arrives after the change has left the queue.
+    kept.scheduled &&= kept.scheduled.filter((item) => item.id !== id);
   }
 
   #mark(hasItems: boolean): void {

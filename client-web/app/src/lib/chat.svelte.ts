@@ -1,5 +1,5 @@
 /** The application's state under one name, for components. Each part is a file in `state/`, which documents it. */
-import type { Id, ListedRoom, MyRoom, PresenceStatus, Seq } from "@rookery/sdk";
+import { isOnlyInThread, threadOf, type Id, type ListedRoom, type MyRoom, type PresenceStatus, type Seq } from "@rookery/sdk";
 import { receiptsOf } from "@rookery/sdk/receipts";
 import type { EncryptionParts } from "../encryption/encryption.js";
 import { router } from "./navigation/route.svelte.js";
@@ -8,16 +8,18 @@ import { Handover } from "./page/handover.js";
 import { isEmbedded } from "./page/host.js";
 import { preferences } from "./settings/preferences.svelte.js";
 import { batch } from "./state/batch.js";
-import { rookery } from "./state/client.js";
+import { rookery, sending } from "./state/client.js";
 import { keepCopy, restore } from "./state/copy.svelte.js";
 import { log, pending, pins, react, streams, timelines, unfinished } from "./state/logs.svelte.js";
 import { messages } from "./state/messages.js";
 import { copyText, notice, tell, tellError } from "./state/notice.svelte.js";
 import { author, colour, name, peerOf, person, presence, profile, profiles, statusText, typing } from "./state/people.svelte.js";
+import { markRead, readMarkOf, sendWaitingReads } from "./state/reads.js";
 import { deleteRoom, join, leave, leaveClosed, setRoomAvatar, writeTo, writeToGroup } from "./state/roomactions.js";
 import { roomList, title } from "./state/rooms.svelte.js";
 import { session } from "./state/session.svelte.js";
 import { unread } from "./state/unread.svelte.js";
+import { beginQueue } from "./storage/queue.svelte.js";
 
 let encryption = $state.raw<EncryptionParts>();
 let status = $state<PresenceStatus>("online");
@@ -44,6 +46,10 @@ export const chat = {
   /** Also while the connection moves to another server. */
   get looksConnected() {
     return looksConnected;
+  },
+  /** The page has only what it has loaded before. */
+  get isOffline() {
+    return session.isUnreachable && !looksConnected;
   },
   /** The open profile card. */
   get card() {
@@ -170,9 +176,11 @@ export const chat = {
     unread.isBadgePartial = value;
   },
   unreadOf: (room: ListedRoom): number => unread.unreadOf(room),
+  mentionsOf: (room: ListedRoom): number => unread.mentionsOf(room),
   highlightsOf: (room: ListedRoom): number => unread.highlightsOf(room),
   unreadThreadsIn: (room: ListedRoom): number => unread.unreadThreadsIn(room),
   unreadIn: (room: ListedRoom): { after: Seq; upto: Seq } | null => unread.unreadIn(room),
+  markRead,
   markUnread: (room: Id, seq: Seq): void => unread.markUnread(room, seq),
 
   get notice() {
@@ -186,11 +194,19 @@ export const chat = {
   copy: copyText,
 };
 
+// The lists move their read marks over what they show, and keep the inbox items that they skip. A message must not read more than that.
+sending.lastSeen = (room, message) => {
+  const root = threadOf(message);
+  if (root === null) return readMarkOf(room);
+  const inThread = Math.max(root, unread.threads.lastKnown(room, root)?.read_seq ?? 0);
+  return isOnlyInThread(message) ? inThread : Math.min(inThread, readMarkOf(room));
+};
 rookery.on("status", (event) => (status = event.status));
 new Handover(rookery, { presence, typing, hold: (isHeld) => batch.hold((isHandedOver = isHeld)) });
 
 if (!isEmbedded) {
-  preferences.begin(rookery, tellError);
+  beginQueue(rookery, tellError);
+  preferences.begin(rookery);
   rookery.on("closed", ({ room, code }) => leaveClosed(room, code));
   keepCopy();
   session.content = {
@@ -205,7 +221,10 @@ if (!isEmbedded) {
       return { room: room ? title(room) : "", badge: unread.badge, isBadgePartial: unread.isBadgePartial };
     },
     restore,
-    start: () => roomList.show(),
+    start: () => {
+      sendWaitingReads();
+      roomList.show();
+    },
     leave: () => closeNotifications(),
   };
 }

@@ -1,13 +1,17 @@
 <script lang="ts">
   import type { Id, Profile, RestRoom } from "@rookery/sdk";
+  import BlockedRow from "../blocks/BlockedRow.svelte";
+  import { blocked } from "../blocks/blocked.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { iconOf } from "../lib/rooms/conversations.js";
   import { isolated } from "../lib/markup/direction.js";
   import { language, shortMoment, t } from "../lib/settings/language.svelte.js";
   import { handleOf, hasUserName } from "../lib/people/profiles.js";
   import { roomHref } from "../lib/navigation/route.svelte.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
   import { clock } from "../lib/time/clock.svelte.js";
   import { formatIn } from "../lib/time/zone.js";
+  import { blockTexts } from "../texts/blocks.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import { settingsTexts } from "../texts/settings.js";
   import Avatar from "./Avatar.svelte";
@@ -60,6 +64,12 @@
     onclose();
     await chat.writeTo(profile).catch(chat.tellError);
   }
+
+  function askToBlock() {
+    // `user` is gone with the card.
+    blocked.asked = user;
+    onclose();
+  }
 </script>
 
 <Popover {anchor} label={t.profile} role="dialog" {onclose}>
@@ -94,6 +104,15 @@
             }}
           >
             <Icon name="copy" size={16} />{t.copyName}
+          </button>
+        </div>
+      {/if}
+      {#if isBlocked(user)}
+        <BlockedRow {user} text={blockTexts.youHaveBlocked(isolated(profile.display_name))} />
+      {:else if !me && (!profile.bot || owner) && !profile.disabled}
+        <div class="line">
+          <button class="button small danger" type="button" onclick={askToBlock}>
+            <Icon name="block" size={16} />{blockTexts.confirmBlock}
           </button>
         </div>
       {/if}

@@ -1,12 +1,11 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
-  import { blocked } from "../embed/blocked.svelte.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { linkedRooms } from "../lib/markup/roomtags.js";
   import { abridged } from "../lib/messages/abridged.js";
   import { gist } from "../lib/messages/gist.js";
-  import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { rerunOnWaking } from "../lib/state/awake.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
@@ -58,7 +57,7 @@
   );
   const stored = $derived(
     changes
-      ? votesIn(changes).filter(({ user }) => !(isEmbedded && blocked.ids.has(user)))
+      ? votesIn(changes).filter(({ user }) => !isBlocked(user))
       : line.reactions.flatMap(({ emoji, users }) => users.map((user) => ({ user, emoji }))),
   );
   /** They count at once, so that a second press undoes the first, also offline. */

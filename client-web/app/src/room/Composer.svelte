@@ -44,6 +44,8 @@
   import { editOf, hidesPreviews } from "../lib/messages/unfurls.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { mayPost, repliesAlwaysInRoom } from "../lib/rooms/permissions.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
+  import BlockedPeerNote from "../blocks/BlockedPeerNote.svelte";
   import { later } from "../later/later.svelte.js";
   import ScheduleMenu from "../later/ScheduleMenu.svelte";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
@@ -137,8 +139,9 @@
           .filter(({ mayHaveLocation }) => mayHaveLocation)
           .map(({ file }) => file.name),
   );
+  const blockedPeer = $derived(room.peer && isBlocked(room.peer.id) ? room.peer.id : null);
   /** The user may not post here. The field stays while it has a draft, which can then be copied. */
-  const isBarred = $derived(isReadOnly(room) || (thread === undefined && !edit && !mayPost(room)));
+  const isBarred = $derived(isReadOnly(room) || !!blockedPeer || (thread === undefined && !edit && !mayPost(room)));
   const isHidden = $derived(isBarred && !text && !edit && !files.length);
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit && !isBarred);
   const excess = $derived(
@@ -456,7 +459,7 @@
 
 <svelte:window onfocus={() => drafts.reload(place)} />
 
-{#if isBarred}<ReadOnlyNote {room} />{/if}
+{#if blockedPeer}<BlockedPeerNote user={blockedPeer} />{:else if isBarred}<ReadOnlyNote {room} />{/if}
 <form
   class="composer"
   hidden={isHidden}

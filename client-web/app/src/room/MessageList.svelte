@@ -11,7 +11,6 @@
   } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { blocked } from "../embed/blocked.svelte.js";
   import { drawnByPage } from "../embed/rendering.svelte.js";
   import { InboxReader } from "../lib/inbox/reader.js";
   import { followReaders } from "../lib/messages/receipts.svelte.js";
@@ -24,7 +23,7 @@
   import { estimateHeight } from "../lib/timeline/estimates.js";
   import { focusedElement, isEmbedded } from "../lib/page/host.js";
   import { dayName, t } from "../lib/settings/language.svelte.js";
-  import { erasedUsers } from "../lib/state/people.svelte.js";
+  import { blockedUsers, erasedUsers } from "../lib/state/people.svelte.js";
   import { intentOf, Lines, type DayLine, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/timeline/lines.js";
   import { AIMING_MS, ListPointer } from "../lib/timeline/listpointer.svelte.js";
   import type { Quotation } from "../lib/timeline/log.svelte.js";
@@ -113,7 +112,6 @@
   );
   const log = untrack(() => chat.log(room.id));
   const inbox = isEmbedded ? undefined : untrack(() => new InboxReader(room.id, source, thread));
-  onMount(() => inbox?.open());
   const unfinished = $derived(chat.unfinished.get(log.room));
   const unfurler = unfurlerOf(log.room);
   const me = $derived(chat.me?.id ?? "");
@@ -138,7 +136,6 @@
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => source.takeUnread()));
   const isDrawn = $derived(isEmbedded ? drawnByPage(log.room) : undefined);
-  const blockedIds = $derived(isEmbedded ? blocked.ids : undefined);
   const options = (): LineOptions => ({
     me,
     unread,
@@ -148,7 +145,7 @@
     isManaged: room.external_id !== undefined,
     isFlat: isEmbedded,
     isDrawn,
-    blocked: blockedIds,
+    blocked: blockedUsers(),
     erased: erasedUsers(),
     zone: clock.zone,
     remarkOn: chat.encryption?.remarkOn,
@@ -206,7 +203,21 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unfinished, unread, me, focused, live, chat.encryption, isDrawn, blockedIds, erasedUsers(), clock.zone];
+    void [
+      shown,
+      pending,
+      unfinished,
+      unread,
+      me,
+      focused,
+      live,
+      mayRead,
+      chat.encryption,
+      isDrawn,
+      blockedUsers(),
+      erasedUsers(),
+      clock.zone,
+    ];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });
@@ -439,6 +450,8 @@
     scroller.look();
   }
 
+  /** A list that is being connected may yet move to messages that it has missed. Without a connection, it stays where it is. */
+  const mayRead = $derived(live || (!isEmbedded && chat.isOffline && room.durability === "durable"));
   /** The read mark before it passed messages that were never on the screen. A button leads back to them. */
   let skipped = $state<Seq | null>(null);
   /** The last mark from this list. `source.readSeq` follows a moment later. */
@@ -447,7 +460,7 @@
   /** `first`, `last`: the lines at the upper and the lower edge. */
   function markSeen(first: number, last: number) {
     if (focused && !lines.awaitsKey) inbox?.show(lines.list.slice(first, last + 1));
-    const moves = focused && source.live && !lines.awaitsKey && seen > source.readSeq;
+    const moves = focused && mayRead && !lines.awaitsKey && seen > source.readSeq;
     const read = skipped ?? (moves ? Math.max(marked, source.readSeq) : null);
     skipped = read !== null && lines.hasUnreadAbove(first, read) ? read : null;
     const from = Math.max(marked, source.readSeq);
@@ -696,11 +709,19 @@
             {#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}
           </div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
-        {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
+        {:else if line.type === "hole"}<p class="mark soft" role="status">
+            {chat.isOffline ? words.someNotLoaded : t.loadingMissed(line.hole.upto - line.hole.after)}
+          </p>
         {:else if thread && (line.beginning || thread.failed)}<div class="start"></div>
         {:else if shown.blank && timeline.incarnation === null}
           <p class="mark soft" role="status">
-            {words.notLoaded}{#if source.failed}{" "}<button class="link" type="button" onclick={retry}>{t.tryAgain}</button>{/if}
+            {shown.entries.length ? words.someNotLoaded : words.notLoaded}{#if source.failed}{" "}<button
+                class="link"
+                type="button"
+                onclick={retry}
+              >
+                {t.tryAgain}
+              </button>{/if}
           </p>
         {:else if line.beginning && isEmbedded}<p class="mark soft">{t.beginningOfChat}</p>
         {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />

@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { tick } from "svelte";
-  import BlockItem from "../embed/BlockItem.svelte";
+  import BlockItem from "../blocks/BlockItem.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { mayEdit } from "../lib/messages/editing.js";
   import { hidePreviews } from "../lib/messages/unfurlers.js";

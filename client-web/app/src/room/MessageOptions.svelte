@@ -15,7 +15,7 @@
   import ForwardDialog from "../dialogs/ForwardDialog.svelte";
   import ReportDialog from "../dialogs/ReportDialog.svelte";
   import VersionsDialog from "../dialogs/VersionsDialog.svelte";
-  import BlockDialog from "../embed/BlockDialog.svelte";
+  import BlockDialog from "../blocks/BlockDialog.svelte";
   import RemindMenu from "../later/RemindMenu.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isEmbedded } from "../lib/page/host.js";

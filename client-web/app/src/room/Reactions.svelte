@@ -1,8 +1,7 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
-  import { blocked } from "../embed/blocked.svelte.js";
+  import { blockedUsers } from "../lib/state/people.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isEmbedded } from "../lib/page/host.js";
   import { t } from "../lib/settings/language.svelte.js";
   import { withoutReactors } from "../lib/timeline/counts.js";
   import type { MessageLine, Reaction } from "../lib/timeline/lines.js";
@@ -20,9 +19,7 @@
     const of = line;
     if (!of.reactions.some(({ others }) => others)) return;
     chat.rookery.rest.timeline(room, { after: of.seq - 1, limit: 1, replies: true, reactors: MOST }).then(({ items }) => {
-      const all = withoutReactors(items.find(({ seq }) => seq === of.seq)?.reactions ?? [], isEmbedded ? blocked.ids : undefined).filter(
-        ({ count }) => count,
-      );
+      const all = withoutReactors(items.find(({ seq }) => seq === of.seq)?.reactions ?? [], blockedUsers()).filter(({ count }) => count);
       loaded = {
         of,
         reactions: all.map(({ emoji, count, users }) => ({ emoji, users: users.map(({ user }) => user), others: count - users.length })),

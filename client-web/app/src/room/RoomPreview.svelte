@@ -4,7 +4,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { dayName, t } from "../lib/settings/language.svelte.js";
-  import { erasedUsers } from "../lib/state/people.svelte.js";
+  import { blockedUsers, erasedUsers } from "../lib/state/people.svelte.js";
   import { clock } from "../lib/time/clock.svelte.js";
   import { Lines, type MessageLine } from "../lib/timeline/lines.js";
   import { RoomLog, type Quotation } from "../lib/timeline/log.svelte.js";
@@ -34,7 +34,15 @@
   let box: HTMLElement;
 
   function linesOf(entries: Shown, thread?: Seq): Lines {
-    const lines = new Lines({ me: chat.me?.id ?? "", unread: null, direct: false, thread, erased: erasedUsers(), zone: clock.zone });
+    const lines = new Lines({
+      me: chat.me?.id ?? "",
+      unread: null,
+      direct: false,
+      thread,
+      blocked: blockedUsers(),
+      erased: erasedUsers(),
+      zone: clock.zone,
+    });
     lines.update(entries);
     return lines;
   }

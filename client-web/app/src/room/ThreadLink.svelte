@@ -16,7 +16,7 @@
   const isNew = $derived.by(() => {
     const followed = chat.threads.followed?.find((one) => one.room === room && one.root.seq === line.seq);
     const isKept = chat.overrides?.keptInThreads.some((one) => one.room === room && one.root === line.seq);
-    return isKept || (!!followed && (chat.overrides?.withoutDone(followed) ?? followed).unread > 0);
+    return isKept || (!!followed && (chat.overrides?.withTicks(followed) ?? followed).unread > 0);
   });
 </script>
 

@@ -56,7 +56,8 @@
 
   // Whoever writes in a thread follows it.
   $effect(() => {
-    if (chat.threads.lastKnown(room.id, root)) thread.following = true;
+    const following = chat.threads.isFollowing(room.id, root);
+    if (following !== undefined) thread.following = following;
   });
 
   // In the middle of a long thread, the number of new replies is that of the list of followed threads.
@@ -64,8 +65,7 @@
   $effect(() => (needsCount ? chat.threads.showCounts() : undefined));
 
   function follow() {
-    const wanted = !thread.following;
-    chat.threads.follow(room.id, root, wanted).then(() => (thread.following = wanted), chat.tellError);
+    chat.threads.follow(room.id, root, !thread.following);
   }
 
   /** Everything that is written here answers the first message. */

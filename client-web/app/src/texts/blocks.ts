@@ -1,4 +1,4 @@
-/** The texts with which the elements block people. */
+/** The texts with which users block people. */
 import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {

@@ -595,10 +595,6 @@ function membership(what: Happening & { type: "membership" }, from: string, name
       return what.role === "owner"
         ? `Der Raum gehört jetzt auch ${whom}`
         : `${whom} ist jetzt ${what.role === "admin" ? "Admin" : "Mitglied"}`;
-    case "blocked":
-      return `${whom} wurde blockiert`;
-    case "unblocked":
-      return `${whom} ist nicht mehr blockiert`;
     default:
       return `${whom}: ${String(what.change)}`;
   }

@@ -621,10 +621,6 @@ function membership(what: Happening & { type: "membership" }, from: string, name
       return `${whom} was unmuted${by}`;
     case "role":
       return `${whom} is now ${role}`;
-    case "blocked":
-      return `${whom} was blocked`;
-    case "unblocked":
-      return `${whom} was unblocked`;
     default:
       return `${whom}: ${String(what.change)}`;
   }

@@ -1,9 +1,5 @@
-/**
- * The entry `@rookery/sdk/blocks`: blocks users, and makes a client leave out what they write. The server delivers their messages in
- * every room but a direct one, and counts them as unread.
- *
- * In reading order: this file (who is blocked) · `listing` (the list of rooms without them) · `recent` (what that list needs to know).
- */
+/** The entry `@rookery/sdk/blocks`: blocks users, and lists their profiles. Every client hides blocked users, also without this entry. */
+import type { BlockList } from "../blocklist.js";
 import type { Client } from "../client.js";
 import { hasStatus } from "../protocol/refusal.js";
 import type { Id } from "../protocol/wire.js";
@@ -11,7 +7,6 @@ import type { Profile } from "../rest/resources.js";
 import { Refreshes } from "../rooms/refreshes.js";
 import { Emitter } from "../runtime/emitter.js";
 import { isEqual } from "../runtime/snapshots.js";
-import { FilteredListing } from "./listing.js";
 
 const NONE: readonly Profile[] = [];
 
@@ -19,87 +14,95 @@ export interface BlocksEvents {
   blocks: readonly Profile[];
 }
 
-/** Keeps the user's blocks current. `blocksOf` creates it. */
+/** Adds the profiles to the client's list of blocked users. `blocksOf` creates it. */
 class Blocks extends Emitter<BlocksEvents> {
   #users = NONE;
-  #ids: ReadonlySet<Id> = new Set();
-  /** The user whose blocks these are. */
-  #owner: Id = "";
-  /** Counts the loads that have begun, and the last one whose result is shown. A slow response must not replace a newer one. */
-  #begun = 0;
-  #shown = 0;
-  readonly #listing: FilteredListing;
+  /** The user for whom the server was asked before the start. */
+  #preloadedFor: Id = "";
+  readonly #list: BlockList;
   readonly #refreshes: Refreshes;
 
   constructor(private readonly client: Client) {
     super();
-    const { auth, connection, people } = client;
+    const { connection, people } = client;
     this.#refreshes = new Refreshes(connection.platform, connection);
-    this.#listing = new FilteredListing(
-      client,
-      () => this.#ids,
-      () => this.#load(),
-    );
-    people.filter = this.#listing;
-    client.on("preferences", () => this.#refresh());
-    auth.on("session", ({ user }) => this.#owner && this.#owner !== user.id && this.#show("", NONE));
-    auth.on("signed_out", () => this.#show("", NONE));
-    // A client that has started may have loaded its rooms, and with them it would have loaded the blocks.
-    if (connection.state === "ready") this.#refresh();
-    connection.on("ready", () => this.#owner || this.#refresh());
+    this.#list = people.blocked;
+    this.#list.preload = () => this.#preload();
+    this.#list.on("changed", () => this.#follow());
+    connection.on("ready", () => this.#follow());
+    client.auth.on("signed_out", () => (this.#preloadedFor = ""));
+    this.#follow();
   }
 
   /** The blocked users. The same array until the event `blocks`. */
   get users(): readonly Profile[] {
-    return this.#owner === this.client.me ? this.#users : NONE;
+    return this.#users;
   }
 
   has(user: Id): boolean {
-    return this.#owner === this.client.me && this.#ids.has(user);
+    return this.#list.has(user);
   }
 
   /** Blocks a user on all devices. Needs the server: if this rejects, call it again. */
-  block(user: Id): Promise<void> {
-    return this.#change(this.client.rest.block(user));
+  async block(user: Id): Promise<void> {
+    await this.client.rest.block(user);
+    await this.#replace();
   }
 
   /** Ends a block. The user's messages appear again, also those from the time of the block. */
-  unblock(user: Id): Promise<void> {
-    return this.#change(this.client.rest.unblock(user));
+  async unblock(user: Id): Promise<void> {
+    await this.client.rest.unblock(user);
+    await this.#replace();
   }
 
   /** Uses a stored copy of `users` until the server has responded, for a start without a network. */
   restore(users: readonly Profile[]): void {
-    if (this.#owner !== this.client.me) this.#show(this.client.me, users);
+    if (this.#preloadedFor === this.client.me) return;
+    this.#show(users);
+    this.#list.set(users.map(({ id }) => id));
   }
 
-  async #change(request: Promise<void>): Promise<void> {
-    await request;
-    await this.#load();
+  /** Once the client is connected, the server's frames keep the list current. */
+  async #preload(): Promise<void> {
+    const { me, connection } = this.client;
+    if (this.#preloadedFor === me || connection.state === "ready") return;
+    await this.#replace();
+    this.#preloadedFor = me;
   }
 
-  #refresh(): void {
-    this.#refreshes.run("blocks", () => this.#load());
+  /** Takes the list from the server, unless a frame has changed it meanwhile: that may be newer. */
+  async #replace(): Promise<void> {
+    const [{ me }, { ids }] = [this.client, this.#list];
+    const users = await this.#request();
+    if (me !== this.client.me) return;
+    if (ids !== this.#list.ids) return this.#showListed(users);
+    this.#show(users);
+    this.#list.set(users.map(({ id }) => id));
   }
 
-  async #load(): Promise<void> {
-    const [turn, user] = [++this.#begun, this.client.me];
+  /** Drops the profiles of ended blocks, and requests those of new ones. */
+  #follow(): void {
+    this.#showListed(NONE);
+    if (this.#users.length < this.#list.ids.size) this.#refreshes.run("blocks", async () => this.#showListed(await this.#request()));
+  }
+
+  async #request(): Promise<readonly Profile[]> {
     const { items } = await this.client.rest.blocks().catch((error: unknown) => {
       // Such as for a bot, which can't block.
       if (hasStatus(error, 403)) return { items: NONE };
       throw error;
     });
-    if (turn < this.#shown || user !== this.client.me) return;
-    this.#shown = turn;
-    this.#show(user, items);
+    return items;
   }
 
-  #show(owner: Id, users: readonly Profile[]): void {
-    if (owner !== this.#owner) this.#listing.clear();
-    this.#owner = owner;
+  #showListed(loaded: readonly Profile[]): void {
+    const profiles = new Map([...this.#users, ...loaded].map((user) => [user.id, user]));
+    this.#show([...profiles.values()].filter(({ id }) => this.#list.has(id)));
+  }
+
+  #show(users: readonly Profile[]): void {
     if (isEqual(users, this.#users)) return;
-    [this.#users, this.#ids] = [users, new Set(users.map(({ id }) => id))];
-    this.#listing.usersChanged();
+    this.#users = users;
     this.emit("blocks", users);
   }
 }
@@ -108,8 +111,8 @@ export type { Blocks };
 const attached = new WeakMap<Client, Blocks>();
 
 /**
- * Makes a client leave out what blocked users write, and always returns the same object for it. Call it before `start`, which then loads
- * the blocks before it shows anything.
+ * Always returns the same object for a client. If it is called before `start`, the client loads the blocks before it shows anything,
+ * instead of learning them a moment after it has connected.
  */
 export function blocksOf(client: Client): Blocks {
   if (!attached.has(client)) attached.set(client, new Blocks(client));

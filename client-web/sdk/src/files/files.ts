@@ -26,7 +26,7 @@ export interface Files {
     room: Id,
     files: Blob | ArrayLike<Blob> | Iterable<Blob> | null | undefined,
     body?: Body | string,
-    options?: { kind?: Kind; target?: Seq },
+    options?: { kind?: Kind; target?: Seq; seen?: Seq },
   ): string;
 }
 
@@ -54,7 +54,7 @@ export class Files {
     room: Id,
     chosen: readonly (Blob & { readonly name?: string })[],
     body: Body | string = "",
-    options: { kind?: Kind; target?: Seq } = {},
+    options: { kind?: Kind; target?: Seq; seen?: Seq } = {},
   ): string {
     // A copy: the list of an input changes with it.
     const files: typeof chosen = chosen instanceof Blob ? [chosen] : Array.from(chosen ?? []);

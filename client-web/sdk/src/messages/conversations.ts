@@ -48,7 +48,7 @@ export class Conversations {
 
   constructor(private readonly sources: ConversationsSources) {
     sources.timelines.on("timeline", ({ room }) => this.changed(room));
-    sources.people.on("filter", (what) => what === "users" && this.peopleChanged());
+    sources.people.blocked.on("changed", () => this.peopleChanged());
     sources.timelines.on("entries", ({ room, entries }) => {
       const conversation = this.#conversations.get(room);
       // Pages that can't be loaded again may show deleted content.
@@ -72,7 +72,7 @@ export class Conversations {
       me,
       pending,
       person,
-      people: { filter },
+      people: { blocked },
     } = this.sources;
     conversation.system = this.sources.system(room);
     const timeline = timelines.get(room);
@@ -84,7 +84,7 @@ export class Conversations {
       pending: pending(room),
       quoted: conversation.quoted,
       person,
-      filter,
+      blocked,
       isErased: (user) => user !== me() && isErasedProfile(this.sources.people.profile(user)),
       keys: new Map([...conversation.sent].map(([local, seq]) => [seq, local])),
     });
@@ -116,7 +116,7 @@ export class Conversations {
       me,
       system,
       person,
-      people: { filter },
+      people: { blocked },
     } = this.sources;
     const { messages } = buildMessages({
       me: me(),
@@ -126,7 +126,7 @@ export class Conversations {
       pending: [],
       quoted: new Map(),
       person,
-      filter,
+      blocked,
       keys: new Map(),
     });
     return { ...page, messages };

@@ -2,7 +2,6 @@
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
  * answer. Made from pages, from the log and from what is being sent. Functions without side effects.
  */
-import type { UserFilter } from "../filter.js";
 import { bodyOf, isMessage, writtenAt, type Mentions } from "../protocol/bodies.js";
 import { isObject } from "../protocol/decode.js";
 import { maskErased } from "../protocol/erasure.js";
@@ -99,13 +98,13 @@ export interface MessageSources {
   /** The loaded entries of such a user still have their content. */
   isErased?(user: Id): boolean;
   /** The messages and reactions of its users are left out, and quotes of them are empty. */
-  filter?: Pick<UserFilter, "hides"> | undefined;
+  blocked?: { has(user: Id): boolean };
 }
 
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
 export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
-  const { me, system, pages, timeline, pending, quoted, keys, person, isErased, filter } = sources;
-  const isShown = ({ from }: Entry) => !filter?.hides(from);
+  const { me, system, pages, timeline, pending, quoted, keys, person, isErased, blocked } = sources;
+  const isShown = ({ from }: Entry) => !blocked?.has(from);
   const fold = new MessageFold();
   const paged = new Map(pages.flatMap(({ root, quoted, items }) => items.concat(quoted, root ?? [])).map((item) => [item.seq, item]));
   for (const entry of [...paged.values()].flatMap(changesOf).concat(timeline.entries).filter(isReadable))

@@ -25,7 +25,7 @@ export interface NativeOptions extends RookeryOptions {
   onNetwork?: NetworkSource;
   /** Such as that of `expo-crypto`. Default: `crypto.getRandomValues`, which React Native has only with a polyfill. */
   getRandomValues?: RandomSource;
-  /** Leaves out what blocked users write, also in the stored history: see `@rookery/sdk/blocks`. */
+  /** Loads the blocked users before the rooms, and stores their profiles. Without it, they are hidden from a moment after connecting. */
   hideBlocked?: boolean;
 }
 

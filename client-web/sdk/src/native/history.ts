@@ -40,7 +40,9 @@ export interface Snapshot {
   rooms: ListedRoom[];
   timelines: SavedTimeline[];
   profiles: Profile[];
-  /** Only if the client hides blocked users. The timelines have their entries, too. */
+  /** The timelines have the entries of these users, too. Records of earlier versions have only `blocked`. */
+  blockedIds?: Id[];
+  /** Their profiles, if the app uses `blocksOf`. */
   blocked?: Profile[];
   /** The read marks that the server has not confirmed, by room. */
   reads?: Record<Id, Seq>;
@@ -87,6 +89,7 @@ export class StoredHistory {
     private readonly isCurrent: () => boolean,
   ) {
     client.on("rooms", () => this.#changed());
+    client.people.blocked.on("changed", () => this.#changed());
     client.on("timeline", ({ timeline }) => this.#timelineChanged(timeline));
     client.connection.on("frame", (frame) => {
       const isSettled = frame.type === "reset" || (frame.type === "read_mark" && frame.seq >= (this.#reads.get(frame.room) ?? 0));
@@ -107,9 +110,10 @@ export class StoredHistory {
 
   /** Gives the client the stored profiles and timelines. When it opens one of these rooms, it resumes after the stored entries. */
   show(snapshot: Snapshot): void {
-    const { profiles, timelines, blocked, reads = {} } = (this.#shown = snapshot);
+    const { profiles, timelines, blocked, blockedIds = blocked?.map(({ id }) => id) ?? [], reads = {} } = (this.#shown = snapshot);
     this.#reads = new Map(Object.entries(reads));
-    if (blocked && this.client.people.filter) blocksOf(this.client).restore(blocked);
+    if (blocked && this.client.people.blocked.preload) blocksOf(this.client).restore(blocked);
+    this.client.people.blocked.set(blockedIds);
     this.client.people.learn(profiles);
     for (const { timeline, at } of timelines) {
       this.#openAt.set(timeline.room, at);
@@ -206,14 +210,19 @@ export class StoredHistory {
       rooms,
       timelines,
       profiles,
-      ...(this.client.people.filter && { blocked: this.#blocked(new Set(authors)) }),
+      ...this.#blocked(new Set(authors)),
     };
   }
 
   /** The authors of stored entries come first, because the others may not fit. */
-  #blocked(authors: ReadonlySet<Id>): Profile[] {
-    const { users } = blocksOf(this.client);
-    return budget()([...users.filter(({ id }) => authors.has(id)), ...users.filter(({ id }) => !authors.has(id))]);
+  #blocked(authors: ReadonlySet<Id>): Pick<Snapshot, "blockedIds" | "blocked"> {
+    const { ids, preload } = this.client.people.blocked;
+    const fitting = <T extends { id: Id }>(users: readonly T[]): T[] =>
+      budget()([...users.filter(({ id }) => authors.has(id)), ...users.filter(({ id }) => !authors.has(id))]);
+    return {
+      blockedIds: fitting([...ids].map((id) => ({ id }))).map(({ id }) => id),
+      ...(preload && { blocked: fitting(blocksOf(this.client).users) }),
+    };
   }
 
   #recentTimelines(): SavedTimeline[] {

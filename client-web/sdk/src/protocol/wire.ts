@@ -230,6 +230,8 @@ export interface SendFrame {
   kind: Kind;
   target?: Seq;
   body: Body;
+  /** The last entry that the author had been shown. The message moves their read mark only if no other user's message follows that entry. */
+  seen?: Seq;
   traceparent?: string;
 }
 
@@ -442,6 +444,8 @@ export type ServerFrame =
   | StreamedEnd
   /** Each user is a `Profile`. */
   | { type: "profiles"; id: number; users: { id: Id }[] }
+  /** All users whom the user has blocked. */
+  | { type: "blocks"; users: Id[] }
   | { type: "typing"; room: Id; user: Id }
   | { type: "receipt"; room: Id; user: Id; seq: Seq }
   /** Without a `version`, the draft was deleted. */

@@ -13,7 +13,7 @@ export interface BlockedUsers {
   unblock(user: Id): Promise<void>;
 }
 
-/** Also makes the other hooks leave out blocked users. `hideBlocked` does that from the start, before this hook is first used. */
+/** The other hooks leave out blocked users with or without this one. */
 export function useBlocks(): BlockedUsers {
   const blocks = blocksOf(useRookery());
   const subscribe = useMemo(() => (changed: () => void) => blocks.on("blocks", changed), [blocks]);

@@ -26,7 +26,7 @@ interface OwnClientProps {
   token: TokenSource;
   /** Read once for each `server`. */
   platform?: Partial<Platform>;
-  /** Leaves out what blocked users write: see `useBlocks`. Read once for each `server`. */
+  /** Loads the blocked users before the rooms. Without it, they are hidden from a moment after connecting. Read once for each `server`. */
   hideBlocked?: boolean;
   children?: ReactNode;
 }

@@ -42,7 +42,7 @@ class Receipts extends Emitter<ReceiptsEvents> {
     connection.on("frame", (frame) => this.#heard(frame));
     // Outside a backend's rooms, a preference switches receipts on.
     client.on("preferences", () => this.#rooms.forEach((_, room) => client.room(room)?.external_id || this.#request(room)));
-    client.people.on("filter", (what) => what === "users" && this.#rooms.forEach((_, room) => this.#request(room)));
+    client.people.blocked.on("changed", () => this.#rooms.forEach((_, room) => this.#request(room)));
     // A change of the user empties the list of rooms, too.
     for (const event of ["rooms", "signed_out"] as const)
       client.on(event, () => this.#rooms.forEach((_, room) => client.room(room) || this.#show(room, NONE)));
@@ -98,7 +98,7 @@ class Receipts extends Emitter<ReceiptsEvents> {
   }
 
   #show(room: Id, all: readonly Receipt[]): void {
-    const [watched, receipts] = [this.#rooms.get(room), all.filter(({ user }) => !this.client.people.filter?.hides(user))];
+    const [watched, receipts] = [this.#rooms.get(room), all.filter(({ user }) => !this.client.people.blocked.has(user))];
     if (watched && !isEqual(receipts, watched.shown)) this.emit("receipts", { room, receipts: (watched.shown = receipts) });
   }
 }

@@ -234,7 +234,7 @@ export class Rest {
   /** How many messages would be unread if the read mark were at `after`. */
   unread = (room: Id, after: Seq) => this.ask<{ unread: number }>("GET", `/v1/rooms/${room}/unread${query({ after })}`);
   /** Sends a message without a WebSocket. Only with your own `writer` and `n` is a repeated request stored once. */
-  post = (room: Id, entry: { kind: Kind; target?: Seq; body: Body; writer?: Id; n?: number }) =>
+  post = (room: Id, entry: { kind: Kind; target?: Seq; body: Body; seen?: Seq; writer?: Id; n?: number }) =>
     this.ask<{ seq: Seq; at: Millis }>("POST", `/v1/rooms/${room}/entries`, entry);
   markRead = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/read`, { seq });
 

@@ -88,6 +88,9 @@ export function applyProfiles(rooms: RoomMap, profiles: Profile[]): RoomMap {
   }, rooms);
 }
 
+/** Forgets the last message of a room. */
+export const dropLine = (rooms: RoomMap, id: Id): RoomMap => change(rooms, id, () => ({ last: null }));
+
 export function dropRoom(rooms: RoomMap, room: Id): RoomMap {
   const rest = new Map(rooms);
   rest.delete(room);
@@ -121,10 +124,15 @@ export interface Unread {
   mentions?: number;
 }
 
-/** Counts the unread messages of an open room. Null if the timeline does not have all of them. */
-export function unreadIn({ live, base, hole, entries }: Timeline, read: Seq, me: Id): Unread | null {
+/** Counts the unread messages of an open room among the entries that pass `counts`. Null if the timeline does not have all of them. */
+export function unreadIn(
+  { live, base, hole, entries }: Timeline,
+  read: Seq,
+  me: Id,
+  counts: (entry: Entry) => boolean = () => true,
+): Unread | null {
   if (!live || hole || base > read) return null;
-  return countUnread(entries.slice(read - base), read, me);
+  return countUnread(entries.slice(read - base).filter(counts), read, me);
 }
 
 /** Counts the unread messages after `read`. */

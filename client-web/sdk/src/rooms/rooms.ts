@@ -1,5 +1,5 @@
 /** Keeps the list of rooms up to date: loads it, follows frames and entries, requests last messages, and sends read marks. */
-import { bodyOf, keepsReadMark } from "../protocol/bodies.js";
+import { bodyOf, isMessage, keepsReadMark } from "../protocol/bodies.js";
 import type { Client, Events } from "../client.js";
 import { defined } from "../runtime/defined.js";
 import { LATEST_ENTRIES, LatestEntries } from "./latest.js";
@@ -23,6 +23,7 @@ import {
   applySettings,
   changesMembers,
   deletesUnread,
+  dropLine,
   dropRoom,
   hasNoMessage,
   inOrder,
@@ -118,8 +119,10 @@ export class Rooms {
   #nextReadAt = 0;
   /** Read marks that were sent and have no `read_mark` yet. They are retried after a reconnect or a temporary refusal. */
   #unconfirmed = new Map<Id, Seq>();
-  /** The user's newest message that was acknowledged on this connection. The server derives a read mark from it. */
+  /** The user's newest message of this connection that has certainly moved the server's read mark. */
   #written = new Map<Id, Seq>();
+  /** The inbox items that are done, as far as the application has named them. */
+  #done = new Map<Id, readonly Seq[]>();
   #retryTimer: unknown;
   /** Settles when the list that was requested last has arrived or failed. Null if none is in flight. */
   #loading: Promise<unknown> | null = null;
@@ -153,15 +156,15 @@ export class Rooms {
     });
     connection.on("awake", () => this.#awake());
     connection.on("frame", (frame) => this.#heard(frame));
-    timelines.on("timeline", ({ room }) => this.#miscounted.delete(room) && this.#recount(room));
-    timelines.on("entries", (event) => this.#entries(event));
+    timelines.on("timeline", ({ room }) => people.blocked.whenCurrent(() => this.#miscounted.delete(room) && this.#recount(room)));
+    timelines.on("entries", (event) => people.blocked.whenCurrent(() => this.#entries(event)));
     people.on("profiles", (profiles) => this.#profiles(profiles));
-    people.on("filter", () => this.emit("rooms", this.all));
+    people.blocked.on("changed", ({ hasShrunk }) => this.#blocksChanged(hasShrunk));
   }
 
   /** Newest first. */
   get all(): ListedRoom[] {
-    return this.client.people.filter?.rooms(this.#all) ?? this.#all;
+    return this.#all;
   }
 
   get hasMore(): boolean {
@@ -169,13 +172,11 @@ export class Rooms {
   }
 
   get totals(): RoomTotals {
-    const counted = this.hasMore && (this.#totals ?? this.pages.totals);
-    return this.#sameTotals("", counted ? (this.client.people.filter?.totals(counted, this.#all) ?? counted) : totalsOf(this.all));
+    return this.#sameTotals("", (this.hasMore && (this.#totals ?? this.pages.totals)) || totalsOf(this.all));
   }
 
   get(room: Id): ListedRoom | undefined {
-    const listed = this.#rooms.get(room);
-    return listed && (this.client.people.filter?.room(listed) ?? listed);
+    return this.#rooms.get(room);
   }
 
   /** Adds a room from a REST answer, or removes it if the user has nothing to do with it. */
@@ -209,13 +210,14 @@ export class Rooms {
     this.#changes.clear();
     this.#searched.clear();
     this.#uncounted.clear();
+    this.#done.clear();
     this.#reads.clear();
     this.#unconfirmed.clear();
   }
 
   async load(): Promise<void> {
-    const [list, filtered] = [this.pages.list([...this.#rooms.keys()]), this.client.people.filter?.load()];
-    const loaded = this.#load(filtered ? Promise.all([list, filtered]).then(() => list) : list, true);
+    const [list, blocks] = [this.pages.list([...this.#rooms.keys()]), this.client.people.blocked.preload?.()];
+    const loaded = this.#load(blocks ? Promise.all([list, blocks]).then(() => list) : list, true);
     // Only the other user of a direct room comes with a complete profile.
     const peers = loaded.then(
       (items) => items.flatMap(({ peer }) => peer?.id ?? []),
@@ -297,10 +299,20 @@ export class Rooms {
     this.#reads.set(room, seq);
   }
 
-  /** The server has stored an entry of the user. A message in a durable room moves the read mark, so no `read` up to it is needed. */
+  setDone(room: Id, seqs: readonly Seq[]): void {
+    this.#done.set(room, seqs);
+    this.#countOpen(room);
+  }
+
+  /**
+   * The server has stored an entry of the user. A message in a durable room moves the read mark if only the user's own entries lie between
+   * `seen` and it. Then no `read` up to it is needed.
+   */
   acked(pending: Pending, seq: Seq): void {
-    const { room } = pending;
+    const { room, seen = 0 } = pending;
     if (this.#rooms.get(room)?.durability !== "durable" || !isSaid(pending) || keepsReadMark(pending)) return;
+    const own = this.client.timeline(room).entries.filter((entry) => entry.seq > seen && entry.seq < seq && entry.from === this.client.me);
+    if (seen + own.length + 1 < seq) return;
     this.#written.set(room, Math.max(seq, this.#written.get(room) ?? 0));
     for (const marks of [this.#reads, this.#unconfirmed]) if ((marks.get(room) ?? Infinity) <= seq) marks.delete(room);
   }
@@ -413,7 +425,7 @@ export class Rooms {
   /** Changes may have been lost with the old log, or undone by a restored backup. */
   #restarted(room: Id, head: Seq): void {
     this.#changes.reset(room, head);
-    this.client.people.filter?.forget(room);
+    this.#done.delete(room);
     this.#latest.delete(room);
     this.#searched.delete(room);
     this.#learnAgain(room);
@@ -426,9 +438,9 @@ export class Rooms {
   }
 
   /** Applies consecutive entries, and requests the room if they don't show everything that has changed. */
-  #apply(room: Id, entries: readonly Entry[], live: boolean): void {
-    const { me, timelines, people } = this.client;
-    people.filter?.heard(room, entries);
+  #apply(room: Id, received: readonly Entry[], live: boolean): void {
+    const { me, timelines } = this.client;
+    const entries = this.#withoutBlocked(received);
     const { fresh, hasGap } = this.#changes.advance(room, entries, me);
     this.#set(applySettings(applyEntries(this.#rooms, room, entries, me, live), room, fresh, me));
     this.#watchMembers(fresh);
@@ -440,6 +452,22 @@ export class Rooms {
     // The people of a group conversation are its title.
     const showsMembers = listed.people || (timelines.isOpen(room) && (listed.member_count ?? Infinity) <= SMALL_ROOM);
     if (hasGap || (hasNewMembers && showsMembers) || mayUndoEdit(listed, fresh) || mayChangeData(listed, fresh)) this.#learnAgain(room);
+  }
+
+  /** A message of a blocked user keeps its position, but loses its kind: it is no last message, is not unread, and is no news. */
+  #withoutBlocked(entries: readonly Entry[]): Entry[] {
+    return entries.map((entry) => (isMessage(entry) && this.client.people.blocked.has(entry.from) ? { ...entry, kind: "" } : entry));
+  }
+
+  /** The server sends the new counts of the rooms that are not open, but no last messages. */
+  #blocksChanged(hasShrunk: boolean): void {
+    for (const { id, last } of this.#all) {
+      const isHidden = last && this.client.people.blocked.has(last.from);
+      if (isHidden) this.#set(dropLine(this.#rooms, id));
+      if (isHidden && !hasShrunk) this.#learnAgain(id);
+      this.client.people.blocked.whenCurrent(() => this.#countOpen(id));
+    }
+    if (hasShrunk) this.reload();
   }
 
   #retryReads(): void {
@@ -578,10 +606,15 @@ export class Rooms {
 
   /** Counts the unread messages of an open room, or asks the server if some are not loaded. */
   #recount(room: Id): void {
+    if (!this.#countOpen(room)) this.#learnAgain(room);
+  }
+
+  /** Counts the unread messages of a room if its timeline has all of them. Returns whether it has. */
+  #countOpen(room: Id): boolean {
     const seq = this.#rooms.get(room)?.read_seq ?? 0;
     const counted = this.#unread(room, seq);
     if (counted) this.#set(applyRead(this.#rooms, room, seq, counted));
-    else this.#learnAgain(room);
+    return !!counted;
   }
 
   #wantLastLine(room: Id): void {
@@ -613,7 +646,7 @@ export class Rooms {
     const listed = this.#rooms.get(room);
     if (!listed) return;
     this.#searched.add(room);
-    if (isLineBefore(listed, page)) this.#learnAgain(room);
+    if (isLineBefore(listed, { ...page, entries: this.#withoutBlocked(page.entries) })) this.#learnAgain(room);
   }
 
   /** A new member may have been hidden for lack of a common room. */
@@ -625,12 +658,13 @@ export class Rooms {
   }
 
   #tellNews(room: Id, entries: readonly Entry[]): void {
-    const news = this.#news.among(room, entries, this.client.me).filter(({ from }) => !this.client.people.filter?.hides(from));
+    const news = this.#news.among(room, entries, this.client.me);
     if (news.length) this.emit("news", { room, entries: news });
   }
 
   #unread(room: Id, seq: Seq): Unread | null {
-    return unreadIn(this.client.timelines.get(room), seq, this.client.me);
+    const { timelines, me, people } = this.client;
+    return unreadIn(timelines.get(room), seq, me, (entry) => !people.blocked.has(entry.from) && !this.#done.get(room)?.includes(entry.seq));
   }
 
   #set(rooms: RoomMap): void {

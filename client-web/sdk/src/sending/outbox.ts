@@ -321,10 +321,10 @@ export class Outbox {
     const item = this.get(local);
     if (!item || !isFailed(item)) return [];
     this.#detach(item);
-    const { room, kind, target, body, partial } = item;
+    const { room, kind, target, seen, body, partial } = item;
     // The server may have removed files that nobody can read yet. Those that it still has are not sent again.
     const uploads = item.uploads?.map(({ file: _, code: __, ...one }) => one);
-    this.#submit(fromDraft(defined({ local, room, kind, body, partial, target, uploads }), createdAt));
+    this.#submit(fromDraft(defined({ local, room, kind, body, partial, target, seen, uploads }), createdAt));
     return this.#take();
   }
 

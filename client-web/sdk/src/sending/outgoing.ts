@@ -4,6 +4,9 @@ import type { Client, Events } from "../client.js";
 import type { Requests } from "../connection/requests.js";
 import type { EncryptionSource } from "../encryption/loader.js";
 import type { Conversations } from "../messages/conversations.js";
+import { lastSeq } from "../messages/timeline.js";
+import { isMessage } from "../protocol/bodies.js";
+import { isCount } from "../protocol/decode.js";
 import { ending, type Refusal } from "../protocol/refusal.js";
 import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 import { defined } from "../runtime/defined.js";
@@ -15,6 +18,9 @@ import { PendingList, type PendingMessage } from "./pendinglist.js";
 import type { PlainRooms } from "./plainrooms.js";
 import { Sender } from "./sender.js";
 
+/** The last entry of a room that the user has been shown, for a message that they send now. Undefined for the default. */
+export type LastSeen = (room: Id, message: Pick<Entry, "kind" | "target" | "body">) => Seq | undefined;
+
 interface Parts {
   events: Events;
   requests: Requests;
@@ -22,6 +28,7 @@ interface Parts {
   plainRooms: PlainRooms;
   encryption: EncryptionSource;
   resolveGroups: GroupResolver | undefined;
+  lastSeen: LastSeen | undefined;
   onacked(pending: Pending, seq: Seq): void;
 }
 
@@ -67,14 +74,20 @@ export class Outgoing {
     if (!this.sender) throw new Error("start() comes before send()");
     const local = this.platform.randomId();
     const { target, partial, traceparent, uploads, kind = target === undefined ? "message" : "reply" } = options;
+    const content = typeof body === "string" ? { text: body } : body;
+    const seen = isMessage({ kind })
+      ? (options.seen ?? this.parts.lastSeen?.(room, defined({ kind, target, body: content })) ?? this.#given(room))
+      : undefined;
     this.sender.enqueue(
       defined({
         local,
         room,
         kind,
-        body: typeof body === "string" ? { text: body } : body,
+        body: content,
         partial,
         target,
+        // The server can't decode a frame with any other number, and would not answer it.
+        seen: isCount(seen) ? seen : undefined,
         traceparent,
         uploads: uploads?.length ? uploads : undefined,
       }),
@@ -111,6 +124,12 @@ export class Outgoing {
     const { events, conversations } = this.parts;
     if (events.hasListeners("pending")) events.emit("pending", { room, pending: this.pending.of(room) });
     conversations.changed(room);
+  }
+
+  /** The last entry that the application has been given: the end of an open room's timeline, or else the read mark. */
+  #given(room: Id): Seq | undefined {
+    const read = this.client.room(room)?.read_seq;
+    return this.client.timelines.isOpen(room) ? Math.max(read ?? 0, lastSeq(this.client.timeline(room))) : read;
   }
 
   #senderFor(user: Id): Sender {

@@ -20,6 +20,8 @@ export interface Pending {
   readonly room: Id;
   readonly kind: Kind;
   readonly target?: Seq;
+  /** The last entry that the user had been shown when they wrote it. */
+  readonly seen?: Seq;
   body: Body;
   /** An edit whose body lacks what its message keeps. That is read from the server before the edit is sent. */
   partial?: true;
@@ -58,6 +60,7 @@ export interface Draft {
   room: Id;
   kind: Kind;
   target?: Seq;
+  seen?: Seq;
   body: Body;
   partial?: true;
   /** Its files; then the body needs no `files`. */
@@ -140,7 +143,7 @@ export function fromStored(stored: StoredSend): Pending {
 
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
-  const { local, room, kind, body, partial, sealed, createdAt, target, writer, n, uploads, code, reason } = pending;
+  const { local, room, kind, body, partial, sealed, createdAt, target, seen, writer, n, uploads, code, reason } = pending;
   const state = isFailed(pending) ? pending.state : "queued";
   return defined({
     local,
@@ -153,6 +156,7 @@ export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSe
     createdAt,
     state,
     target,
+    seen,
     writer,
     n,
     uploads,
@@ -163,6 +167,6 @@ export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSe
 }
 
 /** The frame that sends it. */
-export function toFrame({ room, writer, n, kind, target, body, sealed, traceparent }: Pending): SendFrame {
-  return defined({ type: "send", room, writer: writer!, n: n!, kind, target, body: sealed ?? body, traceparent });
+export function toFrame({ room, writer, n, kind, target, body, sealed, seen, traceparent }: Pending): SendFrame {
+  return defined({ type: "send", room, writer: writer!, n: n!, kind, target, body: sealed ?? body, seen, traceparent });
 }

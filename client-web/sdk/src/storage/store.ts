@@ -17,6 +17,8 @@ export interface StoredSend {
   kind: Kind;
   target?: Seq;
   body: Body;
+  /** The last entry that the user had been shown when they wrote it. */
+  seen?: Seq;
   /** An edit whose body lacks what its message keeps. That is read from the server before the edit is sent. */
   partial?: true;
   /** In an encrypted room: what may have been sent instead of the body. */

@@ -57,7 +57,7 @@ export class Streams extends Emitter<StreamsEvents> {
     timelines.on("reset", ({ room }) => this.#change(room, (open) => (open.streams = new RoomStreams())));
     for (const event of ["rooms", "session", "signed_out", "state"] as const)
       client.on(event, () => this.#rooms.forEach((_, room) => this.#publish(room)));
-    client.people.on("filter", () => this.#rooms.forEach((_, room) => this.#publish(room)));
+    client.people.blocked.on("changed", () => this.#rooms.forEach((_, room) => this.#publish(room)));
   }
 
   /** The unfinished messages of an open room and its threads. The same array until the event `unfinished`. */
@@ -120,7 +120,7 @@ export class Streams extends Emitter<StreamsEvents> {
     }
     open.streams.reached(lastSeq(timelines.get(room)));
     const listed = isReceived && this.client.room(room);
-    const growing = open.streams.all.filter(({ whole }) => !people.filter?.hides(whole.from));
+    const growing = open.streams.all.filter(({ whole }) => !people.blocked.has(whole.from));
     // Nothing proves the author of such a text, so a server must not be able to show it in an encrypted room.
     const shown = listed && listed.role && !listed.encrypted ? growing.map((one) => unfinishedOf(one, me, listed.role !== "member")) : NONE;
     if (!isEqual(shown, open.shown)) this.emit("unfinished", { room, unfinished: (open.shown = shown) });

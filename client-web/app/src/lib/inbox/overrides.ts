@@ -1,6 +1,6 @@
 /**
- * An inbox item is new if it is after the read mark of its room or thread, unless it has a state of its own. The server's counts follow only
- * the read marks, so the badges are corrected with these states. Functions without side effects.
+ * An inbox item is new if it is after the read mark of its room or thread, unless it has a state of its own. The server's counts leave out
+ * what is done. The badges add the items that are kept new before a read mark, and the changes that the counts don't have yet. Functions without side effects.
  */
 import {
   isImported,
@@ -32,9 +32,23 @@ export interface ItemState {
 
 export type Range = NonNullable<InboxChange["keep"]>;
 
-/** A change that the server has not confirmed. Its parts apply in this order. */
+/** All messages that a room shows after `after`, up to `upto`, become new or done. */
+export interface Span {
+  after: Seq;
+  upto: Seq;
+  unread: boolean;
+}
+
+/** The counts of a room at some time, and the states that the server had then. */
+export interface Baseline {
+  room: Pick<ListedRoom, "head" | "read_seq" | "unread" | "mentions">;
+  states: readonly ItemState[];
+}
+
+/** A change that the server has not confirmed. Its parts apply in this order. A `span` comes without other parts. */
 export interface Change {
   room: Id;
+  span?: Span;
   doneUpto?: Seq;
   keep?: Range;
   /** The mentions in `keep` that were loaded. They count before the server has responded. */
@@ -104,7 +118,20 @@ export class Overrides {
   /** Only the server knows all items in these ranges. */
   #ranges: (Range & { room: Id })[] = [];
 
-  constructor(confirmed: readonly ItemState[] = [], changes: readonly Change[] = []) {
+  /** The spans that are done, of which only the server knows all messages. */
+  readonly #spans = new Map<Id, Span>();
+  readonly #confirmed: Map<Id, ItemState[]> = new Map();
+
+  /**
+   * `baselines`: for the rooms with recent changes. A new count can arrive before or after the confirmation of the change that has caused
+   * it, so such a room is counted from its baseline until its log or its read mark moves.
+   */
+  constructor(
+    confirmed: readonly ItemState[] = [],
+    changes: readonly Change[] = [],
+    private readonly baselines: ReadonlyMap<Id, Baseline> = new Map(),
+  ) {
+    for (const state of confirmed) this.#confirmed.set(state.room, [...this.confirmedIn(state.room), state]);
     for (const state of confirmed) this.#set(state);
     for (const change of changes) this.#apply(change);
   }
@@ -117,6 +144,11 @@ export class Overrides {
     return [...(this.#rooms.get(room)?.values() ?? [])];
   }
 
+  /** The states that the server has. */
+  confirmedIn(room: Id): readonly ItemState[] {
+    return this.#confirmed.get(room) ?? [];
+  }
+
   get(room: Id, seq: Seq): ItemState | undefined {
     return this.#rooms.get(room)?.get(seq);
   }
@@ -124,6 +156,8 @@ export class Overrides {
   /** Whether an item is new. Undefined if its read mark decides. */
   isNew(room: Id, entry: Entry): boolean | undefined {
     const item = { ...placeOf(entry), seq: entry.seq };
+    const span = this.#spans.get(room);
+    if (span && covers(span, item)) return false;
     return this.get(room, entry.seq)?.unread ?? (this.#ranges.some((range) => range.room === room && covers(range, item)) || undefined);
   }
 
@@ -136,27 +170,34 @@ export class Overrides {
     );
   }
 
-  /** Corrects `counted`, the number of a room's messages after its read mark, or after the earlier `mark` of "Mark unread". */
+  /** The counts after a room's read mark, as they will be when the server has all changes. */
+  counts(room: Baseline["room"] & { id: Id }): Pick<ListedRoom, "unread" | "mentions"> {
+    const { id, head, read_seq } = room;
+    const baseline = this.baselines.get(id);
+    const isCurrent = baseline?.room.head === head && baseline.room.read_seq === read_seq;
+    const { room: counted, states } = isCurrent ? baseline : { room, states: this.confirmedIn(id) };
+    const span = this.#spans.get(id);
+    const most = span && span.after <= read_seq ? head - span.upto : Infinity;
+    const count = (before: number, fits: (state: ItemState) => boolean): number =>
+      Math.max(0, Math.min(most, before - this.#moreDone(id, states, (state) => state.isInRoom && state.seq > read_seq && fits(state))));
+    return { unread: count(counted.unread, () => true), mentions: count(counted.mentions ?? 0, ({ isMention }) => isMention) };
+  }
+
+  /** Adds the kept items to `counted`, the number of a room's messages after its read mark, or after the earlier `mark` of "Mark unread". */
   unread({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number, mark = read_seq): number {
-    return corrected(counted, this.in(id), read_seq, Math.min(mark, read_seq));
+    return counted + this.#kept(id, Math.min(mark, read_seq)).length;
   }
 
-  /** Corrects `counted`, the number of mentions after a room's read mark. */
+  /** Adds the kept mentions to `counted`, the number of mentions after a room's read mark. */
   mentions({ id, read_seq }: Pick<ListedRoom, "id" | "read_seq">, counted: number): number {
-    return corrected(
-      counted,
-      this.in(id).filter(({ isMention }) => isMention),
-      read_seq,
-      read_seq,
-    );
+    return counted + this.#kept(id, read_seq).filter(({ isMention }) => isMention).length;
   }
 
-  /** A thread whose `unread` leaves out the replies that are done. */
-  withoutDone(thread: FollowedThread): FollowedThread {
-    const done = this.in(thread.room).filter(
-      ({ unread, root, seq }) => !unread && root === thread.root.seq && seq > thread.read_seq,
-    ).length;
-    return done ? { ...thread, unread: Math.max(0, thread.unread - done) } : thread;
+  /** A thread with the `unread` that it will have when the server has all changes. */
+  withTicks(thread: FollowedThread): FollowedThread {
+    const { room, root, read_seq, unread } = thread;
+    const done = this.#moreDone(room, this.confirmedIn(room), (state) => state.root === root.seq && state.seq > read_seq);
+    return done ? { ...thread, unread: Math.max(0, unread - done) } : thread;
   }
 
   /** The new items that only their thread shows. */
@@ -173,7 +214,23 @@ export class Overrides {
     return [...new Map(all.map((thread) => [keyOf(thread), thread])).values()];
   }
 
-  #apply({ room, doneUpto, keep, kept = [], states = [] }: Change): void {
+  /** The new items that a room shows, up to a position. */
+  #kept(room: Id, upto: Seq): ItemState[] {
+    return this.in(room).filter(({ unread, isInRoom, seq }) => unread && isInRoom && seq <= upto);
+  }
+
+  /** How many more of the fitting items are done now than in `before`. */
+  #moreDone(room: Id, before: readonly ItemState[], fits: (state: ItemState) => boolean): number {
+    const count = (states: readonly ItemState[]): number => states.filter((state) => !state.unread && fits(state)).length;
+    return count(this.in(room)) - count(before);
+  }
+
+  #apply({ room, span, doneUpto, keep, kept = [], states = [] }: Change): void {
+    if (span) {
+      for (const state of this.in(room)) if (covers(span, state)) this.#set({ ...state, unread: span.unread });
+      if (span.unread) this.#spans.delete(room);
+      else this.#spans.set(room, span);
+    }
     if (doneUpto !== undefined) {
       for (const { unread, seq } of this.in(room)) if (unread && seq <= doneUpto) this.#rooms.get(room)!.delete(seq);
       this.#ranges = this.#ranges
@@ -188,10 +245,4 @@ export class Overrides {
   #set(state: ItemState): void {
     this.#rooms.set(state.room, (this.#rooms.get(state.room) ?? new Map<Seq, ItemState>()).set(state.seq, state));
   }
-}
-
-/** `counted` includes the messages after `from`, so new items among them are not added again. */
-function corrected(counted: number, states: readonly ItemState[], read: Seq, from: Seq): number {
-  const count = (fits: (state: ItemState) => boolean): number => states.filter((state) => state.isInRoom && fits(state)).length;
-  return Math.max(0, counted - count(({ unread, seq }) => !unread && seq > read)) + count(({ unread, seq }) => unread && seq <= from);
 }

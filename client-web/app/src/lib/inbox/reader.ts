@@ -1,5 +1,6 @@
 /** Tells the inbox which messages one message list has shown, and which its read mark has passed without showing them. */
-import { isOnlyInThread, type Entry, type Id, type Seq } from "@rookery/sdk";
+import { isOnlyInThread, scheduledNoticeOf, type Entry, type Id, type Seq } from "@rookery/sdk";
+import { views } from "../../views/views.svelte.js";
 import { chat } from "../chat.svelte.js";
 import type { ThreadSource } from "../threads/threadsource.svelte.js";
 import type { Line } from "../timeline/lines.js";
@@ -7,8 +8,8 @@ import type { Source } from "../timeline/source.js";
 import type { Range } from "./overrides.js";
 import { inboxStates } from "./states.svelte.js";
 
-/** The threads that are open, by `Source.key`. */
-export const openThreads = new Map<string, ThreadSource>();
+/** The inbox opens one reminder at a time, although the room of the notices shows them all. */
+const isListedReminder = (entry: Entry): boolean => views.current === "inbox" && scheduledNoticeOf(entry)?.type === "reminder";
 
 /** See the top of this file. */
 export class InboxReader {
@@ -23,22 +24,17 @@ export class InboxReader {
     private readonly thread?: ThreadSource,
   ) {}
 
-  /** Returns the function to call when the list closes. */
-  open(): () => void {
-    const { thread } = this;
-    if (thread) openThreads.set(thread.key, thread);
-    return () => void (thread && openThreads.get(thread.key) === thread && openThreads.delete(thread.key));
-  }
-
   /** These lines are on the screen of a window that has the focus. */
   show(lines: readonly Line[]): void {
     const entries = lines.flatMap((line) => (line.type === "message" ? line.entry : []));
     const isRenewed = (seq: Seq): boolean => !!this.#renewed && seq > this.#renewed.after && seq <= this.#renewed.upto;
-    const arrived = entries.filter(({ seq }) => !this.#onScreen.has(seq) && !isRenewed(seq));
+    const arrived = entries.filter(({ seq }) => !this.#onScreen.has(seq) && !isRenewed(seq)).filter((entry) => !isListedReminder(entry));
     this.#onScreen = new Set(entries.map(({ seq }) => seq));
-    // A thread shows messages of its room, too, but does not move the room's mark.
+    // A thread shows messages of its room, too, but does not move the room's mark. Without a connection, no mark passes missing entries.
     const staysUnread = (entry: Entry): boolean =>
-      !!this.thread && !isOnlyInThread(entry) && entry.seq > (chat.rookery.room(this.room)?.read_seq ?? Infinity);
+      this.thread && !isOnlyInThread(entry)
+        ? entry.seq > (chat.rookery.room(this.room)?.read_seq ?? Infinity)
+        : chat.isOffline && entry.seq > Math.max(this.source.shown.end, this.source.readSeq);
     if (arrived.length) inboxStates.see(this.room, arrived, staysUnread);
   }
 

@@ -2,23 +2,36 @@
  * The states of the user's inbox items. The server has them; the browser has a copy, and the changes that are not confirmed yet. A change
  * has the same effect before and after the read mark that it belongs to, so read marks don't wait for it.
  */
-import { Refusal, type Entry, type Id, type InboxState, type Seq } from "@rookery/sdk";
+import type { Entry, Id, InboxState, Seq } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
-import { ownName } from "../page/place.js";
+import { isBlocked } from "../state/people.svelte.js";
 import { account, UNSENT } from "../storage/account.js";
-import { browser } from "../storage/storage.js";
+import { Lane } from "../storage/queue.svelte.js";
 import { NOTHING_SHOWN, type Shown } from "../timeline/past.js";
-import { covers, isItem, itemsIn, keyOf, Overrides, requestOf, stateOf, type Change, type ItemState, type Range } from "./overrides.js";
+import {
+  covers,
+  isItem,
+  itemsIn,
+  keyOf,
+  Overrides,
+  requestOf,
+  stateOf,
+  type Baseline,
+  type Change,
+  type ItemState,
+  type Range,
+} from "./overrides.js";
+import { messagesIn } from "./spans.js";
 
 const COPY = "inbox-states";
-const CHANGES = `${UNSENT}inbox-states`;
+/** Where release 0.4 has stored the waiting changes. */
+const EARLIER_CHANGES = `${UNSENT}inbox-states`;
 /** The most items that one request may name. */
 const AT_ONCE = 100;
-/** Wait after a request that has failed. */
-const AGAIN_MS = 30_000;
+/** The counts that follow from a change have arrived this long after its confirmation. */
+const COUNTED_MS = 2_000;
 
 interface Queued extends Change {
-  id: string;
   /** The user has asked for it, so a refusal must not pass silently. */
   isExplicit?: true;
 }
@@ -27,10 +40,6 @@ function read<T>(name: string): T[] {
   const stored = account.get(name);
   return Array.isArray(stored) ? stored : [];
 }
-
-/** Two tabs that sent the same changes could reorder them. Pages without HTTPS have no locks. */
-const inOneTab = (run: () => Promise<void>): Promise<unknown> =>
-  navigator.locks && browser.isKept ? navigator.locks.request(ownName("rookery.inbox"), run) : run();
 
 class InboxStates {
   /** The items that the server has reported on this page, with their messages. */
@@ -41,11 +50,13 @@ class InboxStates {
    */
   readonly #done = new Map<string, ItemState>();
   #isLoaded = false;
-  #isRunning = false;
-  #running: Promise<void> = Promise.resolve();
-  /** The server's list may have changed since it was last requested. */
-  #isOutdated = true;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #lane = new Lane<Queued>("inbox", {
+    send: ([change]) => this.#send(change),
+    load: () => this.#load(),
+    isReported: ({ isExplicit }) => !!isExplicit,
+  });
+  /** For the rooms whose changes wait, or were just confirmed. The timer ends the baseline. */
+  readonly #baselines = new Map<Id, Baseline & { timer?: ReturnType<typeof setTimeout> | undefined }>();
 
   get overrides(): Overrides {
     return chat.overrides ?? new Overrides();
@@ -54,15 +65,17 @@ class InboxStates {
   /** Keeps the states the same as the server's. */
   begin(): void {
     const { rookery } = chat;
-    account.onenter(() => this.#show());
-    account.onchange((name) => {
-      if (name === COPY || name === CHANGES) this.#show();
+    this.#lane.onchange(() => this.#show());
+    account.onenter(() => {
+      this.#lane.add(read(EARLIER_CHANGES));
+      account.set(EARLIER_CHANGES, null);
     });
-    rookery.on("state", () => this.#reload());
-    rookery.on("preferences", () => this.#reload());
+    account.onchange((name) => void (name === COPY && this.#show()));
+    rookery.on("state", () => void this.refresh());
+    rookery.on("preferences", () => void this.refresh());
     rookery.timelines.on("entries", ({ room, entries }) => this.#heard(room, entries));
     rookery.connection.on("frame", (frame) => void (frame.type === "latest" && this.#heard(frame.room, frame.entries)));
-    this.#reload();
+    void this.refresh();
   }
 
   /** Makes items done or new. `isExplicit`: the user has ticked them off, or undone that. */
@@ -96,7 +109,7 @@ class InboxStates {
     const { overrides } = this;
     for (const state of overrides.in(room)) if (!state.unread) this.#done.set(keyOf(state), state);
     const unseen = entries.filter(
-      (entry) => !this.#done.has(keyOf({ room, seq: entry.seq })) && overrides.isNew(room, entry) === undefined,
+      (entry) => !isBlocked(entry.from) && !this.#done.has(keyOf({ room, seq: entry.seq })) && overrides.isNew(room, entry) === undefined,
     );
     if (isComplete && !unseen.length) return;
     const kept = unseen.map((entry) => stateOf(room, entry, me(), true)).filter(({ isMention }) => isMention);
@@ -114,13 +127,27 @@ class InboxStates {
     const { entries } = itemsIn(range, shown, me());
     this.set(
       room,
-      entries.filter((entry) => isItem(entry, me(), shown.entries)).map((entry) => stateOf(room, entry, me(), true)),
+      entries
+        .filter((entry) => !isBlocked(entry.from) && isItem(entry, me(), shown.entries))
+        .map((entry) => stateOf(room, entry, me(), true)),
     );
   }
 
   /** The user marks a room and its threads as read. The server may keep items that this page has not heard of, so this always costs a request. */
   finishRoom(room: Id, head: Seq): void {
     this.#change({ room, doneUpto: Math.max(head, this.overrides.lastKept(room)) });
+  }
+
+  /** Ticks off all messages of a room after `after`, up to `upto`. No read mark moves. Returns the function that undoes this. */
+  finishSpan(room: Id, after: Seq, upto: Seq): () => void {
+    const done = this.overrides.in(room).filter((state) => !state.unread && covers({ after, upto }, state));
+    this.#change({ room, span: { after, upto, unread: false }, isExplicit: true });
+    return () => {
+      this.#change({ room, span: { after, upto, unread: true }, isExplicit: true });
+      // So that the read mark decides about them again.
+      this.#change({ room, doneUpto: upto });
+      this.set(room, done);
+    };
   }
 
   /**
@@ -144,78 +171,74 @@ class InboxStates {
 
   /** Requests the states again. Settles when they have arrived, or can't be loaded now. */
   refresh(): Promise<void> {
-    this.#reload();
-    return this.#running;
+    return this.#lane.reload();
   }
 
-  #change(change: Omit<Queued, "id">): void {
-    if (chat.room(change.room)?.durability === "ephemeral") return;
-    account.set(CHANGES, [...read(CHANGES), { ...change, id: crypto.getRandomValues(new Uint32Array(2)).join() }]);
-    this.#show();
-    this.#sync();
+  #change(change: Queued): void {
+    if (chat.room(change.room)?.durability !== "ephemeral") this.#lane.add([change]);
   }
 
   #show(): void {
-    chat.overrides = new Overrides(read(COPY), read(CHANGES));
+    const before = this.overrides;
+    const { changes } = this.#lane;
+    this.#keepBaselines(new Set(changes.map(({ room }) => room)), before);
+    const now = (chat.overrides = new Overrides(read(COPY), changes, new Map(this.#baselines)));
+    for (const room of new Set([...before.all, ...now.all, ...changes].map(({ room }) => room))) this.#followDone(room, before, now);
+  }
+
+  #keepBaselines(changed: ReadonlySet<Id>, before: Overrides): void {
+    for (const id of changed) {
+      const [known, room] = [this.#baselines.get(id), chat.room(id)];
+      const isCurrent = known && known.room.head === room?.head && known.room.read_seq === room.read_seq;
+      clearTimeout(known?.timer);
+      if (room) this.#baselines.set(id, isCurrent ? { ...known, timer: undefined } : { room, states: before.confirmedIn(id) });
+      else this.#baselines.delete(id);
+    }
+    for (const [id, baseline] of this.#baselines) {
+      if (changed.has(id)) continue;
+      baseline.timer ??= setTimeout(() => {
+        this.#baselines.delete(id);
+        this.#show();
+      }, COUNTED_MS);
+    }
+  }
+
+  /** Tells the SDK and the threads which items the server has begun or ceased to leave out of its counts. */
+  #followDone(room: Id, before: Overrides, now: Overrides): void {
+    const doneIn = (overrides: Overrides) => overrides.confirmedIn(room).filter(({ unread }) => !unread);
+    const [was, is] = [doneIn(before), doneIn(now)];
+    const without = (all: ItemState[], others: ItemState[]) => all.filter(({ seq }) => !others.some((other) => other.seq === seq));
+    const [ticked, revived] = [without(is, was), without(was, is)];
+    if (!ticked.length && !revived.length) return;
+    chat.rookery.setDoneItems(
+      room,
+      is.map(({ seq }) => seq),
+    );
+    for (const { root, seq } of ticked) if (root !== null) chat.threads.recount(room, root, seq, -1);
+    for (const { root, seq } of revived) if (root !== null) chat.threads.recount(room, root, seq, 1);
   }
 
   /** The server announces no change of the states when a message is deleted or edited. */
   #heard(room: Id, entries: readonly Entry[]): void {
     if (entries.some(({ kind, target = 0 }) => (kind === "deletion" || kind === "edit") && this.overrides.get(room, target)))
-      this.#reload();
+      void this.refresh();
   }
 
-  #reload(): void {
-    this.#isOutdated = true;
-    this.#sync();
-  }
-
-  /** Requests run one at a time, so that an older response never replaces a newer one. */
-  #sync(): void {
-    if (!this.#isRunning) this.#running = this.#exchange();
-  }
-
-  async #exchange(): Promise<void> {
-    this.#isRunning = true;
-    clearTimeout(this.#timer);
-    try {
-      while (chat.rookery.connection.state === "ready") {
-        if (read(CHANGES).length) await inOneTab(() => this.#sendFirst());
-        else if (this.#isOutdated) await this.#load();
-        else break;
-      }
-    } catch (error) {
-      this.#timer = setTimeout(() => this.#reload(), (error instanceof Refusal && error.retryAfterMs) || AGAIN_MS);
-    } finally {
-      this.#isRunning = false;
-    }
-  }
-
-  async #sendFirst(): Promise<void> {
-    const [change] = read<Queued>(CHANGES);
-    if (!change) return;
-    const { room } = change;
-    try {
-      const { items } = await chat.rookery.rest.changeInbox(room, requestOf(change));
-      this.#confirm(items, room);
-    } catch (error) {
-      if (!(error instanceof Refusal) || ![400, 403, 404].includes(error.status)) throw error;
-      if (change.isExplicit) chat.tellError(error);
-    }
-    const left = read<Queued>(CHANGES).filter(({ id }) => id !== change.id);
-    account.set(CHANGES, left.length ? left : null);
-    this.#show();
+  async #send(change: Change): Promise<void> {
+    const { room, span } = change;
+    const seqs = span ? await messagesIn(chat.rookery, room, span) : [];
+    const requests = span ? [] : [requestOf(change)];
+    for (let at = 0; at < seqs.length; at += AT_ONCE) requests.push({ [span!.unread ? "unread" : "done"]: seqs.slice(at, at + AT_ONCE) });
+    for (const request of requests) this.#confirm((await chat.rookery.rest.changeInbox(room, request)).items, room);
   }
 
   async #load(): Promise<void> {
-    this.#isOutdated = false;
     const items = await chat.messages.loading(async (learn) => {
       const all = await requestAll();
       for (const { room, entry, target } of all) learn(room, [entry, target]);
       return all;
     });
     this.#confirm(items);
-    this.#show();
     if (this.#isLoaded) return;
     this.#isLoaded = true;
     // Messages may have come on the screen before their states were known.
@@ -228,6 +251,7 @@ class InboxStates {
     const states = [...read<ItemState>(COPY).filter(isOther), ...items.map((item) => stateOf(item.room, item.entry, me(), item.unread))];
     account.set(COPY, states.length ? states : null);
     this.items = [...this.items.filter(isOther), ...items];
+    this.#show();
   }
 }
 

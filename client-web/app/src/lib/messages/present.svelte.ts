@@ -23,6 +23,7 @@ export interface Surroundings {
   /** The newest entry of a room, according to the room list. */
   head(room: Id): Seq | undefined;
   isErased(user: Id): boolean;
+  isBlocked(user: Id): boolean;
 }
 
 class RoomMessages {
@@ -65,7 +66,7 @@ export class PresentMessages {
     return this.#mark;
   }
 
-  /** Undefined until it is loaded; null if the user can't read it. */
+  /** Undefined until it is loaded; null if the user can't read it, or has blocked its author. */
   get(room: Id, seq: Seq): Entry | null | undefined {
     const messages = this.#of(room);
     if (!messages.states.has(seq)) {
@@ -91,14 +92,14 @@ export class PresentMessages {
   known(room: Id, seq: Seq): Entry | null | undefined {
     void this.#version;
     const entry = this.#rooms.get(room)?.known.get(seq);
-    return entry && this.#unlessErased(entry);
+    return entry && this.#asShown(entry);
   }
 
   /** As `now`, without a request. */
   lastKnown(room: Id, listed: Entry): Entry | null {
     const known = this.known(room, listed.seq);
     if (known !== undefined) return known;
-    return this.#rooms.get(room)?.isLost ? null : this.#unlessErased(listed);
+    return this.#rooms.get(room)?.isLost ? null : this.#asShown(listed);
   }
 
   /** Runs the requests for a list. Its messages need no request of their own, unless their room changes meanwhile. */
@@ -200,7 +201,8 @@ export class PresentMessages {
   }
 
   /** No entry announces an erasure: only the author's profile shows it. */
-  #unlessErased(entry: Entry): Entry {
+  #asShown(entry: Entry): Entry | null {
+    if (this.around.isBlocked(entry.from)) return null;
     return this.around.isErased(entry.from) ? maskErased(entry) : entry;
   }
 

@@ -25,11 +25,13 @@ export function watchAssignments(rookery: Rookery, onWaiting: (room: Id, message
   });
 }
 
-async function waitingIn({ rest, me, connection }: Rookery, room: MyRoom): Promise<Entry[]> {
+async function waitingIn({ rest, me, connection, people }: Rookery, room: MyRoom): Promise<Entry[]> {
   const since = connection.welcome?.server_time ?? Infinity;
   const { entries } = await rest.entries(room.id, undefined, ENTRIES);
   const isAssignment = (entry: Entry) => entry.at >= since && bodyOf(entry, "membership")?.user === me && entry.body?.["unread"] === true;
-  const messages = entries.some(isAssignment) ? entries.filter((entry) => isMessage(entry) && !entry.masked && entry.from !== me) : [];
+  const messages = entries.some(isAssignment)
+    ? entries.filter((entry) => isMessage(entry) && !entry.masked && entry.from !== me && !people.blocked.has(entry.from))
+    : [];
   // The customer's question says more than the backend's greeting.
   const ofUsers = messages.filter(({ from }) => !isSystemIn(room, from));
   return (ofUsers.length ? ofUsers : messages).slice(-1);

@@ -18,7 +18,7 @@ export interface Choices extends Partial<Pick<NotificationSettings, "paused_unti
   rooms: Record<Id, RoomChoice>;
   /** The time here minus UTC, in minutes, when the server was asked last; null before that. */
   utc_offset: number | null;
-  /** Rooms whose choice the server does not have yet, and `ALL_ROOMS`. */
+  /** Rooms whose choice the server does not have yet, and `ALL_ROOMS`. Only releases up to 0.4 store any: they wait in the queue. */
   unsent: Id[];
   /** They are from a version that did not send them. They count where the server has no others. */
   is_old: boolean;

@@ -1,5 +1,6 @@
 /** What the user wants to be notified of. The server has it for all devices, and this browser a copy. */
-import { Refusal, type Id, type Millis, type QuietDays, type Rest, type Rookery, type Seq } from "@rookery/sdk";
+import { Refusal, type Id, type Millis, type QuietDays, type Seq } from "@rookery/sdk";
+import { rookery } from "../state/client.js";
 import { account, UNSENT } from "../storage/account.js";
 import { isMuted, isQuiet, isQuietDay, type QuietHours, type RoomChoice } from "./attention.js";
 import { deviceZone } from "../time/zone.js";
@@ -7,14 +8,15 @@ import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Ch
 import { clock } from "../time/clock.svelte.js";
 import { subscribe, unsubscribe } from "./push.js";
 import { steadyNow } from "../time/steady.js";
+import { Lane } from "../storage/queue.svelte.js";
 import { browser, workerRegistration } from "../storage/storage.js";
 
 const CHOICES = `${UNSENT}notifications`;
 /** Whether this browser shows notifications; missing if nobody has been asked. */
 const ON = "notify";
-/** An announcement can be lost, and not every change has one, so choices of this age are requested before they are used. */
+/** An announcement can be lost, so choices of this age are requested before they are used. */
 const FRESH_MS = 300_000;
-/** The page checks at this interval whether it has something to send, or a failed request to repeat. */
+/** The page checks at this interval whether the clocks have changed, and whether it has a failed request to repeat. */
 const RESEND_EVERY_MS = 300_000;
 /** Longest time for which a notification waits for the choices. */
 const PATIENCE_MS = 3_000;
@@ -28,7 +30,6 @@ const isFinal = (error: unknown): boolean => error instanceof Refusal && [400, 4
 class Notifications {
   #stored = $state.raw(NO_CHOICES);
   #on = $state(browser.get(ON));
-  #rookery: Rookery | null = null;
   /** Exchanges with the server follow one another. */
   #syncing: Promise<void> = Promise.resolve();
   /** When the last exchange began, and the UTC offset at that time. */
@@ -38,6 +39,8 @@ class Notifications {
   /** Whether an exchange waits for the running one. It also covers all later reasons for an exchange. */
   #isQueued = false;
   #subscribing: Promise<void> = Promise.resolve();
+  /** The rooms whose choices the server does not have yet, and `ALL_ROOMS`. The server refuses those of a room that the user has left. */
+  readonly #lane = new Lane<Id>("notifications", { send: ([what]) => this.#send(what) });
 
   constructor() {
     account.onenter(() => ([this.#stored, this.#on] = [read(), browser.get(ON)]));
@@ -50,8 +53,7 @@ class Notifications {
   }
 
   /** Keeps the choices the same as the server's, and the subscription for Web Push alive. */
-  begin(rookery: Rookery): void {
-    this.#rookery = rookery;
+  begin(): void {
     const start = () => {
       this.#sync();
       if (this.on) this.subscribe();
@@ -61,16 +63,15 @@ class Notifications {
     rookery.on("state", ({ state }) => {
       if (state !== "ready") return;
       if (!hasStarted) start();
-      else if (this.#stored.unsent.length) this.#sync();
       else void this.refresh();
       hasStarted = true;
     });
-    // Another device may have muted a room, or begun or ended a pause.
+    // Another device may have muted a room, set quiet hours, or begun or ended a pause.
     rookery.on("preferences", () => this.#sync());
     rookery.connection.on("awake", () => void this.refresh());
     setInterval(() => {
       // The server needs the new offset for the quiet hours when the clocks change.
-      if (this.#hasFailed || this.#stored.unsent.length || this.#syncedOffset !== utcOffset()) this.#sync();
+      if (this.#hasFailed || this.#syncedOffset !== utcOffset()) this.#sync();
     }, RESEND_EVERY_MS);
   }
 
@@ -101,9 +102,9 @@ class Notifications {
 
   /** Subscribes this browser for Web Push, or ends that if it shows no notifications. */
   subscribe(): void {
-    const rest = this.#rookery?.rest;
+    const { rest } = rookery;
     // Without it, notifications are shown while the application is open. The next start tries again.
-    if (rest) this.#subscribing = this.#subscribing.then(() => (this.on ? subscribe(rest) : unsubscribe(rest))).catch(() => {});
+    this.#subscribing = this.#subscribing.then(() => (this.on ? subscribe(rest) : unsubscribe(rest))).catch(() => {});
   }
 
   get quiet(): QuietHours {
@@ -132,7 +133,7 @@ class Notifications {
 
   /** Unlike the other choices, these need a connection: the promise rejects without one. */
   async changeSilence(change: { paused_until?: Millis; quiet_days?: QuietDays }): Promise<void> {
-    await this.#rookery!.rest.changeNotifications(change);
+    await rookery.rest.changeNotifications(change);
     this.#change(change);
   }
 
@@ -168,8 +169,8 @@ class Notifications {
   }
 
   #choose(what: Id, change: Partial<Choices>): void {
-    this.#change({ ...change, unsent: [...new Set([...this.#stored.unsent, what])] });
-    this.#sync();
+    this.#change(change);
+    this.#lane.add([what], String);
   }
 
   #change(change: Partial<Choices>): void {
@@ -178,44 +179,51 @@ class Notifications {
   }
 
   #sync(): void {
-    const rookery = this.#rookery;
-    if (!rookery || rookery.connection.state !== "ready") return;
+    if (rookery.connection.state !== "ready") return;
     [this.#syncedAt, this.#syncedOffset, this.#hasFailed] = [steadyNow(), utcOffset(), false];
     if (this.#isQueued) return;
     this.#isQueued = true;
-    // What could not be sent stays for the next time.
     this.#syncing = this.#syncing
-      .then(() => this.#exchange(rookery.rest))
+      .then(() => {
+        this.#isQueued = false;
+        return this.#exchange();
+      })
       .catch((error: unknown) => {
         this.#hasFailed = !isFinal(error);
       });
   }
 
-  /** Takes over what the server has, and sends what it lacks. */
-  async #exchange(rest: Rest): Promise<void> {
-    this.#isQueued = false;
+  /** Takes over what the server has, and queues what it lacks. */
+  async #exchange(): Promise<void> {
     let known: Choices;
     let theirs;
     do {
       known = this.#stored;
-      theirs = await rest.notifications();
+      theirs = await rookery.rest.notifications();
       // The user has changed something meanwhile: the answer may be from before that.
     } while (known !== this.#stored);
-    this.#change(merge(known, theirs, utcOffset()));
-    for (const what of this.#stored.unsent) await this.#send(rest, what);
+    const waiting = this.#lane.changes;
+    const merged = merge({ ...known, unsent: [...known.unsent, ...waiting] }, theirs, utcOffset());
+    this.#lane.add(
+      merged.unsent.filter((what) => !waiting.includes(what)),
+      String,
+    );
+    this.#change({ ...merged, unsent: [] });
   }
 
-  async #send(rest: Rest, what: Id): Promise<void> {
-    // Sent by another tab, or forgotten because the user has signed out.
-    if (!this.#stored.unsent.includes(what)) return;
-    const chosen = () => (what === ALL_ROOMS ? settingsFor(this.#stored, utcOffset(), deviceZone()) : roomSettingsFor(this.#stored, what));
-    const sent = chosen();
-    await ("quiet_hours" in sent ? rest.setNotifications(sent) : rest.setRoomNotifications(what, sent)).catch((error: unknown) => {
-      // Such as for a room that the user has left.
-      if (!isFinal(error)) throw error;
+  /** In turn with the exchanges, so that the response of none is older than a choice that has left the queue. */
+  #send(what: Id): Promise<unknown> {
+    const sent = this.#syncing.then(async () => {
+      if (what !== ALL_ROOMS) return rookery.rest.setRoomNotifications(what, roomSettingsFor(this.#stored, what));
+      // The request replaces the settings that the user has not chosen here, too.
+      if (this.#stored.show_text === null) await this.#exchange();
+      return rookery.rest.setNotifications(settingsFor(this.#stored, utcOffset(), deviceZone()));
     });
-    // What was changed meanwhile is sent next.
-    if (JSON.stringify(chosen()) === JSON.stringify(sent)) this.#change({ unsent: this.#stored.unsent.filter((one) => one !== what) });
+    this.#syncing = sent.then(
+      () => {},
+      () => {},
+    );
+    return sent;
   }
 }
 

@@ -80,11 +80,12 @@ class Notifier {
         if (read !== undefined) this.#closeRead();
       }
     });
+    chat.threads.onreply = (room, root, seq) => void this.#notifyFollower(room, root, seq);
     $effect(() => {
       void chat.overrides;
       untrack(() => this.#closeRead());
     });
-    notifications.begin(chat.rookery);
+    notifications.begin();
     serviceWorker()?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
       if (data.open) router.go(data.open);
       if (data.shows) ports[0]?.postMessage(isOpen(data.shows));
@@ -127,7 +128,7 @@ class Notifier {
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await grace();
     if ((this.#reported.get(`${id} ${root}`) ?? 0) >= seq || !isUnread(id, seq, root)) return;
-    // The user's own scheduled reply is after their read mark, but is not unread.
+    // The user's own reply may be after their read mark, but is not unread.
     const thread = chat.threads.find(id, root);
     if (thread?.last.seq === seq && thread.last.from === chat.rookery.me) return;
     if (!isAnnouncing(id, root)) announcements.add({ room: id });

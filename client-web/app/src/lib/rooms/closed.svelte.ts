@@ -3,6 +3,7 @@ import type { Id, ListedRoom } from "@rookery/sdk";
 import { untrack } from "svelte";
 import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
+import { sharesReceipts } from "../messages/receipts.svelte.js";
 import { keepLastRoom, lastRoom } from "../navigation/places.js";
 import { router } from "../navigation/route.svelte.js";
 import { preferences } from "../settings/preferences.svelte.js";
@@ -25,8 +26,9 @@ export async function closeConversation(room: ListedRoom): Promise<void> {
   if (isOpen(room.id)) router.go("#/");
   if (lastRoom()?.room === room.id) keepLastRoom(null);
   preferences.change({ [nameOf(room.id)]: room.last?.seq ?? 0 });
+  // The user has not read it, so the other user must get no receipt. Without receipts, the read mark is better: unlike a tick, it never expires.
   // Undoing the reading makes the conversation unread, which shows it again.
-  if (room.unread || isUnread(room)) await markRoomRead(room, words.closed);
+  if (room.unread || isUnread(room)) await markRoomRead(room, words.closed, sharesReceipts() && room.durability === "durable");
   else chat.tell(words.closed, () => reopen(room.id));
 }
 

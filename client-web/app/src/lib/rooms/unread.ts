@@ -1,5 +1,5 @@
 /** Whether a room is shown as unread, and marking rooms as read without opening them. */
-import type { FollowedThread, ListedRoom } from "@rookery/sdk";
+import { isOnlyInThread, type FollowedThread, type ListedRoom } from "@rookery/sdk";
 import { words } from "../../texts/list.js";
 import { chat } from "../chat.svelte.js";
 import { inboxStates } from "../inbox/states.svelte.js";
@@ -13,9 +13,7 @@ const MARKS_PER_SECOND = 40;
 
 /** The unread mentions of a muted room. Its row shows them, but they notify nobody and are not in the total. */
 export function mutedMentions(room: ListedRoom): number {
-  if (!notifications.isMuted(room.id)) return 0;
-  const counted = room.id === chat.reading ? 0 : (room.mentions ?? 0);
-  return chat.overrides?.mentions(room, counted) ?? counted;
+  return notifications.isMuted(room.id) ? chat.mentionsOf(room) : 0;
 }
 
 /** The threads of a muted room with an unread mention. Its row adds them to its mentions, because nothing else tells the user of them. */
@@ -23,7 +21,7 @@ export function mutedThreadMentions({ id }: ListedRoom): number {
   if (!notifications.isMuted(id)) return 0;
   return (
     chat.threads.followed?.filter((thread) => {
-      const seq = thread.room === id && chat.threads.mentionIn(thread);
+      const seq = thread.room === id && chat.threads.mentionsIn(thread).findLast(isOnlyInThread)?.seq;
       return seq && (chat.overrides?.get(id, seq)?.unread ?? (thread.unread > 0 && seq > thread.read_seq));
     }).length ?? 0
   );
@@ -33,7 +31,7 @@ export function mutedThreadMentions({ id }: ListedRoom): number {
 export function hasUnreadReplies(room: ListedRoom): boolean {
   if (!notifications.isMuted(room.id)) return chat.unreadThreadsIn(room) > 0;
   return !!chat.threads.followed?.some(
-    (thread) => thread.room === room.id && isThreadWanted(chat.overrides?.withoutDone(thread) ?? thread, room, chat.me?.id ?? ""),
+    (thread) => thread.room === room.id && isThreadWanted(chat.overrides?.withTicks(thread) ?? thread, room, chat.me?.id ?? ""),
   );
 }
 
@@ -62,8 +60,11 @@ export function undoOfReading(room: ListedRoom, threads: readonly FollowedThread
   };
 }
 
-/** Marks rooms, their threads and their inbox items as read, and then offers to undo that. Messages that arrive meanwhile stay unread. */
-async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead): Promise<void> {
+/**
+ * Marks rooms, their threads and their inbox items as read, and then offers to undo that. Messages that arrive meanwhile stay unread.
+ * `keepsMarks`: ticks the rooms' messages off instead of moving their read marks, which would cause receipts.
+ */
+async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead, keepsMarks = false): Promise<void> {
   const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
   const undos = rooms.map((room) =>
     undoOfReading(
@@ -76,19 +77,21 @@ async function markRead(rooms: readonly ListedRoom[], notice = words.markedRead)
     settings.mark(id, undefined);
     if (rooms.length === 1 || inboxStates.overrides.lastKept(id)) inboxStates.finishRoom(id, head);
   }
-  for (const [at, { id, head }] of rooms.filter(({ role, unread }) => role && unread > 0).entries()) {
+  for (const [at, { id, head, read_seq }] of rooms.filter(({ role, unread }) => role && unread > 0).entries()) {
     if (at > 0 && at % MARKS_PER_SECOND === 0) await new Promise((resolve) => setTimeout(resolve, 1_000));
-    chat.rookery.markRead(id, head);
+    if (keepsMarks) undos.unshift(inboxStates.finishSpan(id, read_seq, head));
+    else chat.markRead(id, head);
   }
-  for (const { room, root, last } of threads) await chat.threads.markRead(room, root.seq, last.seq);
+  for (const { room, root, last } of threads) chat.threads.markRead(room, root.seq, last.seq);
   chat.tell(notice, () => undos.forEach((undo) => undo()));
 }
 
-export const markRoomRead = (room: ListedRoom, notice?: string): Promise<void> => markRead([room], notice).catch(chat.tellError);
+export const markRoomRead = (room: ListedRoom, notice?: string, keepsMark = false): Promise<void> =>
+  markRead([room], notice, keepsMark).catch(chat.tellError);
 
 /** One request finds the rooms with kept items, so that the others need none. */
 async function markManyRead(rooms: () => readonly ListedRoom[], notice?: string): Promise<void> {
-  await Promise.all([loadUnread(), inboxStates.refresh()]);
+  await Promise.all([chat.isOffline || loadUnread(), inboxStates.refresh()]);
   await markRead(rooms(), notice);
 }
 
@@ -96,6 +99,6 @@ async function markManyRead(rooms: () => readonly ListedRoom[], notice?: string)
 export const markSectionRead = (rooms: () => readonly ListedRoom[]): Promise<void> => markManyRead(rooms).catch(chat.tellError);
 
 export function markAllRead(): void {
-  // Before the start, the list is a copy of the last visit, and the SDK has no rooms to mark.
-  if (chat.started) markManyRead(() => chat.rooms, words.markedAllRead).catch(chat.tellError);
+  // Until the server has answered or failed, the list is a copy of the last visit, which lacks the newest messages.
+  if (chat.started || chat.isOffline) markManyRead(() => chat.rooms, words.markedAllRead).catch(chat.tellError);
 }

@@ -5,13 +5,13 @@ import { wordsOf } from "../../encryption/search/words.js";
 import { excerptWithoutHint } from "../../polls/found.js";
 import { VOTING_HINTS } from "../../texts/newpoll.js";
 import { messages } from "../state/messages.js";
-import { isErased } from "../state/people.svelte.js";
+import { isBlocked, isErased } from "../state/people.svelte.js";
 
 /** Leaves out the messages that are gone since `mark`, a value of `messages.mark`. An edited one stays, with its new text. */
 export function presentHits(hits: readonly FoundMessage[], mark: number): FoundMessage[] {
   return hits.flatMap((hit) => {
     const entry = messages.changedSince(mark, hit.room, hit.seq);
-    if (entry === null || entry?.masked || isErased(hit.from)) return [];
+    if (entry === null || entry?.masked || isErased(hit.from) || isBlocked(hit.from)) return [];
     const present = entry && !entry.sealed && (entry.edited_at || hit.edited) ? withContent(hit, entry) : hit;
     return { ...present, text: excerptWithoutHint(present.text, VOTING_HINTS) };
   });

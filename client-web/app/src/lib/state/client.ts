@@ -1,18 +1,23 @@
 /** The page's one client of the SDK. */
-import { Rookery } from "@rookery/sdk";
+import { Rookery, type RookeryOptions } from "@rookery/sdk";
 import { host, isEmbedded, isInbox } from "../page/host.js";
 import { server } from "../page/place.js";
 import { loadShell } from "../page/shell.js";
 
+/** Set by `chat`, which knows what the user has read. */
+export const sending: Pick<RookeryOptions, "lastSeen"> = {};
+const lastSeen: RookeryOptions["lastSeen"] = (room, message) => sending.lastSeen?.(room, message);
+
 export const rookery = new Rookery(
   isEmbedded
-    ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token() }
+    ? { server, rooms: isInbox ? "recent" : "opened", token: () => host.token(), lastSeen }
     : {
         server,
         rooms: "recent",
         previews: true,
         deviceLabel: deviceLabel(),
         spread: true,
+        lastSeen,
         encryption: async () => (await loadShell()).loadEncryption(),
         resolveGroups: async (message, names) => (await loadShell()).expandGroups(message, names),
       },

@@ -9,6 +9,7 @@ import { kept } from "./kept.svelte.js";
 import { logs } from "./logs.svelte.js";
 import { messages } from "./messages.js";
 import { profiles } from "./people.svelte.js";
+import { showWaitingReads } from "./reads.js";
 import { roomList } from "./rooms.svelte.js";
 import { session } from "./session.svelte.js";
 import { unread } from "./unread.svelte.js";
@@ -42,6 +43,7 @@ function copyLater(): void {
 
 export function restore(copy: Copy): void {
   roomList.rooms = copy.rooms;
+  showWaitingReads();
   for (const profile of copy.profiles) profiles.set(profile.id, profile);
   for (const [room, past] of copy.logs) logs.set(room, new RoomLog(rookery, room, past));
   if (!copy.lists) return;

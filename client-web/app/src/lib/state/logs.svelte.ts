@@ -1,15 +1,5 @@
 /** What is loaded of the rooms' messages: timelines, pages, pins, and messages that are being sent or written. */
-import {
-  isImported,
-  isMessage,
-  isOnlyInThread,
-  keepsReadMark,
-  reactionKey,
-  type Entry,
-  type Id,
-  type PendingMessage,
-  type Timeline,
-} from "@rookery/sdk";
+import { reactionKey, type Id, type PendingMessage, type Timeline } from "@rookery/sdk";
 import { streamsOf, type Unfinished } from "@rookery/sdk/streamed";
 import { SvelteMap } from "svelte/reactivity";
 import { Pins } from "../messages/pins.svelte.js";
@@ -41,24 +31,6 @@ export function react(room: Id, { seq, reactions }: MessageLine, emoji: string):
   rookery.react(room, seq, known?.emoji ?? emoji, known?.users.includes(session.me?.id ?? ""));
 }
 
-/** As on the server, writing in a room moves its read mark. */
-function readOwn(room: Id, entries: readonly Entry[]): void {
-  for (const entry of entries) {
-    const { read_seq = Infinity } = rookery.room(room) ?? {};
-    // A deleted reply does not say whether it was in a thread.
-    if (
-      isMessage(entry) &&
-      !isOnlyInThread(entry) &&
-      !keepsReadMark(entry) &&
-      !isImported(entry) &&
-      !entry.masked &&
-      entry.from === session.me?.id &&
-      entry.seq > read_seq
-    )
-      rookery.markRead(room, entry.seq);
-  }
-}
-
 rookery.on("timeline", ({ room, timeline }) => batch.add(`timeline ${room}`, () => timelines.set(room, timeline)));
 rookery.on("pending", ({ room, pending: now }) => {
   const shown = pending.get(room) ?? [];
@@ -75,5 +47,4 @@ rookery.on("reset", ({ room }) => void logs.get(room)?.reset());
 rookery.timelines.on("entries", ({ room, entries }) => {
   void logs.get(room)?.heard(entries);
   pins.heard(room, entries);
-  readOwn(room, entries);
 });

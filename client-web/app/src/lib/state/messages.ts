@@ -2,9 +2,9 @@
 import { mentionsOf, threadOf, type Id } from "@rookery/sdk";
 import { PresentMessages } from "../messages/present.svelte.js";
 import { rookery } from "./client.js";
-import { isErased } from "./people.svelte.js";
+import { isBlocked, isErased } from "./people.svelte.js";
 
-export const messages = new PresentMessages({ rest: rookery.rest, head: (room) => rookery.room(room)?.head, isErased });
+export const messages = new PresentMessages({ rest: rookery.rest, head: (room) => rookery.room(room)?.head, isErased, isBlocked });
 
 const leavers: ((room: Id) => void)[] = [];
 /** Calls `listener` whenever the user has left a room, or was removed from it. */

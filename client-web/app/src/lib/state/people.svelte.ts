@@ -1,9 +1,11 @@
-/** People as they are now: profiles, presence, and who is typing. */
+/** People as they are now: profiles, presence, who is typing, and who is blocked. */
 import { NOTICES_BOT, OPERATOR, type Id, type MyRoom, type PresenceStatus, type Profile, type StatusText } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { ERASED_NAME, isErasedProfile } from "../../../../sdk/src/protocol/erasure.js";
 import { authorName } from "../messages/author.js";
+import { isEmbedded } from "../page/host.js";
 import { t } from "../settings/language.svelte.js";
+import { account } from "../storage/account.js";
 import { clock } from "../time/clock.svelte.js";
 import { rookery } from "./client.js";
 import { session } from "./session.svelte.js";
@@ -36,6 +38,21 @@ rookery.people.on("profiles", (loaded) => {
 export const isErased = (user: Id): boolean => erased.has(user);
 /** A new set after each change. */
 export const erasedUsers = (): ReadonlySet<Id> => erased;
+
+/** The SDK's list, which the page keeps for the time until its next connection has one. */
+const BLOCKED = "blocked";
+let blocked = $state.raw<ReadonlySet<Id>>(new Set());
+
+rookery.people.blocked.on("changed", () => {
+  blocked = rookery.people.blocked.ids;
+  if (!isEmbedded) account.set(BLOCKED, blocked.size ? [...blocked] : null);
+});
+// The element loads the list before it shows anything.
+if (!isEmbedded) account.onenter(() => rookery.people.blocked.set((account.get(BLOCKED) as Id[] | null) ?? []));
+
+export const isBlocked = (user: Id): boolean => blocked.has(user);
+/** A new set after each change. */
+export const blockedUsers = (): ReadonlySet<Id> => blocked;
 
 /** The present form of a profile that was part of a response. */
 export const person = (listed: Profile): Profile => (listed.id === session.me?.id ? session.me : (profiles.get(listed.id) ?? listed));

@@ -78,6 +78,8 @@ class Session {
   server = $state.raw<ServerInfo>({ ...(browser.get(SERVER_INFO) as ServerInfo | null) });
   readonly serverName: string = $derived(this.server.name ?? "Rookery");
   link = $state.raw<Link>({ state: "offline" });
+  /** The last attempt to reach the server has failed. Unlike `link`, this stays during the next attempt. */
+  isUnreachable = $state(false);
   /** The SDK has signed in and loaded the rooms. Before that, a copy of the last visit may be shown. */
   started = $state(false);
   /** Set when the shell is loaded. The client starts only then, so that no event is missed. */
@@ -89,6 +91,7 @@ class Session {
   constructor() {
     rookery.on("state", ({ retryAt, ...link }) => {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
+      if (link.state !== "connecting") this.isUnreachable = link.state === "waiting" || link.state === "stopped";
     });
     if (isEmbedded) return;
     rookery.on("session", (session) => {
@@ -171,6 +174,7 @@ class Session {
       if (!this.content) await loadShell();
       await rookery.start();
       this.started = true;
+      this.isUnreachable = false;
       this.content!.start();
       this.phase = "ready";
       rookery.people.profile(rookery.me);
@@ -196,6 +200,7 @@ class Session {
   #startLater(): void {
     clearTimeout(this.#startTimer);
     this.link = { state: "waiting", retryAt: steadyNow() + START_AGAIN_MS };
+    this.isUnreachable = true;
     this.#startTimer = setTimeout(() => void this.#start(), START_AGAIN_MS);
   }
 

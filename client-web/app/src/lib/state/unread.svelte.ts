@@ -1,6 +1,7 @@
 /** What is unread, and how much of it concerns the user. */
-import type { Id, ListedRoom, Seq } from "@rookery/sdk";
-import type { Overrides } from "../inbox/overrides.js";
+import { isOnlyInThread, type Id, type ListedRoom, type Seq } from "@rookery/sdk";
+import { keyOf, type Overrides } from "../inbox/overrides.js";
+import { isCovered, isNewItem } from "../inbox/threadnews.js";
 import { countWanted, isThreadWanted } from "../notifications/attention.js";
 import { notifications } from "../notifications/notifications.svelte.js";
 import { MarkedCounts } from "../rooms/marks.svelte.js";
@@ -24,27 +25,47 @@ class Unread {
     const wanted =
       this.threads.followed?.filter((thread) => {
         const room = roomList.room(thread.room);
-        return room && isThreadWanted(this.overrides?.withoutDone(thread) ?? thread, room, session.me?.id ?? "");
+        return room && isThreadWanted(this.overrides?.withTicks(thread) ?? thread, room, session.me?.id ?? "");
       }) ?? [];
     return (this.overrides?.withKeptThreads(wanted) ?? wanted).filter(({ room }) => roomList.room(room) && !notifications.isMuted(room));
   });
-  /** All that concerns the user, with each thread once: the number of the inbox, in the title and on the application's icon. */
-  readonly badge = $derived(roomList.rooms.reduce((sum, room) => sum + this.highlightsOf(room), this.unreadThreads.length));
+  /** The inbox's new rows for threads: one for each mention that only its thread shows, and one for each thread with other news. */
+  readonly #threadRows: number = $derived.by(() => {
+    const { overrides, threads } = this;
+    const rows = new Map<string, Id>(overrides?.keptInThreads.map((state) => [keyOf(state), state.room]));
+    for (const followed of threads.followed ?? []) {
+      const [thread, room] = [overrides?.withTicks(followed) ?? followed, roomList.room(followed.room)];
+      if (!room || !thread.unread) continue;
+      const mentions = threads.mentionsIn(thread).map((entry) => ({ ...entry, isNew: isNewItem(entry, room, thread, overrides) }));
+      // A mention may have been deleted unheard.
+      for (const { seq } of mentions.filter((one) => one.isNew && isOnlyInThread(one)).slice(-thread.unread))
+        rows.set(keyOf({ room: room.id, seq }), room.id);
+      if (isThreadWanted(thread, room, session.me?.id ?? "") && !isCovered(thread.last.seq, thread.unread, mentions))
+        rows.set(`thread ${room.id} ${thread.root.seq}`, room.id);
+    }
+    return [...rows.values()].filter((room) => roomList.room(room) && !notifications.isMuted(room)).length;
+  });
+  /** All that concerns the user: the number of the inbox, in the title and on the application's icon. */
+  readonly badge = $derived(roomList.rooms.reduce((sum, room) => sum + this.highlightsOf(room), this.#threadRows));
   readonly #marked = new MarkedCounts(rookery.rest);
 
   unreadOf(room: ListedRoom): number {
     const mark = settings.marks.get(room.id);
-    const listed = room.id === this.reading ? 0 : room.unread;
+    const listed = room.id === this.reading ? 0 : (this.overrides?.counts(room) ?? room).unread;
     const counted = mark === undefined ? listed : Math.max(listed, this.#marked.of(room, mark));
     return this.overrides?.unread(room, counted, mark) ?? counted;
   }
 
+  /** The new mentions in a room, without those that only its threads show. */
+  mentionsOf(room: ListedRoom): number {
+    // Copies of earlier versions have no such count.
+    const counted = room.id === this.reading ? 0 : ((this.overrides?.counts(room) ?? room).mentions ?? 0);
+    return this.overrides?.mentions(room, counted) ?? counted;
+  }
+
   /** How many of a room's unread messages concern the user. */
   highlightsOf(room: ListedRoom): number {
-    // Copies of earlier versions have no such count.
-    const counted = room.id === this.reading ? 0 : (room.mentions ?? 0);
-    const mentions = this.overrides?.mentions(room, counted) ?? counted;
-    return countWanted({ ...room, unread: this.unreadOf(room), mentions }, notifications.of(room.id), clock.now);
+    return countWanted({ ...room, unread: this.unreadOf(room), mentions: this.mentionsOf(room) }, notifications.of(room.id), clock.now);
   }
 
   /** How many of a room's threads have unread replies for the user. */

@@ -1,7 +1,9 @@
 /** The messages and the read mark of a thread, for its message list. */
 import type { Id, Seq, Timeline } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
+import { isBlocked } from "../state/people.svelte.js";
 import { firstSince } from "../timeline/dates.js";
+import { withKnownReplies } from "../timeline/offline.js";
 import type { Shown } from "../timeline/past.js";
 import { threadHref } from "../navigation/route.svelte.js";
 import type { Source, Unread } from "../timeline/source.js";
@@ -20,13 +22,22 @@ export class ThreadSource implements Source {
   /** A page was loaded since the room was opened on this connection. */
   #isCurrent = $state(false);
   #read = $state(0);
-  /** The read mark that the server has. */
+  /** The read mark that the server has, or will get from the queue. */
   #sent = 0;
   #isMarking = false;
 
   readonly shown: Shown = $derived.by(() => {
     const { past, failed } = this.pages;
-    return failed && !past ? threadInRoom(this.root, chat.log(this.room).shown(this.timeline())) : this.pages.shown(this.timeline());
+    if (!failed || past) return this.pages.shown(this.timeline());
+    const thread = chat.threads.lastKnown(this.room, this.root);
+    const listed = thread ? [thread.root, ...chat.threads.mentionsIn(thread), thread.last] : [];
+    const shown = withKnownReplies(
+      threadInRoom(this.root, chat.log(this.room).shown(this.timeline())),
+      listed.map((entry) => chat.messages.lastKnown(this.room, entry)),
+    );
+    const unread = shown.entries.filter(({ seq, from }) => seq > Math.max(this.root, thread?.read_seq ?? 0) && from !== chat.me?.id);
+    // The user can read the thread to its end only if no unread reply is missing.
+    return thread && unread.length >= thread.unread ? { ...shown, end: thread.last.seq } : shown;
   });
   readonly #replies = $derived.by(() => this.shown.entries.filter(({ seq }) => seq !== this.root));
   readonly #measured = $derived.by(() => measureThread(this.root, this.pages.past, this.shown));
@@ -38,7 +49,7 @@ export class ThreadSource implements Source {
   ) {
     this.key = `${room}.${root}`;
     this.pages = new ThreadPages(chat.rookery, room, root, ({ following = false, read_seq = 0 }) => {
-      this.following = following;
+      this.following = chat.threads.isFollowing(room, root) ?? following;
       this.#read = Math.max(this.#read, read_seq);
       this.#sent = Math.max(this.#sent, read_seq);
     });
@@ -106,13 +117,15 @@ export class ThreadSource implements Source {
     if (!isLive) return void (this.#isCurrent = false);
     await this.pages.refresh();
     this.#isCurrent = true;
-    void this.#sendMark();
   }
 
   markRead(seq: Seq): void {
     const last = this.#replies.findLast((reply) => reply.seq <= seq)?.seq ?? 0;
     if (last <= this.readSeq) return;
     const unread = this.#unreadAfter(last);
+    // The user's own replies are never unread, so a mark over nothing else needs no request.
+    const isOwn = this.#replies.every(({ seq, from }) => seq <= this.readSeq || seq > last || from === chat.me?.id);
+    if (isOwn && this.#sent >= this.#read && this.readSeq >= this.shown.base) this.#sent = last;
     this.#read = last;
     chat.threads.seen(this.room, this.root, last, unread);
     void this.#sendMark();
@@ -129,21 +142,15 @@ export class ThreadSource implements Source {
   }
 
   #countAfter(seq: Seq): number {
-    return this.#replies.filter((reply) => reply.seq > seq && !reply.masked && reply.from !== chat.me?.id).length;
+    return this.#replies.filter((reply) => reply.seq > seq && !reply.masked && reply.from !== chat.me?.id && !isBlocked(reply.from)).length;
   }
 
   async #sendMark(): Promise<void> {
     if (this.#isMarking) return;
     this.#isMarking = true;
-    try {
-      while (this.#sent < this.#read) {
-        const read = this.#read;
-        await chat.rookery.rest.changeThread(this.room, this.root, { read });
-        this.#sent = read;
-        await new Promise((resolve) => setTimeout(resolve, MARK_EVERY_MS));
-      }
-    } catch {
-      // The next reply that is read, or the next connection, sends it again.
+    while (this.#sent < this.#read) {
+      chat.threads.sendMark(this.room, this.root, (this.#sent = this.#read));
+      await new Promise((resolve) => setTimeout(resolve, MARK_EVERY_MS));
     }
     this.#isMarking = false;
   }

@@ -351,7 +351,7 @@ export class Lines {
     const changed = new Set(all.filter(isChange).map(({ target }) => target));
     for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
     for (const entry of entries) if (!this.#isLeftOut(entry)) this.#add(entry);
-    for (const entry of later) this.#countReply(entry);
+    for (const entry of later) if (!this.#isLeftOut(entry)) this.#countReply(entry);
   }
 
   /** Whether an entry is left out. A deletion counts, whoever has made it. */
@@ -612,6 +612,8 @@ const isRun = (entry: Entry): entry is Entry & MemberRun => entry.kind === RUN;
 function happening(entry: Entry): Happening | null {
   if (entry.kind === "membership" && entry.body) {
     const { user, change, role, by_administrator } = entry.body as unknown as MembershipChange;
+    // The blocked user gets no notice.
+    if (change === "blocked" || change === "unblocked") return null;
     return {
       type: "membership",
       user,

@@ -73,7 +73,6 @@ export class RoomLog extends Pages {
   /** A message that is not in the list, as it is now. Undefined while it is being loaded; null if the user can't read it, or has blocked its author. */
   quotation(seq: Seq): Quotation | null | undefined {
     const entry = messages.get(this.room, seq);
-    if (entry && this.rookery.people.filter?.hides(entry.from)) return null;
     return (
       entry && {
         from: entry.from,

@@ -21,6 +21,8 @@ export abstract class Pages {
   failure = $state.raw<unknown>(null);
   /** The position that the user is at; undefined for the end. */
   near: Seq | undefined;
+  /** The message that was opened last; undefined for the end. */
+  wanted = $state<Seq>();
   #loading: Promise<void> | null = null;
   /** The past is shown only until the server has answered. */
   #isOutdated: boolean;
@@ -47,7 +49,7 @@ export abstract class Pages {
   async open(target: Seq | "end"): Promise<void> {
     while (this.#loading) await this.#loading;
     const { base, end, blank, hasNewer } = this.#now;
-    this.near = target === "end" ? undefined : target;
+    this.near = this.wanted = target === "end" ? undefined : target;
     if (target !== "end") {
       if (target <= base || target > end) await this.#load({ around: target });
     } else if (blank || hasNewer) await this.#replace();

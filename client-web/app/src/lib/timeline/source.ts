@@ -1,9 +1,11 @@
 /** Where a message list gets its entries and its read mark: from a room, or from a thread (`lib/threads/threadsource.svelte.ts`). */
 import { isImported, isMessage, type ListedRoom, type Seq, type Timeline } from "@rookery/sdk";
 import { chat } from "../chat.svelte.js";
+import { kept } from "../state/kept.svelte.js";
 import { firstSince } from "./dates.js";
 import { beforeUnread } from "./imported.js";
 import type { RoomLog } from "./log.svelte.js";
+import { withKnown } from "./offline.js";
 import type { Shown } from "./past.js";
 import { roomHref } from "../navigation/route.svelte.js";
 
@@ -72,7 +74,13 @@ export class RoomSource implements Source {
   }
 
   get shown(): Shown {
-    return this.#log.shown(this.timeline());
+    const shown = this.#log.shown(this.timeline());
+    if (!chat.isOffline) return shown;
+    const { id, last, read_seq } = this.room();
+    const { wanted } = this.#log;
+    const listed = [...kept.inbox.flatMap(({ room, entry }) => (room === id && isMessage(entry) ? entry : [])), ...(last ? [last] : [])];
+    const known = [wanted ? chat.messages.known(id, wanted) : null, ...listed.map((entry) => chat.messages.lastKnown(id, entry))];
+    return withKnown(shown, known, wanted, read_seq);
   }
 
   get head(): Seq {
@@ -111,7 +119,7 @@ export class RoomSource implements Source {
   open = (target: Seq | "end"): Promise<void> => this.#log.open(target);
   older = (): Promise<void> => this.#log.older();
   newer = (): Promise<void> => this.#log.newer();
-  markRead = (seq: Seq): void => chat.rookery.markRead(this.key, seq);
+  markRead = (seq: Seq): void => chat.markRead(this.key, seq);
   markUnread = (after: Seq): void => chat.markUnread(this.key, after);
 
   async begin(): Promise<Seq> {

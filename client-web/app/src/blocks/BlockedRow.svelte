@@ -12,7 +12,7 @@
 
   /** The button disappears with the block, so the focus moves on to the dialog or the message field. */
   async function unblock(button: HTMLElement): Promise<void> {
-    const next = button.closest("dialog") ?? (button.getRootNode() as ParentNode).querySelector("textarea");
+    const next = button.closest<HTMLElement>("dialog, [role=dialog]") ?? (button.getRootNode() as ParentNode).querySelector("textarea");
     await blocked.remove(user);
     next?.focus();
   }
