@@ -537,6 +537,36 @@ test("a customer blocks the other party on all devices, gets nothing more of the
   await chat().getByText("Threaded insult").waitFor();
 });
 
+test("a block that was made while the element was offline applies to the messages that it has missed", async () => {
+  shop.user = "ivy";
+  await shop.call("PUT", "users/rex", { name: "Rex" });
+  await createRoom("vase", ["ivy", "rex"]);
+  const [ivy, rex] = [await connect("ivy"), await connect("rex")];
+  await shop.say("vase", "Order placed");
+  await page.goto(`${shop.url}/`);
+  await addDevice("vase");
+  await chat().getByText("Order placed").waitFor();
+  // The next frame ends its connection, and the following connection waits with its `identify`.
+  const held = await page.evaluateHandle(() => {
+    const [{ send }, frames] = [WebSocket.prototype, [] as (() => void)[]];
+    WebSocket.prototype.send = function (data) {
+      if (String(data).includes('"identify"')) frames.push(() => send.call(this, data));
+      else this.close();
+    };
+    return { frames, restore: () => (WebSocket.prototype.send = send) };
+  });
+  await field().pressSequentially("Hi");
+  await until(() => held.evaluate(({ frames }) => frames.length), "the next connection");
+  await ivy.rest.block(rex.me);
+  await shop.say("vase", "Missed insult", { from: "rex" });
+  await shop.say("vase", "Order shipped");
+  await held.evaluate(({ frames, restore }) => (restore(), frames.forEach((release) => release())));
+  await expect.poll(async () => JSON.stringify(await heard("rookery-message")), { timeout: 20_000 }).toContain("Order shipped");
+  expect(JSON.stringify(await heard("rookery-message"))).not.toContain("insult");
+  expect((await heard("rookery-unread")).filter(({ count }) => Number(count) > 1)).toEqual([]);
+  await field().fill("");
+});
+
 test("a muted conversation is muted on all devices, and causes no `unread` event", async () => {
   shop.user = "noa";
   for (const room of ["loud", "quiet"]) await createRoom(room, ["noa", "sam"]);

@@ -108,7 +108,7 @@ test("the inbox's rows can be opened and ticked off without a connection, and al
 test("closing an unread conversation sends no receipt", async () => {
   const { read_seq } = await otherDevice.rest.room(direct);
   for (const text of ["Are you there?", "Hello again"]) await post(cyd, direct, { text });
-  const link = ada.page.getByRole("link", { name: /^cyd/ });
+  const link = ada.page.getByRole("link", { name: /cyd/ }).and(ada.page.locator("a.room"));
   await link.getByText("Hello again").waitFor({ state: "attached" });
   await counts(2);
   await link.click({ button: "right" });

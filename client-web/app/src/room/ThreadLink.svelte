@@ -3,6 +3,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/markup/direction.js";
   import { clockTime, shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { isBlocked } from "../lib/state/people.svelte.js";
   import type { MessageLine } from "../lib/timeline/lines.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -12,7 +13,7 @@
   let { room, line, hasDraft, stop, onclick }: { room: Id; line: MessageLine; hasDraft: boolean; stop: number; onclick: () => void } =
     $props();
   const { thread } = $derived(line);
-  const users = $derived(thread?.users ?? []);
+  const users = $derived(thread?.users.filter((user) => !isBlocked(user)) ?? []);
   const isNew = $derived.by(() => {
     const followed = chat.threads.followed?.find((one) => one.room === room && one.root.seq === line.seq);
     const isKept = chat.overrides?.keptInThreads.some((one) => one.room === room && one.root === line.seq);
